@@ -26,7 +26,7 @@ void say_small_files(const Survey& survey, const LineSink& out) {
                         ? fmt::format("shut down cleanly at position {}", raw(*identity.clean_end))
                         : "running or not shut down cleanly"));
   } else if (survey.identity.error().code == Errc::not_found) {
-    out(fmt::format("{}: not there; a node makes a new one", kIdentityName));
+    out(fmt::format("{}: missing; it is recreated at startup", kIdentityName));
   } else {
     out(fmt::format("{}: DAMAGED: {}", kIdentityName, survey.identity.error().message));
   }
@@ -34,7 +34,7 @@ void say_small_files(const Survey& survey, const LineSink& out) {
     out(fmt::format("{}: DAMAGED: {}", kCeilingName, survey.ceiling.error().message));
   } else {
     out(fmt::format("{}: {}", kCeilingName,
-                    survey.has_ceiling ? "good" : "not there; a node makes a new one"));
+                    survey.has_ceiling ? "good" : "missing; it is recreated at startup"));
   }
   if (!survey.manifest) {
     out(fmt::format("{}: DAMAGED: {}", kManifestName, survey.manifest.error().message));
@@ -43,7 +43,7 @@ void say_small_files(const Survey& survey, const LineSink& out) {
   const std::string end =
       survey.manifest->log_end ? fmt::format("to {}", raw(*survey.manifest->log_end)) : "on";
   out(fmt::format("{}: {}; the log is needed from position {} {}", kManifestName,
-                  survey.has_manifest ? "good" : "not there", raw(survey.log_begin), end));
+                  survey.has_manifest ? "good" : "missing", raw(survey.log_begin), end));
 }
 
 void say_snapshots(const Survey& survey, const LineSink& out) {
@@ -71,17 +71,17 @@ void say_log(const Survey& survey, const LineSink& out) {
     out(fmt::format("{}: {} bytes that are not used: {}", file.name, file.size, file.problem));
   }
   for (const std::string& name : survey.files.replaced) {
-    out(fmt::format("{}: a leftover, another file has taken its place", name));
+    out(fmt::format("{}: obsolete, replaced by another file", name));
   }
   for (const DamagedRange& range : survey.damages) {
     out(fmt::format("{}: DAMAGED {}; {}", range.fault.file, describe(range.fault),
-                    range.to ? fmt::format("the log goes on at position {}", raw(*range.to))
-                             : "nothing good follows"));
+                    range.to ? fmt::format("the log continues at position {}", raw(*range.to))
+                             : "no valid data follows"));
   }
   if (survey.end.unused_bytes > 0) {
     out(
-        fmt::format("{} bytes of the log behind position {} are not used: no good snapshot goes "
-                    "with them; the next start removes them",
+        fmt::format("{} bytes of the log after position {} are not used: they belong to no valid "
+                    "snapshot; the next start removes them",
                     survey.end.unused_bytes, raw(*survey.manifest->log_end)));
   }
   if (survey.end.torn) {
@@ -101,8 +101,8 @@ Status say_cut_files(Disk& disk, const std::string& directory, const LineSink& o
     if (!file) return file.error();
     const Result<uint64_t> size = (*file)->size();
     if (!size) return size.error();
-    out(fmt::format("{}: {} that a start cut off the log at position {}; no node reads them", name,
-                    counted(*size - std::min<uint64_t>(*size, kSegmentHeadSize), "byte"),
+    out(fmt::format("{}: {} truncated from the log at startup, at position {}; no node reads them",
+                    name, counted(*size - std::min<uint64_t>(*size, kSegmentHeadSize), "byte"),
                     raw(cut.begin)));
   }
   return ok();
@@ -150,10 +150,10 @@ Result<bool> say_state(Disk& disk, const std::string& directory, const LineSink&
 
 Result<bool> check_directory(Disk& disk, const std::string& directory, const LineSink& out,
                              const CheckOthers& others) {
-  return say_state(disk, directory, out, others,
-                   fmt::format("`quoris check {} --repair` keeps the originals and leaves out what "
-                               "is damaged",
-                               directory));
+  return say_state(
+      disk, directory, out, others,
+      fmt::format("`quoris check {} --repair` keeps the original files and drops the damaged parts",
+                  directory));
 }
 
 Result<bool> dump_directory(Disk& disk, const std::string& directory, const LineSink& out) {
@@ -189,8 +189,7 @@ Result<bool> repair_directory(Disk& disk, const std::string& directory, const Li
     }
   }
   return say_state(disk, directory, out, others,
-                   "what is left of it can't be repaired: restore a backup, or start with an empty "
-                   "directory");
+                   "it can't be repaired: restore a backup, or start with an empty directory");
 }
 
 }  // namespace quoris::persistence

@@ -53,7 +53,7 @@ bool LogCursor::fill() {
     return true;
   }
   error_ = read ? Error{Errc::io, join(files_.directory, current().name) +
-                                      ": the file has become shorter while it was read"}
+                                      ": the file was truncated while it was being read"}
                 : read.error();
   return false;
 }

@@ -113,7 +113,7 @@ Result<LogFiles> find_log_files(Disk& disk, const std::string& directory) {
           {.name = name,
            .begin = *begin,
            .size = *size,
-           .problem = head ? "another position stands in its head" : head.error().message,
+           .problem = head ? "its header has the wrong position" : head.error().message,
            .is_unfinished = !head && is_unfinished_head({bytes.data(), *read}, *begin)});
     } else {
       found.push_back({.head = *head, .name = name, .end = *begin + (*size - kSegmentHeadSize)});
@@ -170,7 +170,7 @@ Status copy_log_bytes(Disk& disk, const std::string& directory, const LogFile& f
         (*in)->read_at(segment_offset(from.head.begin, at), {buffer.data(), wanted});
     if (!read) return read.error();
     if (*read != wanted)
-      return Error{Errc::io, path + ": the file has become shorter while it was read"};
+      return Error{Errc::io, path + ": the file was truncated while it was being read"};
     const std::string_view piece(buffer.data(), wanted);
     Status written = out.write_at(segment_offset(to.head.begin, at), {&piece, 1});
     if (!written) return written;
@@ -185,10 +185,10 @@ Status settle_log(Disk& disk, LogFiles& files, LogPosition synced, LogPosition e
     if (Status copied = copy_tail(disk, files, synced, end); !copied) {
       static_cast<void>(disk.remove(join(files.directory, kRewrittenSegmentName)));
       if (copied.error().code != Errc::no_space) return copied;
-      return Error{Errc::no_space,
-                   fmt::format("{}; the start has to write the end of the log anew and needs {} "
-                               "bytes of free space for it",
-                               copied.error().message, segment_offset(synced, end))};
+      return Error{
+          Errc::no_space,
+          fmt::format("{}; rewriting the end of the log at startup needs {} bytes of free space",
+                      copied.error().message, segment_offset(synced, end))};
     }
   }
   std::vector<std::string> unneeded = std::exchange(files.replaced, {});

@@ -93,7 +93,7 @@ class LogScan::Impl {
   // durable, so one without a head was not just begun.
   [[nodiscard]] Result<LogEnd> without_beginning() {
     LogFault fault{
-        .file = {}, .offset = 0, .at = from_, .what = "no file of the log has this position"};
+        .file = {}, .offset = 0, .at = from_, .what = "no log file contains this position"};
     const auto holds = [this](const HeadlessFile& file) { return file.begin <= from_; };
     const auto headless = std::ranges::find_if(files_.headless, holds);
     if (headless != files_.headless.end()) {
@@ -115,7 +115,7 @@ class LogScan::Impl {
   [[nodiscard]] Status take(const Frame& frame, LogPosition at) {
     note_synced(frame.synced);
     if (cursor_.at() > limit_) {
-      damaged(is_in_parts_ ? parts_begin_ : at, "a batch goes on behind the end of the log");
+      damaged(is_in_parts_ ? parts_begin_ : at, "a batch continues past the end of the log");
       is_in_parts_ = false;
       return ok();
     }
@@ -138,7 +138,7 @@ class LogScan::Impl {
         break;
     }
     // The checksum fits: it is what was written.
-    damaged(at, "a frame of a kind that this version doesn't know");
+    damaged(at, "unknown frame type");
     return ok();
   }
 
@@ -154,7 +154,7 @@ class LogScan::Impl {
     if (decode_batches(payload, mutations_, &batches_)) return;
     mutations_.resize(mutations);
     batches_.resize(batches);
-    damaged(at, "a frame holds no mutations that this version knows");
+    damaged(at, "a frame contains unknown mutations");
   }
 
   [[nodiscard]] Status take_part(const Frame& frame, LogPosition at) {
@@ -229,7 +229,7 @@ class LogScan::Impl {
       result_.damage = fault;
     } else if (same_boot_ && good_follows_) {
       result_.damage = fault;
-      result_.damage->what += "; good ones follow, and the machine has run on since";
+      result_.damage->what += "; valid frames follow, and the machine has not rebooted since";
     } else {
       result_.torn = fault;
       result_.torn_bytes = bytes_past(files_, at);
@@ -312,8 +312,8 @@ Error damage_error(const LogFiles& files, const LogEnd& end) {
   const LogFault& damage = *end.damage;
   return {Errc::corrupt,
           fmt::format("{} is damaged at offset {} (position {} of the log): {}. It was fsynced up "
-                      "to position {}. `quoris check {}` says more, `quoris check {} --repair` "
-                      "leaves out what is damaged and keeps the originals",
+                      "to position {}. `quoris check {}` shows details; `quoris check {} --repair` "
+                      "drops the damaged parts and keeps the original files",
                       join(files.directory, damage.file), damage.offset, raw(damage.at),
                       damage.what, raw(end.synced), files.directory, files.directory)};
 }

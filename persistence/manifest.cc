@@ -90,12 +90,12 @@ Status check_that_none_was(Disk& disk, const std::string& directory) {
   }
   const bool is_all = segment.empty() || parse_segment_name(segment) == LogPosition{0};
   if (snapshot.empty() && is_all) return ok();
-  return Error{Errc::corrupt,
-               fmt::format("{} is missing: {} says that there was one. `quoris check {}` says "
-                           "more, `quoris check {} --repair` writes another one from the "
-                           "snapshots that are good",
-                           join(directory, kManifestName), snapshot.empty() ? segment : snapshot,
-                           directory, directory)};
+  return Error{
+      Errc::corrupt,
+      fmt::format("{} is missing, although {} shows that it existed. `quoris check {}` shows "
+                  "details; `quoris check {} --repair` rebuilds it from the valid snapshots",
+                  join(directory, kManifestName), snapshot.empty() ? segment : snapshot, directory,
+                  directory)};
 }
 
 }  // namespace

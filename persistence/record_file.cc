@@ -30,7 +30,7 @@ std::string_view next_line(std::string_view& text) {
   return line;
 }
 
-Error damaged() { return {Errc::corrupt, "the file is damaged: its checksum doesn't fit"}; }
+Error damaged() { return {Errc::corrupt, "the file is damaged: checksum mismatch"}; }
 
 }  // namespace
 
@@ -60,13 +60,13 @@ Result<Record> parse_record(std::string_view kind, std::string_view text) {
   if (text.substr(rest.size()) != checksum_line(rest)) return damaged();
   std::string_view first = next_line(rest);
   const std::string head = fmt::format("quoris {} ", kind);
-  if (!first.starts_with(head)) return Error{Errc::corrupt, "the file holds something else"};
+  if (!first.starts_with(head)) return Error{Errc::corrupt, "the file is not of the expected type"};
   first.remove_prefix(head.size());
   const std::optional<uint64_t> version = parse_uint64(first);
   if (!version || *version > kRecordFormatMax) {
     return Error{Errc::unsupported,
-                 fmt::format("written by a later version (format {}, this one knows {})", first,
-                             kRecordFormatMax)};
+                 fmt::format("written by a later version (format {}; this version supports {})",
+                             first, kRecordFormatMax)};
   }
   Record record;
   record.format = *version;
@@ -98,7 +98,7 @@ Status replace_record(Disk& disk, const std::string& directory, std::string_view
   for (const auto& [field, value] : record.fields) {
     if (value.find('\n') == std::string::npos) continue;
     return Error{Errc::invalid_argument,
-                 fmt::format("{} can't be kept in {}: it has more than one line", field, name)};
+                 fmt::format("{} can't be stored in {}: it has more than one line", field, name)};
   }
   const std::string path = join(directory, name);
   const std::string temporary = path + std::string(kTemporarySuffix);

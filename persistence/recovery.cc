@@ -82,7 +82,7 @@ Result<bool> Recovery::choose() {
       std::string problems;
       for (const std::string& dropped : report_.dropped) problems += "; " + dropped;
       return Error{Errc::corrupt,
-                   fmt::format("{} holds no good snapshot, and the log, which begins at position "
+                   fmt::format("{} has no valid snapshot, and the log, which begins at position "
                                "{}, doesn't hold all data{}",
                                options_.directory, raw(options_.manifest.log_begin), problems)};
     }
@@ -97,7 +97,7 @@ Result<bool> Recovery::choose() {
   const SnapshotHead& head = reader_->head();
   if (head.begin != snapshot.begin) {
     return drop_snapshot(
-        {Errc::corrupt, fmt::format("{} is not the snapshot that the manifest means",
+        {Errc::corrupt, fmt::format("{} does not match the snapshot listed in the manifest",
                                     join(options_.directory, snapshot.name))});
   }
   const size_t expected = options_.is_wanted ? 0 : head.entries.size();
@@ -302,16 +302,16 @@ Status Recovery::check_databases(const store::Mutation& mutation) const {
   const size_t highest = std::max(raw(mutation.db), raw(mutation.other_db));
   if (highest < store_.databases()) return ok();
   return Error{Errc::invalid_argument,
-               fmt::format("{} holds database {}, but there are only {}: set `databases` to more",
+               fmt::format("{} holds database {}, but there are only {}: increase `databases`",
                            options_.directory, highest, store_.databases())};
 }
 
 Error Recovery::misfit(const LogChunk& chunk, const store::Mutation& mutation) const {
   const LogFile& file = report_.files.chain[report_.files.index_of(chunk.begin)];
   return {Errc::corrupt,
-          fmt::format("{}: a change between offset {} and position {} of the log doesn't fit what "
-                      "was there before it (database {}, a key that begins with '{}'). `quoris "
-                      "check {}` says more",
+          fmt::format("{}: a change between offset {} and position {} of the log can't be applied "
+                      "to the existing value (database {}, a key that begins with '{}'). `quoris "
+                      "check {}` shows details",
                       join(options_.directory, file.name),
                       segment_offset(file.head.begin, chunk.begin), raw(chunk.end),
                       raw(mutation.db), mutation.key.substr(0, kKeyShown), options_.directory)};

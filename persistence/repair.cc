@@ -94,14 +94,15 @@ class Repair {
       return !result && result.error().code == Errc::corrupt;
     };
     if (is_damaged(survey_.identity)) {
-      if (Status done = set_aside(std::string(kIdentityName), "set aside; a node makes a new one");
+      if (Status done =
+              set_aside(std::string(kIdentityName), "set aside; it is recreated at startup");
           !done) {
         return done;
       }
     }
     if (!is_damaged(survey_.ceiling)) return ok();
     return set_aside(std::string(kCeilingName),
-                     "set aside; versions go on after the latest one in log and snapshots");
+                     "set aside; versions continue from the latest one in the log and snapshots");
   }
 
   // The manifest names the good ones afterwards. If none is good and the log doesn't reach back to
@@ -131,7 +132,8 @@ class Repair {
                                   ? files.headless.empty() && raw(mended.log_begin) == 0
                                   : files.chain.front().head.begin <= mended.log_begin;
     if (mended.needs_snapshot && mended.snapshots.empty()) {
-      say(kManifestName, "can't be repaired: the damaged snapshots held what was never logged");
+      say(kManifestName,
+          "can't be repaired: the damaged snapshots held data that is not in the log");
       return ok();
     }
     if (!reaches_back) {
@@ -143,7 +145,7 @@ class Repair {
     }
     if (Status kept = keep(std::string(kManifestName)); !kept) return kept;
     if (Status written = write_manifest(disk_, directory_, mended); !written) return written;
-    say(kManifestName, "written anew, with the snapshots that are good");
+    say(kManifestName, "rebuilt from the valid snapshots");
     for (const SnapshotState& state : survey_.snapshots) {
       if (state.problem.empty()) continue;
       if (Status done = set_aside(state.snapshot.name, "set aside"); !done) return done;
@@ -169,7 +171,7 @@ class Repair {
       const SegmentHead head{.begin = file.begin, .synced = LogPosition{0}, .sequence = sequence};
       if (Status written = write_segment_head(**opened, head); !written) return written;
       if (Status synced = (*opened)->sync(); !synced) return synced;
-      say(file.name, "its head is written anew");
+      say(file.name, "its header is rewritten");
     }
     return ok();
   }
@@ -198,7 +200,7 @@ class Repair {
     for (const HeadlessFile& file : files.headless) {
       if (Status kept = keep(file.name); !kept) return kept;
     }
-    out_(fmt::format("the log is cut at position {}", raw(at)));
+    out_(fmt::format("the log is truncated at position {}", raw(at)));
     if (files.chain.empty() || files.chain.front().head.begin > at) return ok();
     return settle_log(disk_, files, at, at);
   }

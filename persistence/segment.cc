@@ -61,13 +61,13 @@ Result<SegmentHead> decode_segment_head(std::string_view bytes) {
   if (!bytes.starts_with(kSegmentMagic) ||
       read_frame(bytes.substr(kHeadFrameAt), LogPosition{0}, frame) != FrameState::good ||
       frame.type != FrameType::segment_head || frame.payload.size() != kPayloadSize) {
-    return Error{Errc::corrupt, "the head of the file is damaged"};
+    return Error{Errc::corrupt, "the file header is damaged"};
   }
   HeadFields fields;
   std::memcpy(&fields, frame.payload.data(), sizeof fields);
   if (fields.format_version > kFormatVersion) {
     return Error{Errc::unsupported,
-                 fmt::format("written by a later version (format {}, this one knows {})",
+                 fmt::format("written by a later version (format {}; this version supports {})",
                              fields.format_version, kFormatVersion)};
   }
   return SegmentHead{.begin = LogPosition{fields.begin},

@@ -41,7 +41,7 @@ Status SnapshotReader::fill() {
   const Result<size_t> read = file_->read_at(buffered, {buffer_.get() + buffer_size_, wanted});
   if (!read) return read.error();
   if (*read != wanted)
-    return Error{Errc::io, path_ + ": the file has become shorter while it was read"};
+    return Error{Errc::io, path_ + ": the file was truncated while it was being read"};
   buffer_size_ += wanted;
   return ok();
 }
@@ -58,7 +58,7 @@ Result<Frame> SnapshotReader::next_frame() {
     case FrameState::bad:
       break;
   }
-  return corrupt(offset_, "the checksum doesn't fit");
+  return corrupt(offset_, "checksum mismatch");
 }
 
 Status SnapshotReader::read_head() {
@@ -74,7 +74,7 @@ Status SnapshotReader::read_head() {
     return Error{Errc::unsupported,
                  fmt::format("{} was written by a later version (format {})", path_, version)};
   }
-  if (!head) return corrupt(kSnapshotMagic.size(), "the beginning of the snapshot can't be read");
+  if (!head) return corrupt(kSnapshotMagic.size(), "the snapshot header can't be read");
   head_ = *head;
   seed_ = head_.begin;
   return ok();
@@ -83,9 +83,9 @@ Status SnapshotReader::read_head() {
 Status SnapshotReader::read_end(const Frame& frame) {
   const uint64_t at = offset_ - frame.size();
   const auto end = decode_snapshot_end(frame.payload);
-  if (!end || end->end < head_.begin) return corrupt(at, "the end of the snapshot can't be read");
+  if (!end || end->end < head_.begin) return corrupt(at, "the snapshot footer can't be read");
   if (end->frames != frames_ || end->mutations != mutations_ || offset_ != size_) {
-    return corrupt(at, "the snapshot has more or fewer entries than its end says");
+    return corrupt(at, "the number of entries differs from the snapshot footer");
   }
   end_ = *end;
   return ok();
@@ -104,7 +104,7 @@ Result<bool> SnapshotReader::next(std::vector<store::Mutation>& out) {
       return false;
     }
     if (frame->type != FrameType::mutations || frame->part.begins_earlier != continues) {
-      return corrupt(offset_ - frame->size(), "this part doesn't belong here");
+      return corrupt(offset_ - frame->size(), "unexpected record");
     }
     ++frames_;
     continues = frame->part.continues;
@@ -114,7 +114,7 @@ Result<bool> SnapshotReader::next(std::vector<store::Mutation>& out) {
       payload = parts_;
     }
     if (!continues && !decode_batches(payload, out)) {
-      return corrupt(begin, "it holds no mutations that this version knows");
+      return corrupt(begin, "it contains unknown mutations");
     }
   } while (continues);
   mutations_ += out.size();

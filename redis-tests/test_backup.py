@@ -148,7 +148,7 @@ class OfAMember(ClusterTest):
         self.replace_by_backup(member)
         status, output = member.run_to_the_end(bare=True)
         self.assertNotEqual(status, 0)
-        self.assertIn("is a backup of a member", output)
+        self.assertIn("is a backup of a cluster member", output)
 
     def test_the_only_member_starts_on_its_backup(self):
         cluster = self.cluster(1)

@@ -218,11 +218,11 @@ class Shrinking(Failures):
             self.assertIn(leaving.ask("CLUSTER", "LEAVE"), ("OK", None))
             self.assertEqual(leaving.wait_for_the_end(LEAVE_S), 0)
             self.assertRegex(leaving.output(),
-                             "this node leaves the cluster and stops: .* has left")
+                             "this node is shutting down: .* has left")
             cluster.wait_agreed(members, LEAVE_S)
             for node in cluster.up:
                 self.assertIsNone(node.state_of(leaving.name))
-            self.assertRegex(cluster.leader().output(), f"{leaving.name} .*is no member any more")
+            self.assertRegex(cluster.leader().output(), f"{leaving.name} .*is no longer a member")
 
     def test_a_dead_one_is_removed_and_does_not_come_back(self):
         cluster = self.cluster(3)
@@ -486,9 +486,9 @@ class Refusals(ClusterTest):
     def test_newcomers_that_do_not_fit(self):
         cluster = self.cluster(3, "--cluster-secret", "of the three")
         for number, (options, reason, words) in enumerate((
-                ({"name": "n2"}, "the node id", "n2 is the id of another node"),
-                ({"more": ("--cluster-name", "other")}, "another cluster", "this is cluster"),
-                ({"more": ("--cluster-secret", "guessed")}, "the secret", ""))):
+                ({"name": "n2"}, "node id conflict", "node-id n2 is already used"),
+                ({"more": ("--cluster-name", "other")}, "different cluster", "this is cluster"),
+                ({"more": ("--cluster-secret", "guessed")}, "cluster-secret mismatch", ""))):
             with self.subTest(reason):
                 stranger = cluster.add(*options.get("more", ()),
                                        name=options.get("name", f"n{number + 4}"))
@@ -497,14 +497,15 @@ class Refusals(ClusterTest):
     def test_a_newcomer_without_the_secret(self):
         cluster = self.cluster(3, "--cluster-secret", "of the three")
         cluster.arguments = ()
-        self.refused(cluster, cluster.add(), "the secret", "")
+        self.refused(cluster, cluster.add(), "cluster-secret mismatch", "")
 
     def test_a_newcomer_that_wants_another_number_of_partitions(self):
         cluster = self.cluster(1)
         stranger = cluster.add("--partitions", "64")
         stranger.begin()
         why = "the cluster has 512 partitions, not 64"
-        for who, begins in ((stranger, "not let in"), (cluster.nodes[0], 'not letting in "n2"')):
+        for who, begins in ((stranger, "cannot join the cluster"),
+                            (cluster.nodes[0], 'refused the join request of "n2"')):
             cluster.wait(lambda: re.search(f"{begins}.*: {why}", who.output()),
                          f"{who.name} says why", JOIN_S)
         self.assertEqual(cluster.nodes[0].states(), [("n1", "ALIVE")])
@@ -516,7 +517,7 @@ class Refusals(ClusterTest):
         founder.wipe()
         status, output = founder.run_to_the_end()
         self.assertNotEqual(status, 0)
-        self.assertIn("has founded a second cluster", output)
+        self.assertIn("has created a second cluster", output)
         cluster.wait(lambda: cluster.leader() and cluster.all_say("n1", "DOWN"),
                      "the others go on", FAILOVER_S + DOWN_S)
         # As it was told: with an empty directory and a seed. It takes the name over.
@@ -560,7 +561,7 @@ class Refusals(ClusterTest):
         os.rename(older, restored.data)
         status, output = restored.run_to_the_end(bare=True)
         self.assertNotEqual(status, 0)
-        self.assertIn("had confirmed changes of the cluster", output)
+        self.assertIn("acknowledged Raft entries up to", output)
         self.assertEqual(cluster.leader([leader, other]), leader)
 
     def test_a_copy_of_a_running_member_is_kept_out(self):
@@ -572,7 +573,7 @@ class Refusals(ClusterTest):
         copy.begin(*ports, bare=True)
         others = [node for node in cluster.nodes if node not in (original, copy)]
         for node in (copy, *others):
-            cluster.wait(lambda node=node: "has a copy of its data directory" in node.output(),
+            cluster.wait(lambda node=node: "uses a copy of its data directory" in node.output(),
                          f"{node.name} says so", JOIN_S)
         copy.kill()
         self.assertTrue(original.running)
@@ -587,9 +588,8 @@ class Refusals(ClusterTest):
         stray.terminate()
         status, output = stray.run_to_the_end("--seed", cluster.nodes[1].cluster_address)
         self.assertNotEqual(status, 0)
-        self.assertIn("belongs to another cluster, and the data directory holds one of its own",
-                      output)
-        cluster.wait(lambda: "another's data" in cluster.nodes[1].output(), "the seed logs it",
+        self.assertIn("belongs to another cluster than this data directory", output)
+        cluster.wait(lambda: "wrong data directory" in cluster.nodes[1].output(), "it is logged",
                      JOIN_S)
         stray.wipe()
         stray.seeds = [cluster.nodes[1].cluster_address]
@@ -605,7 +605,7 @@ class Refusals(ClusterTest):
             with self.subTest(flag):
                 status, output = node.run_to_the_end(f"--{flag}", value, bare=True)
                 self.assertNotEqual(status, 0)
-                self.assertRegex(output, f"the data directory says {flag} .*the start says {value}")
+                self.assertRegex(output, f"the data directory has {flag} .*started with {value}")
                 self.assertEqual(self.contents(node, "quoris.cluster"), kept)
 
     def contents(self, node, name):
@@ -647,7 +647,7 @@ class Refusals(ClusterTest):
         node = cluster.others(cluster.leader())[0]
         node.kill()
         node.begin("--cluster-secret", "guessed", bare=True)
-        cluster.wait(lambda: re.search("Refused by .*the secret", node.output()), "refused", JOIN_S)
+        cluster.wait(lambda: re.search("Refused by .*secret", node.output()), "refused", JOIN_S)
         node.kill()
         node.begin(bare=True)
         cluster.wait_agreed(3)
@@ -657,7 +657,7 @@ class Refusals(ClusterTest):
             each.begin("--cluster-secret", "new", bare=True)
         cluster.wait_agreed(3)
         for each in cluster.nodes:
-            cluster.wait(lambda: "the new secret is kept" in each.output(), "kept", RETURN_S)
+            cluster.wait(lambda: "is now saved in the data" in each.output(), "saved", RETURN_S)
             each.kill()
         for each in cluster.nodes:
             each.begin(bare=True)
@@ -679,7 +679,7 @@ class Refusals(ClusterTest):
                                      ((*everywhere, "--cluster-secret", "sesame"), False)):
             with self.subTest(arguments):
                 node = self.cluster(1, *arguments).nodes[0]
-                self.assertEqual("whoever reaches it can join" in node.output(), is_warned)
+                self.assertEqual("anyone who can reach it can join" in node.output(), is_warned)
 
     def test_all_nodes_come_back_with_new_addresses(self):
         cluster = self.cluster(3)

@@ -124,7 +124,7 @@ class Changed(ClusterTest):
             self.addCleanup(client.close)
             client.send(*words)
         self.assertRegex(asked.reply(*set_all("new")),
-                         "^-UNCERTAIN it was done for some of the keys only")
+                         "^-UNCERTAIN the command was applied to only some of the keys")
         for client, words in zip(clients, reads):
             self.assertRegex(client.read().raw, b"^-(NOPRIMARY|UNAVAILABLE) ", words[0])
         asked.ask("CONFIG", "SET", "atomic-multi-key-commands", "writes")

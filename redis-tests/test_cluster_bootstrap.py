@@ -28,7 +28,7 @@ class SameSeeds(ClusterTest):
     def assert_no_cluster(self, *nodes):
         for node in nodes:
             self.assertIn("LOADING", node.reply("GET", "key"))
-            self.assertNotIn("cluster: founded", node.output())
+            self.assertNotIn("cluster: created", node.output())
 
     def test_a_cluster_needs_every_seed_and_a_wiped_node_waits_for_it(self):
         first, second, third = self.make(3, seeds=3, host="localhost")
@@ -40,7 +40,7 @@ class SameSeeds(ClusterTest):
         self.nodes.wait_agreed(3, FORM_S)
         self.nodes.wait_formed()
         self.assertEqual(second.ask("SET", "key", "value"), "OK")
-        self.assertNotRegex(third.output(), "Refus|not let in")
+        self.assertNotRegex(third.output(), "Refus|cannot join the cluster")
 
         for node in (second, third, first):
             self.assertEqual(node.terminate(), 0)
@@ -102,7 +102,7 @@ class SecretRotation(ClusterTest):
                 self.assertEqual(writer.errors, [])
                 self.assertTrue(writer.written)
                 self.assertEqual(node.ask("MGET", *writer.written), list(writer.written.values()))
-            self.assertNotRegex(node.output(), "Refus.*the secret")
+            self.assertNotRegex(node.output(), "Refus.*secret mismatch")
 
     def rotate(self, old):
         """The steps of docs/security.md."""
@@ -117,7 +117,7 @@ class SecretRotation(ClusterTest):
         self.restart_each(nodes)  # the new secret is in the data directory
         outsider = nodes.add()
         outsider.begin("--cluster-secret", old)
-        nodes.wait(lambda: "the secret" in outsider.output(), "the old secret is refused", JOIN_S)
+        nodes.wait(lambda: "secret mismatch" in outsider.output(), "it is refused", JOIN_S)
         self.assertEqual(len(nodes.nodes[0].members()), 3)
 
     def test_from_one_secret_to_another(self):

@@ -304,8 +304,8 @@ class OurOwn(Founder):
         self.assertEqual(place[b"primary"], b"n1 127.0.0.1:%d" % self.server.port)
 
     def test_the_only_node_stays_and_leads(self):
-        self.assertIn(b"only node", self.client.ask("CLUSTER", "LEAVE").value)
-        self.assertIn(b"is a member", self.client.ask("CLUSTER", "JOIN").value)
+        self.assertIn(b"last remaining node", self.client.ask("CLUSTER", "LEAVE").value)
+        self.assertIn(b"is already a member", self.client.ask("CLUSTER", "JOIN").value)
         self.assertTrue(self.client.ask("CLUSTER", "FAILOVER").is_error)
         self.assertIn(b"no node 'n9'", self.client.ask("CLUSTER", "REMOVE", "n9").value)
 

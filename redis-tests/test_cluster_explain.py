@@ -95,9 +95,9 @@ class Explained(ClusterTest):
         node.ask("CONFIG", "SET", "log-debug", "")
         told = node.output()[before:]
         others = [self.number_of(other) for other in self.shared.nodes[1:]]
-        for step in ("change [0-9]+ was made, [0-9]+ bytes",
+        for step in ("wrote change [0-9]+, [0-9]+ bytes",
                      *[f"node {other} acknowledged change" for other in others],
-                     "a write that needs change [0-9]+ is answered"):
+                     "a write that waited for change [0-9]+ is answered"):
             self.assertRegex(told, f"partition {partition}: {step}")
 
 
@@ -135,8 +135,8 @@ class Watched(ClusterTest):
         cluster.wait_agreed(3)
         self.assertEqual(primary.ask("WAITCONVERGED", "20000"), 1)
         self.assertRegex("".join(node.output() for node in cluster.others(away)),
-                         f"{away.name} is suspected by node [0-9]")
-        self.assertRegex(primary.output()[before:], "partition 0: node [0-9] is at change")
+                         f"{away.name} is suspected of being down by node [0-9]")
+        self.assertRegex(primary.output()[before:], "partition 0: resyncing node [0-9], which")
         self.assertIn("partition 0: this replica is in sync at change", away.output())
 
 

@@ -88,7 +88,7 @@ class Changer(threading.Thread):
             except (OSError, Closed) as error:
                 reply = b"-" + repr(error).encode()
             # A machine that is busy for seconds costs a node its lease: nothing was done.
-            if reply.startswith(b"-") and b"hears no majority" not in reply:
+            if reply.startswith(b"-") and b"cannot reach a majority" not in reply:
                 self.errors.append((words[0], reply))
             self.changes += 1
         self.client.close()

@@ -31,7 +31,7 @@ class Writer(threading.Thread):
             except (OSError, Closed) as error:
                 reply = repr(error).encode()
             # A machine that is busy for seconds costs a node its lease: nothing was done.
-            if b"hears no majority" in reply:
+            if b"cannot reach a majority" in reply:
                 continue
             if reply != b"+OK\r\n":
                 self.errors.append(reply)
@@ -133,7 +133,7 @@ class Moves(ClusterTest):
         self.assertEqual(third.ask("CONFIG", "GET", "consistency"), {"consistency": "ONE"})
         self.assertEqual(third.ask("CONFIG", "GET", "replication-factor"),
                          {"replication-factor": "3"})
-        self.assertIn("The start says consistency ALL, but the cluster has ONE", third.output())
+        self.assertIn("configured consistency ALL: the cluster map has ONE", third.output())
         self.assertEqual(third.members()[2]["weight"], 2)
         second.terminate()
         second.begin("--weight", "1")

@@ -287,7 +287,7 @@ class ThreeNodes(Clients):
                               (("tls-cert-file", "x"), "specific to a node"),
                               (("rack", "a"), "specific to a node"), (("timeout", 8), "duplicate"),
                               (("requirepass", "x"), "secrets"), (("appendonly", "no"), "start"),
-                              (("consistency", "ONE"), "of its own"), (("hz",), "syntax"),
+                              (("consistency", "ONE"), "separate command"), (("hz",), "syntax"),
                               (("masteruser", "x" * 5000), "4 KiB")):
             with self.subTest(words[0]):
                 self.assertRegex(self.first.reply("CLUSTER", "CONFIG", "SET", "timeout", 7, *words),
@@ -304,7 +304,7 @@ class ThreeNodes(Clients):
     def test_config_names_the_nodes_that_fail(self):
         self.addCleanup(self.first.call, "CLUSTER", "CONFIG", "UNSET", "maxclients")
         self.assertRegex(self.first.reply("CLUSTER", "CONFIG", "SET", "maxclients", 2 ** 32 - 1),
-                         "^-ERR the cluster has the change, but .*n2 failed .*maxclients")
+                         "^-ERR the change is committed, but .*n2 failed .*maxclients")
 
     def test_config_keeps_secrets_out_of_the_slow_log(self):
         self.configure("slowlog-log-slower-than", 0)

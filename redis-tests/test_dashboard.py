@@ -20,7 +20,7 @@ MARKUP = "<img src=x onerror=\"document.title='harmed'\">"
 
 # The first line, by made-up cluster: what somebody reads who has ten seconds.
 FIRST_LINES = {
-    "alone": "quoris is up. It runs alone: there is no other copy of its data.",
+    "alone": "quoris is up. It is standalone: its data has no replica.",
     "healthy": "All 3 nodes are up. Tolerates 1 failure.",
     "two": "Both nodes are up. If one fails, the cluster stops.",
     "two_dead": "node1 reaches no majority of the nodes: "
@@ -29,14 +29,14 @@ FIRST_LINES = {
              "its clients can read and write at level ANY only.",
     "moving": "All 4 nodes are up. Tolerates 1 failure.",
     "paused": "Rebalancing is paused: 260 partitions wait for CLUSTER REBALANCE RESUME.",
-    "twelve": "node5 is out of service: its clock is off, or its disk fails.",
+    "twelve": "node5 is out of service: its clock is off, or its disk is failing.",
     "names": "'\"&amp;</td><script>document.title='har… is down: "
              "its partitions have other primaries. Tolerates 1 more failure.",
-    "nulls": "No leader is known. The nodes elect one.",
+    "nulls": "No leader is known. The nodes are electing one.",
     "fault": "The replicas on node3 are 1.4 s behind.",
     "test_cluster": "All 3 nodes are up. Tolerates 1 failure.",
-    "full": "node1 can't write its log: look at its disk.",
-    "outside": "node1 has not been let into the cluster yet, and serves no data.",
+    "full": "node1 can't write its log: check its disk.",
+    "outside": "node1 has not joined the cluster yet, and serves no data.",
     "simulation": "node2 is down: its partitions have other primaries. "
                   "One more failure stops the cluster.",
     "dead": "node2 is down: its 171 partitions have other primaries. "
@@ -326,7 +326,7 @@ class OneNode(BrowserTest):
                 ("INCRBY big 9223372036854775807", "9223372036854775807"),
                 ("MSET s OK i 12", '"OK"'), ("GET s", '"OK"'), ("GET i", '"12"'),
                 ("client tracking on",
-                 "(error) CLIENT TRACKING needs a connection of the Redis protocol."),
+                 "(error) CLIENT TRACKING is not available here: use a Redis connection."),
                 ("HGETALL h", '1# "base64" => "aGk="'),
                 ("SELECT 99", "(error) ERR DB index is out of range"),
                 ('GET "a', "(error) Unbalanced quotes, or no space after a closing quote."),

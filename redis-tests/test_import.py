@@ -159,7 +159,7 @@ class ImportTest(unittest.TestCase):
         self.assertRegex(self.imported(path, status=1), r"dump\.rdb: .*at byte \d+")
         with open(path, "wb") as file:
             file.write(b"REDIS0099")
-        self.assertIn("newer version", self.imported(path, status=1, options=["--replace"]))
+        self.assertIn("is newer than", self.imported(path, status=1, options=["--replace"]))
         self.assertIn("cannot open", self.imported(path + ".missing", status=1))
 
     def test_files_of_other_kinds_are_refused(self):

@@ -65,7 +65,7 @@ class TwoReleases(Ends):
         new.begin()
         old.begin()
         cluster.wait(lambda: "runs an older release" in new.output(), "the reason", 2 * JOIN_S)
-        self.assertNotIn("cluster: founded", new.output())
+        self.assertNotIn("cluster: created", new.output())
         old.kill()
         old.wipe()
         old.seeds = []

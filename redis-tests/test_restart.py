@@ -27,7 +27,8 @@ READ = {
 }
 
 # What programs answer that know no fields that expire, and nodes that ask such a program.
-NO_FIELD_TIMES = (b"unknown command", b"does not know this command")
+NO_FIELD_TIMES = (b"unknown command", b"does not know this command",
+                  b"does not support this command")
 
 SHAPES = (b"radix-tree-keys", b"radix-tree-nodes")  # of memory: not kept
 IDMP_FIELDS = (b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added",

@@ -111,7 +111,7 @@ class OfOneNode(Restoring):
             client.call("ACL", "SETUSER", "alice", "on", ">word", "+@all", "~*", "&*")
         self.refused("WRONGPASS", copy, *to, "--user", "alice", "--password", "secret")
         self.refused("--to", copy)
-        self.refused("which directories", *to)
+        self.refused("name a backup or data directories", *to)
         member = self.cluster(1, "--cluster-client-mode", "slots").nodes[0]
         self.refused("database 9", copy, "--to", member.address)
         self.assertIn("restored 2 keys", self.run_restore(
@@ -221,7 +221,7 @@ class OfACluster(Restoring):
         copies = self.backups(*[node.data for node in cluster.nodes])
         target = self.server()
         to = ("--to", f"127.0.0.1:{target.port}")
-        self.refused("hold no copy of 8", copies[0], *to)
+        self.refused("hold no replica of 8", copies[0], *to)
         self.assertIn("NOT COMPLETE", self.restore(copies[0], *to, "--partial"))
         with target.client() as client:
             some = contents(client, [0])
@@ -229,7 +229,7 @@ class OfACluster(Restoring):
         self.restore(*copies, *to, "--replace")
         self.check_same(target, wanted, [0])
         other = self.cluster(1)
-        self.refused("not of nodes of one cluster", copies[0],
+        self.refused("don't belong to the same cluster", copies[0],
                      *self.backups(other.nodes[0].data), *to)
 
 

@@ -77,7 +77,7 @@ class EachWay:
         words = [word.decode() if isinstance(word, bytes) else word for word in words]
         status, answer = web.command(*words)
         message = answer["error"]["message"]
-        if status != 400 or "needs a connection of the Redis protocol" not in message:
+        if status != 400 or "is not available over HTTP" not in message:
             self.assertEqual((status, answer["error"]["code"]), (403, "NOPERM"), (words, answer))
             self.assertTrue(any(error.decode() in message for error in errors), (words, answer))
             queued = web.command(["MULTI"], words, ["EXEC"])[1]

@@ -85,13 +85,13 @@ class ClusterScript(unittest.TestCase):
             self.assertEqual(json.load(answer)["node"], "node3")
         self.assertEqual(self.ask(1, "SET", "greeting", "hello"), b"OK")
         self.tell(script, "kill 4", "the number of a node: 1 to 3")
-        self.tell(script, "start 2", "node2 runs already")
+        self.tell(script, "start 2", "node2 is already running")
         for word, number in (("kill", 2), ("stop", 3)):
-            self.tell(script, f"{word} {number}", f"node{number} has ended")
+            self.tell(script, f"{word} {number}", f"node{number} has exited")
             self.assertIsNone(self.ask(number, "PING"))
             with open(os.path.join(self.folder, f"data/node{number}.log"), encoding="utf-8") as log:
                 self.assertEqual("SIGTERM" in log.read(), word == "stop")
-            self.tell(script, f"start {number}", f"node{number} starts")
+            self.tell(script, f"start {number}", f"node{number} started")
             harness.wait_until(lambda each=number: self.ask(each, "GET", "greeting") == b"hello",
                                "it serves again", SAID_S)
 

@@ -240,8 +240,8 @@ class Settings(unittest.TestCase):
             self.skipTest("no redis.conf below build/peers: run scripts/peers")
         status, output = self.run_to_end("check-config", path)
         self.assertEqual(status, 1)
-        self.assertIn("settings of Redis that change nothing here: always-show-logo, ", output)
-        self.assertRegex(output, r"redis\.conf:\d+: daemonize yes: only 'no' is possible")
+        self.assertIn("settings that have no effect in Quoris: always-show-logo, ", output)
+        self.assertRegex(output, r"redis\.conf:\d+: daemonize yes: only 'no' is supported")
         self.assertEqual(len(output.splitlines()), 3)
         client = self.start_with_file(path, "--daemonize", "no", "--dir",
                                       self.folder.name, "--logfile", "", "--pidfile", "")
@@ -253,7 +253,7 @@ class Settings(unittest.TestCase):
         self.assertEqual(status, 0, output)
         for line in ("timeout 5", "hz 20", "port 7001", "# requirepass is given"):
             self.assertIn(line, output.splitlines())
-        self.assertIn("change nothing here: rdbcompression", output)
+        self.assertIn("no effect in Quoris: rdbcompression", output)
         self.assertNotIn("hush", output)
         status, output = self.run_to_end("check-config", self.file("bad.conf", "prot 1\n"))
         self.assertEqual(status, 1)
@@ -298,14 +298,14 @@ class Settings(unittest.TestCase):
     def test_a_directory_of_redis_is_named(self):
         for name in ("dump.rdb", "appendonly.aof"):
             server = self.start("--dir", self.folder.name)
-            self.assertNotIn("data of Redis", server.output())
+            self.assertNotIn("found Redis's", server.output())
             server.stop()
             other = os.path.join(self.folder.name, name + ".d")
             os.mkdir(other)
             with open(os.path.join(other, name), "wb") as file:
                 file.write(b"REDIS0010")
             server = self.start("--dir", other)
-            self.assertIn(f"the data directory holds {name}, data of Redis", server.output())
+            self.assertIn(f"found Redis's {name} in the data directory", server.output())
 
     def test_a_number_is_no_config_file(self):
         self.assert_start_fails("config file 7311: ", "7311")
@@ -452,9 +452,9 @@ class Settings(unittest.TestCase):
 
     def test_settings_of_a_cluster_are_of_no_use_to_a_node_alone(self):
         server = self.start("--cluster-name", "c", "--weight", "2")
-        self.assertIn("because this node runs alone: cluster-name, weight. A cluster is founded "
-                      "with cluster-port", server.output())
-        self.assertNotIn("runs alone", self.start("--node-id", "n").output())
+        self.assertIn("because this node is standalone: cluster-name, weight. Set cluster-port "
+                      "to create a cluster", server.output())
+        self.assertNotIn("is standalone", self.start("--node-id", "n").output())
 
     def test_sigterm_sigint_and_shutdown_stop_cleanly(self):
         for end in (lambda server: server.process.send_signal(signal.SIGTERM),

@@ -172,7 +172,7 @@ class ByHttp(ShowTest):
             streams.append(listener.getresponse())
             self.addCleanup(streams[-1].close)
         self.assertEqual([stream.status for stream in streams], [200] * 64 + [503])
-        self.assertIn(b"the server takes no more clients", streams[-1].read())
+        self.assertIn(b"the maximum number of clients is reached", streams[-1].read())
         for stream in streams:
             stream.close()
         wait_until(lambda: show.web.ask("GET", "/admin/status")[0] == 200, "there is room again")
@@ -219,7 +219,7 @@ class InTheBrowser(ShowTest):
 
         wait_for("#sim-mode", "runs at 1×")
         click("#sim-run")
-        wait_for("#sim-mode", "stands still")
+        wait_for("#sim-mode", "paused")
         page.run("document.querySelector('#sim-moment').value = '6'")
         click("#sim-goto button")
         wait_for("#sim-time", r"^6\.000 s$")

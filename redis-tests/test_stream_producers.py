@@ -101,7 +101,7 @@ class OneNode(ProducersTest):
         output = subprocess.check_output(
             [QUORIS, "export", "--rdb", os.path.join(theirs.folder, "dump.rdb"), "--from",
              f"127.0.0.1:{ours.port}"], stderr=subprocess.STDOUT, text=True)
-        self.assertIn("Redis 8.6 and later", output)
+        self.assertIn("Redis 8.6 or later", output)
         theirs.start()
         wait_until(lambda: state_of(theirs) == wanted, "the file is loaded")
         self.check_duplicates(theirs)

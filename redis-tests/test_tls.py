@@ -121,7 +121,7 @@ class Clients(TlsTest):
         with socket.create_connection(("127.0.0.1", server.port), 10) as raw:
             with self.assertRaises(ssl.SSLError):
                 ssl._create_unverified_context().wrap_socket(raw)
-        wait_until(lambda: "speaks TLS to a port without it" in server.output(),
+        wait_until(lambda: "tried TLS on a port without TLS" in server.output(),
                    "the TLS client is logged")
 
     def test_new_certificates_are_taken_while_it_runs_and_bad_ones_are_not(self):
@@ -189,7 +189,7 @@ class Clients(TlsTest):
         subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key], check=True)
         with server.client() as control:
             refused = control.raw("CONFIG", "SET", "tls-key-file", key)
-        self.assertIn(b"the key is of another type than the certificate", refused)
+        self.assertIn(b"the key type does not match the certificate", refused)
         self.assertEqual(self.cli(server.tls_port, "PING"), "PONG")
 
     def test_a_certificate_without_client_auth_is_named_on_both_sides(self):

@@ -55,7 +55,7 @@ class TraceOfANode(ServerTest):
         reply, steps = self.trace("EXEC")
         self.assertEqual(reply, [b"OK", 2])
         self.assertIn("log fsynced", [what for _, what in steps])
-        self.assertRegex(self.client.raw("TRACE", "EXEC"), b"^-ERR TRACE runs one command on keys")
+        self.assertRegex(self.client.raw("TRACE", "EXEC"), b"^-ERR TRACE needs a command")
 
     def test_no_other_command_is_traced_inside_multi(self):
         self.client.call("MULTI")

@@ -84,7 +84,7 @@ class Upgrade(ClusterTest):
     def test_it_is_killed_on_the_way(self):
         cluster = self.cluster()
         founder, wanted = self.founder(cluster)
-        for begun in ("cluster: founded", "DB loaded", "handing over", "handing over", "Ready to"):
+        for begun in ("cluster: created", "DB loaded", "merging this", "merging this", "Ready to"):
             founder.begin()
             cluster.wait(lambda: begun in founder.output() or "Ready to" in founder.output(),
                          begun, JOIN_S)
@@ -146,7 +146,7 @@ class Upgrade(ClusterTest):
         for node in cluster.nodes[:2]:
             self.check_same(node, found[node.name])
         cluster.nodes[2].begin()
-        cluster.wait(lambda: all("brought together" in node.output() for node in cluster.nodes),
+        cluster.wait(lambda: all("now serves all" in node.output() for node in cluster.nodes),
                      "all keys are handed over", HANDED_OVER_S + JOIN_S)
         # They were written one node after the other.
         wanted = {**found["n1"], **found["n2"], **found["n3"]}
@@ -164,7 +164,7 @@ class Upgrade(ClusterTest):
             node.begin()
         cluster.wait(lambda: cluster.all_say("n3", "DOWN"), "one is missing", JOIN_S * 2)
         cluster.nodes[0].call("CLUSTER", "REMOVE", "n3", "FORCE")
-        cluster.wait(lambda: all("brought together" in node.output() for node in cluster.up),
+        cluster.wait(lambda: all("now serves all" in node.output() for node in cluster.up),
                      "all keys are handed over", HANDED_OVER_S + JOIN_S)
         for node in cluster.up:
             self.check_same(node, {**found["n1"], **found["n2"]})

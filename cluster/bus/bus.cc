@@ -123,7 +123,9 @@ SendResult Bus::put(Peer& peer, LinkKind link, ByteChain& frame) {
   if (result == SendResult::too_large) {
     ++counters.too_large;
     if (may_log("too large")) {
-      env_.log.write(LogLevel::warning, "A message of {} bytes to node {} exceeds a frame",
+      env_.log.write(LogLevel::warning,
+                     "Dropped a message of {} bytes to node {}: it exceeds the maximum frame size "
+                     "of the cluster bus",
                      frame.size(), raw(peer.number()));
     }
   }

@@ -199,7 +199,7 @@ std::optional<Notice> Bus::admit(Connection& connection) {
     const auto guests =
         std::ranges::count_if(peers_, [](const auto& entry) { return !entry.second->member; });
     if (peer == nullptr && static_cast<size_t>(guests) >= options_.guests_max) {
-      return Notice{Refusal::not_ready, "too many newcomers at once"};
+      return Notice{Refusal::not_ready, "too many nodes are joining at once"};
     }
   }
   return owner_.admit({.node = node,
@@ -220,7 +220,7 @@ void Bus::on_open(Connection& connection) {
   const bool first = !connection.peer();
   ConnectionPtr owned = first ? release(connection) : nullptr;
   connection.set_peer(peer.id);
-  env_.log.write(LogLevel::verbose, "The {} link {} {} is open", name_of(connection.link()),
+  env_.log.write(LogLevel::verbose, "Opened the {} link {} {}", name_of(connection.link()),
                  connection.began_here() ? "to" : "from",
                  describe(peer.facts, peer.number(), connection.peer_address()));
   if (first) settle(peer, std::move(owned));
@@ -346,8 +346,9 @@ void Bus::report_refusal(const Connection& connection) {
     const bool is_told = report.notice.reason == Refusal::not_ready || is_own_seed ||
                          (report.notice.reason == Refusal::removed && report.by_peer);
     const LogLevel level = is_told ? LogLevel::verbose : LogLevel::warning;
-    env_.log.write(level, "{} {}: {}: {}", report.by_peer ? "Refused by" : "Refusing", who,
-                   name_of(report.notice.reason), quote_for_display(report.notice.text));
+    env_.log.write(level, "{} {} in the cluster handshake: {}: {}",
+                   report.by_peer ? "Refused by" : "Refusing", who, name_of(report.notice.reason),
+                   quote_for_display(report.notice.text));
   }
   owner_.on_refused(report);
 }
@@ -364,18 +365,17 @@ void Bus::log_end(const Connection& connection, EndReason reason) {
         (reason != EndReason::unreachable || seed->backoff.attempts >= kQuietAttempts);
     const std::string& address = connection.peer_address();
     if (is_noted && may_log("seed " + address)) {
-      env_.log.write(
-          LogLevel::warning,
-          "The seed {} does not answer as a node ({}). A seed is a cluster port, not the "
-          "one for clients",
-          address, name_of(reason));
+      env_.log.write(LogLevel::warning,
+                     "The seed {} does not answer as a node ({}). Check that it is running, and "
+                     "that the seed names its cluster port, not its client port",
+                     address, name_of(reason));
     }
-    env_.log.topic(LogTopic::network, "No {} link with {}: {} {}", name_of(connection.link()),
-                   connection.peer_address(), name_of(reason),
+    env_.log.topic(LogTopic::network, "Cannot open the {} link with {}: {} {}",
+                   name_of(connection.link()), connection.peer_address(), name_of(reason),
                    quote_for_display(connection.notice().text));
     return;
   }
-  env_.log.write(LogLevel::verbose, "The {} link {} {} is closed: {}", name_of(connection.link()),
+  env_.log.write(LogLevel::verbose, "Closed the {} link {} {}: {}", name_of(connection.link()),
                  connection.began_here() ? "to" : "from",
                  describe(connection.handshake().peer(), connection.claimed_number(),
                           connection.peer_address()),

@@ -117,7 +117,8 @@ class WordReader {
     static_assert(kItemMin > 0, "a vector of nothing has no bound");
     size_t count = 0;
     if (!take_number(count)) return false;
-    if (count > left() / kItemMin) return fail("is missing, the count says more");
+    if (count > left() / kItemMin)
+      return fail("is missing: there are fewer elements than the count says");
     out.clear();
     out.reserve(count);
     for (; count > 0; --count) {
@@ -149,7 +150,7 @@ class WordReader {
       std::underlying_type_t<T> value{};
       if (!take_number(value)) return false;
       if constexpr (Choice<T>) {
-        if (!kNamedValues<T>[value]) return refuse_taken("is none of the choices");
+        if (!kNamedValues<T>[value]) return refuse_taken("is not a valid choice");
       }
       out = static_cast<T>(value);
       return true;
@@ -165,7 +166,7 @@ class WordReader {
       if constexpr (std::is_signed_v<T>) return parse_int64(words_[at_]);
       if constexpr (std::is_unsigned_v<T>) return parse_uint64(words_[at_]);
     }();
-    if (!value) return fail("is no number");
+    if (!value) return fail("is not a number");
     if (!std::in_range<T>(*value)) return fail("is out of range");
     out = static_cast<T>(*value);
     ++at_;
@@ -196,7 +197,7 @@ template <HasFields T>
   });
   if (!good) return reader.error(name);
   if (reader.left() > 0 && version != PeerVersion::newer) {
-    reader.fail("is one too many");
+    reader.fail("is an unexpected extra field");
     return reader.error(name);
   }
   return message;

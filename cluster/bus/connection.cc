@@ -17,7 +17,7 @@ namespace quoris::bus {
 namespace {
 
 constexpr std::string_view kClientError =
-    "-ERR this is the cluster port, where only nodes talk; clients use the node's own port\r\n";
+    "-ERR this is the cluster port, which is only for other nodes; connect to the client port\r\n";
 
 // A client's reader may need so much memory for what kStrangerBytesMax can hold.
 constexpr size_t kStrangerReaderMax = size_t{512} << 10;
@@ -313,7 +313,7 @@ void Connection::tick(uint64_t now_ns, uint64_t lateness_ns) {
     if (state_ == State::closing) {
       end(closing_reason_);
     } else if (state_ == State::calling) {
-      notice_.text = "no connection was made in time";
+      notice_.text = "the connection attempt timed out";
       has_call_timed_out_ = true;
       end(EndReason::unreachable);
     } else {

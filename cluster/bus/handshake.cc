@@ -71,10 +71,18 @@ std::string shown(std::string_view text) { return quote_for_display(text.substr(
 }  // namespace
 
 std::string_view name_of(Refusal refusal) {
-  constexpr std::array<std::string_view, 12> kNames{
-      "unspecified", "another cluster", "another version", "the secret",
-      "identity",    "itself",          "malformed",       "the clock",
-      "the node id", "removed",         "another's data",  "not ready"};
+  constexpr std::array<std::string_view, 12> kNames{"unspecified",
+                                                    "different cluster",
+                                                    "incompatible version",
+                                                    "cluster-secret mismatch",
+                                                    "identity",
+                                                    "itself",
+                                                    "malformed",
+                                                    "clock skew",
+                                                    "node id conflict",
+                                                    "removed",
+                                                    "wrong data directory",
+                                                    "not ready"};
   return kNames.at(static_cast<size_t>(refusal));
 }
 
@@ -312,8 +320,7 @@ Handshake::Next Handshake::on_refused(Words words) {
 }
 
 Handshake::Next Handshake::malformed() {
-  notice_ = {Refusal::malformed,
-             "the message is malformed, or not one that a handshake expects here"};
+  notice_ = {Refusal::malformed, "malformed or unexpected handshake message"};
   await_ = Await::nothing;
   return Next::malformed;
 }

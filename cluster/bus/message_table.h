@@ -115,7 +115,7 @@ class MessageTable {
     if (words.empty()) return Error{Errc::corrupt, "a message without a name"};
     const auto found = std::ranges::lower_bound(kByName, words.front(), {}, &Decoder::name);
     if (found == kByName.end() || found->name != words.front()) {
-      return Error{Errc::unsupported, "no message has this name"};
+      return Error{Errc::unsupported, "unknown message name"};
     }
     if (found->link != link) {
       return Error{Errc::corrupt,

@@ -33,15 +33,15 @@ std::optional<Notice> refuse_second(const bus::Links& links, const Member& membe
   };
   return Notice{
       .reason = Refusal::name_taken,
-      .text = fmt::format("node {} runs at {} already; this one, at {}, has a copy of its "
-                          "data directory",
-                          raw(member.number), text_of(here), text_of(there))};
+      .text = fmt::format(
+          "node {} is already running at {}; the process at {} uses a copy of its data directory",
+          raw(member.number), text_of(here), text_of(there))};
 }
 
 Notice refuse_older(const bus::PeerFacts& peer, std::string_view because) {
   return {.reason = Refusal::other_version,
-          .text = fmt::format("{} runs an older version of quoris, which {}: start it with the "
-                              "version that they run",
+          .text = fmt::format("{} runs an older version of quoris, which {}: upgrade it to the "
+                              "version of the other nodes",
                               peer.node.name, because)};
 }
 
@@ -49,10 +49,10 @@ std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
                                            const bus::PeerFacts& peer) {
   if (peer.version >= bus::kVersionOfThirdRelease) return std::nullopt;
   if (map.find_setting(topology::kRenamesSetting) != nullptr) {
-    return refuse_older(peer, "doesn't know data format 6, which the nodes of this cluster hold");
+    return refuse_older(peer, "doesn't support data format 6, which this cluster uses");
   }
   if (map.find_setting(topology::kOrderRulesSetting) != nullptr) {
-    return refuse_older(peer, "doesn't know the ACL rule strict-order, which this cluster uses");
+    return refuse_older(peer, "doesn't support the ACL rule strict-order, which this cluster uses");
   }
   if (peer.version >= bus::kVersionAfterFirstRelease) return std::nullopt;
   if (topology::is_forming(map)) {
@@ -62,12 +62,11 @@ std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
                                       peer.node.name)};
   }
   if (map.uses_databases()) {
-    return refuse_older(peer,
-                        "doesn't know numbered databases, which the nodes of this cluster hold");
+    return refuse_older(peer, "doesn't support numbered databases, which this cluster uses");
   }
   if (map.uses_producers()) {
     return refuse_older(peer,
-                        "doesn't know idempotent producers, which this cluster's streams have");
+                        "doesn't support idempotent producers, which this cluster's streams use");
   }
   const std::string* const replicas = map.find_setting(topology::kMinReplicasSetting);
   if (replicas == nullptr || *replicas == "0") return std::nullopt;
@@ -95,8 +94,8 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
   }
   if (!map.is_founded()) return std::nullopt;
   if (peer.version < needed_version_) {
-    return refuse_older(peer, fmt::format("doesn't know {}, which the nodes of this cluster hold",
-                                          needed_feature_));
+    return refuse_older(
+        peer, fmt::format("doesn't support {}, which this cluster uses", needed_feature_));
   }
   if (std::optional<Notice> refusal = refuse_older_release(map, peer)) return refusal;
   if (const Member* member = peers_.known_map().find_identity(peer.node.identity)) {
@@ -123,14 +122,15 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
       return Notice{
           .reason = Refusal::removed,
           .text = fmt::format(
-              "{} says that it is node {}, but that number belongs to {}, which has another data "
-              "directory; start it with an empty data directory to let it in as a new node",
+              "{} claims to be node {}, but that number belongs to {}, which has another data "
+              "directory; start it with an empty data directory to join as a new node",
               peer.node.name, raw(holder->number), holder->name)};
     }
-    return Notice{.reason = Refusal::removed,
-                  .text = fmt::format("node {} was removed from the cluster; start it with an "
-                                      "empty data directory to let it in again",
-                                      raw(peer.node.number))};
+    return Notice{
+        .reason = Refusal::removed,
+        .text = fmt::format(
+            "node {} was removed from the cluster; start it with an empty data directory to rejoin",
+            raw(peer.node.number))};
   }
   return admit_newcomer(peer);
 }
@@ -148,7 +148,7 @@ std::optional<Notice> Admission::admit_newcomer(const bus::PeerFacts& peer) cons
   const Member* holder = context_.map.find_name(peer.node.name);
   if (holder == nullptr || holder->state == topology::MemberState::down) return std::nullopt;
   return Notice{.reason = Refusal::name_taken,
-                .text = fmt::format("{} is the id of another node, number {}, which is not down",
+                .text = fmt::format("the node-id {} is already used by node {}, which is not down",
                                     peer.node.name, raw(holder->number))};
 }
 

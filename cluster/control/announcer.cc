@@ -27,8 +27,10 @@ void Announcer::save_secret() {
   if (!self_.old_secret || std::ranges::none_of(links_.links(), has_taken_it)) return;
   self_.old_secret.reset();
   const Status kept = self_.save(context_.env.disk);
-  context_.log.write(kept ? LogLevel::notice : LogLevel::warning, "cluster: the new secret is {}",
-                     kept ? "kept" : "not kept: " + kept.error().message);
+  context_.log.write(kept ? LogLevel::notice : LogLevel::warning,
+                     "cluster: the new cluster-secret was accepted by another member, and {}",
+                     kept ? "is now saved in the data directory"
+                          : "could not be saved in the data directory: " + kept.error().message);
 }
 
 void Announcer::announce_self() {
@@ -55,7 +57,9 @@ void Announcer::announce_self() {
     is_announcing_ = false;
     if (result.kind == ProposalResult::Kind::refused) {
       retry_due_us_ = context_.now_us() + context_.options.join_refused_us;
-      context_.log.topic(LogTopic::raft, "not announced: {}", result.message);
+      context_.log.topic(LogTopic::raft,
+                         "cannot publish this node's addresses and version in the cluster map: {}",
+                         result.message);
     }
   });
 }

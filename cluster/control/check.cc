@@ -23,9 +23,9 @@ namespace {
 using persistence::join;
 
 constexpr const char* kAdvice =
-    "the cluster's files, which --repair leaves as they are: a voter must not guess what it has "
-    "promised. Start this node with --seed and an empty data directory; it takes its id over once "
-    "the others have it down (docs/cluster.md)";
+    "cluster files, which --repair does not change, because a wrong Raft state could elect two "
+    "leaders. Start this node with --seed and an empty data directory; it replaces the old node "
+    "once that is marked DOWN (docs/cluster.md)";
 
 class Checker {
  public:
@@ -70,16 +70,17 @@ class Checker {
     const Result<std::optional<NodeFile>> read = read_node_file(disk_, directory_);
     if (!read) return note(kNodeFileName, read.error());
     if (!*read) {
-      say(kNodeFileName, "not there");
+      say(kNodeFileName, "missing");
       return ok();
     }
     const NodeFile& file = **read;
     is_member_ = file.is_member();
     file_ = file;
-    say(kNodeFileName, is_member_ ? fmt::format("good; {}, node {} of the cluster {}, {}",
-                                                file.name, raw(file.number), file.cluster_name,
-                                                counted(raw(file.boot), "start"))
-                                  : fmt::format("good; {}, not let into a cluster yet", file.name));
+    say(kNodeFileName,
+        is_member_
+            ? fmt::format("good; {}, node {} of the cluster {}, {}", file.name, raw(file.number),
+                          file.cluster_name, counted(raw(file.boot), "start"))
+            : fmt::format("good; {}, has not joined a cluster yet", file.name));
     return ok();
   }
 
@@ -88,8 +89,8 @@ class Checker {
     const Result<raft::HardState> state = raft::read_hard_state(disk_, directory_);
     if (!state) return note(raft::kStateName, state.error());
     const std::string vote = state->vote == raft::kNobody
-                                 ? "no vote in it"
-                                 : fmt::format("its vote is for node {}", raw(state->vote));
+                                 ? "no vote cast"
+                                 : fmt::format("voted for node {}", raw(state->vote));
     say(raft::kStateName, fmt::format("good; term {}, {}; committed at least up to entry {}",
                                       raw(state->term), vote, raw(state->commit)));
     return ok();
@@ -136,7 +137,7 @@ class Checker {
                                file, raw(entry.index))};
     }
     const uint64_t base = raw(content->base.index);
-    std::string text = content->entries.empty() ? fmt::format("good; no entries behind {}", base)
+    std::string text = content->entries.empty() ? fmt::format("good; no entries after {}", base)
                                                 : fmt::format("good; entries {} to {}", base + 1,
                                                               base + content->entries.size());
     if (content->torn_bytes > 0) {
@@ -158,12 +159,13 @@ class Checker {
     if (!is_member_) return ok();
     if (!*state) {
       return note(raft::kStateName,
-                  {Errc::corrupt, "it is missing: the node may have voted, and would not know"});
+                  {Errc::corrupt, "the file is missing, so the node's last Raft vote is unknown"});
     }
     if (cluster_id_.empty()) return ok();
     if (file_.cluster_id != cluster_id_) {
-      return note("the cluster's files",
-                  {Errc::corrupt, "a recovery was not ended: run `quoris recover --new-cluster`"});
+      return note(
+          "the cluster's files",
+          {Errc::corrupt, "a recovery was interrupted: run `quoris recover --new-cluster`"});
     }
     return check_identity(**state);
   }
@@ -177,8 +179,8 @@ class Checker {
     if (self == nullptr || (!identity && identity.error().code != Errc::not_found)) return ok();
     if (identity && identity->node_id == self->identity) return ok();
     return note(persistence::kIdentityName,
-                {Errc::corrupt, fmt::format("it is missing or another one's: the map knows node {} "
-                                            "as {}",
+                {Errc::corrupt, fmt::format("the file is missing or belongs to another node: the "
+                                            "cluster map lists node {} with the identity {}",
                                             raw(file_.number), self->identity)});
   }
 

@@ -129,7 +129,8 @@ Result<raft::StoredState> Control::store_new_cluster(const raft::SnapshotPtr& fi
   self_.file.partitions = 0;
   peers_.look_ahead({});
   if (Status saved = self_.save(context_.env.disk); !saved) return saved.error();
-  context_.log.write(LogLevel::notice, "cluster: founded {} with {}, as node {}", map_.name,
+  context_.log.write(LogLevel::notice,
+                     "cluster: created the new cluster {} with {}; this is node {}", map_.name,
                      counted(map_.partitions.size(), "partition"), raw(self_.number));
   return state;
 }
@@ -165,7 +166,7 @@ void Control::start() {
 Status Control::add_seed(const HostPort& seed) {
   if (phase_ != Phase::newcomer) {
     return Error{Errc::unsupported,
-                 fmt::format("this node is a member of the cluster {} already", map_.name)};
+                 fmt::format("this node is already a member of the cluster {}", map_.name)};
   }
   self_.file.add_contact(seed);
   update_peers();
@@ -193,7 +194,7 @@ void Control::on_join_answer(const bus::Sender& from, const JoinAnswer& answer) 
   if (!progress) return fatal(progress.error().message);
   if (!*progress) return;
   const topology::ClusterMap before = std::exchange(map_, std::move(**progress));
-  context_.log.write(LogLevel::notice, "cluster: this is node {} of {} ({} members)",
+  context_.log.write(LogLevel::notice, "cluster: this is node {} of the cluster {} ({} members)",
                      raw(self_.number), map_.name, map_.members.size());
   become_member(std::exchange(stored_, {}), before);
 }
@@ -228,8 +229,8 @@ void Control::on_refused(const bus::RefusalReport& report) {
   if (is_true && peers_.is_alone_with_seeds() && report.began_here &&
       report.notice.reason == bus::Refusal::other_data) {
     return fatal(fmt::format(
-        "{} at {} belongs to another cluster, and the data directory holds one of its own ({}, id "
-        "{}): to join the other start with an empty directory, to go on start without --seed",
+        "{} at {} belongs to another cluster than this data directory ({}, id {}): to join that "
+        "cluster, start with an empty directory; to keep this one, start without --seed",
         who, report.address, map_.name, map_.id));
   }
   if (!report.by_peer || (!is_true && !is_self)) return;
@@ -237,7 +238,7 @@ void Control::on_refused(const bus::RefusalReport& report) {
     case bus::Refusal::removed:
       // Only the answer to a connection that this node made counts.
       if (!report.began_here) break;
-      return depart("the cluster says: " + report.notice.text);
+      return depart("refused by the cluster: " + report.notice.text);
     case bus::Refusal::other_identity:
     case bus::Refusal::other_data:
       if (!report.began_here) fatal_if_failed(forming_.on_called_by_other_cluster(report));
@@ -246,8 +247,8 @@ void Control::on_refused(const bus::RefusalReport& report) {
       break;
   }
   if (phase_ != Phase::newcomer || !joiner_.is_new_refusal(report.notice.text)) return;
-  context_.log.write(LogLevel::warning, "not let in by {} at {}: {}", who, report.address,
-                     report.notice.text);
+  context_.log.write(LogLevel::warning, "cannot join the cluster: refused by {} at {}: {}", who,
+                     report.address, report.notice.text);
 }
 
 void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
@@ -403,11 +404,10 @@ void Control::do_what_is_due() {
 bool Control::take_raft_output() {
   if (raft_ == nullptr) return false;
   if (const LogIndex lost = raft_->lost_index(); lost != LogIndex{0} && phase_ != Phase::over) {
-    fatal(
-        fmt::format("this node had confirmed changes of the cluster up to {} that its data "
-                    "directory doesn't hold: files were lost, or it is an older copy; start it "
-                    "with an empty data directory",
-                    raw(lost)));
+    fatal(fmt::format(
+        "this node acknowledged Raft entries up to {}, but its data directory lacks them: files "
+        "were lost, or restored from an older copy; start it with an empty data directory",
+        raw(lost)));
     return false;
   }
   raft::Output output = raft_->take_output();
@@ -439,8 +439,8 @@ bool Control::take_gossip_output() {
   for (const membership::Event& event : output.events) {
     if (event.kind == membership::EventKind::superseded) {
       fatal(
-          fmt::format("other nodes have seen a later start of this node (number {}, this is {}): "
-                      "another process runs, or ran, with a copy of this data directory",
+          fmt::format("other nodes have seen a later start of this node (boot number {}, but this "
+                      "is {}): another process runs, or ran, with a copy of this data directory",
                       raw(event.boot), raw(self_.file.boot)));
     } else {
       log_gossip_event(context_, event);
@@ -469,7 +469,7 @@ void Control::on_storage_failed(const Error& error) {
 
 // on_persisted() follows.
 void Control::on_storage_recovered() {
-  context_.log.write(LogLevel::notice, "raft: the disk can be written again");
+  context_.log.write(LogLevel::notice, "raft: the disk is writable again");
   raft_->note_disk(false);
   publish_notes();
 }
@@ -485,8 +485,7 @@ void Control::compact_log() {
   map_bytes_ = bytes.size();
   if (storage_->log_bytes() < options_.log_times_map * map_bytes_) return;
   if (raft_->compact(map_.version, std::move(bytes))) {
-    context_.log.topic(LogTopic::raft, "a snapshot has replaced the log up to entry {}",
-                       raw(map_.version));
+    context_.log.topic(LogTopic::raft, "compacted the Raft log up to entry {}", raw(map_.version));
   }
   static_cast<void>(take_raft_output());
 }
@@ -553,7 +552,7 @@ void Control::map_changed(const topology::ClusterMap& before) {
   if (before.members == map_.members && before.partitions == map_.partitions) return;
   log_member_changes(context_, before, *gossip_, time_);
   if (before.find(self_.number) != nullptr && context_.own_entry() == nullptr) {
-    return depart("this node was removed from the cluster; its data is of no use to it any more");
+    return depart("this node was removed from the cluster; its data directory is no longer needed");
   }
   if (before.members != map_.members) update_peers();
   publish_notes();
@@ -620,7 +619,7 @@ void Control::propose(const topology::MapChange& change, ProposalDone done) {
   ++statistics_.proposals;
   if (proposals_.own().size() >= options_.proposals_max) {
     post([call = std::move(done)] {
-      call({.message = "too many changes of the cluster map are waiting"});
+      call({.message = "too many changes of the cluster map are pending"});
     });
   } else {
     proposals_.add(change, std::move(done));
@@ -631,9 +630,10 @@ void Control::propose(const topology::MapChange& change, ProposalDone done) {
 
 Status Control::hand_over(NodeNumber to) {
   if (!is_settled_leader()) {
-    return Error{Errc::unsupported, "this node does not lead the cluster"};
+    return Error{Errc::unsupported, "this node is not the Raft leader"};
   }
-  if (to == self_.number) return Error{Errc::invalid_argument, "this node leads already"};
+  if (to == self_.number)
+    return Error{Errc::invalid_argument, "this node is already the Raft leader"};
   if (!raft_->hand_over(now_us(),
                         to == raft::kNobody ? duties_.best_successor(*raft_, *gossip_) : to)) {
     return Error{Errc::unsupported, "no other voter could take over now"};
@@ -672,9 +672,7 @@ void Control::fatal_if_failed(const Status& status) {
 void Control::depart(std::string why) {
   applier_.note_departure();
   if (has_left()) {
-    why =
-        "this node was asked to leave, and has left the cluster; its data is of no use to it any "
-        "more";
+    why = "this node has left the cluster as requested; its data directory is no longer needed";
   }
   fatal(std::move(why));
 }

@@ -31,7 +31,7 @@ std::string why_stale(const Member& member, const membership::Gossip& gossip,
   if (member.state != topology::MemberState::stale) return {};
   const membership::Member* seen = gossip.find(member.number);
   if (seen == nullptr) return {};
-  if ((seen->notes.flags & membership::Notes::kDiskFailing) != 0) return ": its disk fails";
+  if ((seen->notes.flags & membership::Notes::kDiskFailing) != 0) return ": its disk is failing";
   if ((seen->notes.flags & membership::Notes::kStuck) != 0) return ": a script blocks it";
   if ((seen->notes.flags & membership::Notes::kLoading) != 0) return ": it is loading its data";
   int64_t offset_us = seen->notes.clock_offset_us;
@@ -44,9 +44,10 @@ std::string why_stale(const Member& member, const membership::Gossip& gossip,
 }
 
 std::string_view why_degraded(topology::Degradation reason) {
-  if (reason == topology::Degradation::slow) return "it answers much later than the other nodes";
+  if (reason == topology::Degradation::slow)
+    return "it responds much more slowly than the other nodes";
   if (reason == topology::Degradation::flapping) return "it has failed repeatedly";
-  return "data or the cluster map does not get through to it";
+  return "replication data or cluster map updates do not reach it";
 }
 
 }  // namespace
@@ -58,11 +59,12 @@ void log_member_changes(const Context& context, const topology::ClusterMap& befo
     if (old != nullptr && old->state == member.state && old->departs == member.departs) continue;
     context.log.write(LogLevel::notice, "cluster: {} (node {}) is {}{}{}", member.name,
                       raw(member.number), topology::state_name(member.state),
-                      member.departs ? " and departs" : "", why_stale(member, gossip, time));
+                      member.departs ? " and being decommissioned" : "",
+                      why_stale(member, gossip, time));
   }
   for (const Member& old : before.members) {
     if (context.map.find(old.number) != nullptr) continue;
-    context.log.write(LogLevel::notice, "cluster: {} (node {}) is no member any more", old.name,
+    context.log.write(LogLevel::notice, "cluster: {} (node {}) is no longer a member", old.name,
                       raw(old.number));
   }
   if (!is_pair(before)) warn_if_two_members(context);
@@ -85,18 +87,17 @@ void log_degraded_members(const Context& context, const topology::ClusterMap& be
 
 void warn_if_two_members(const Context& context) {
   if (!is_pair(context.map)) return;
-  context.log.write(
-      LogLevel::warning,
-      "cluster: it has two nodes and needs both: one failure stops it until that node "
-      "is back; with a third one it goes on");
+  context.log.write(LogLevel::warning,
+                    "cluster: with only two nodes, the cluster is unavailable while either one is "
+                    "down; add a third node to tolerate a failure");
 }
 
 void log_leader(const Context& context, NodeNumber leader, Term term) {
   if (leader == raft::kNobody) {
-    context.log.write(LogLevel::notice, "cluster: there is no leader (term {})", raw(term));
+    context.log.write(LogLevel::notice, "cluster: there is no Raft leader (term {})", raw(term));
   } else {
     context.log.write(
-        LogLevel::notice, "cluster: {} leads (term {})",
+        LogLevel::notice, "cluster: {} is the Raft leader (term {})",
         leader == context.self.number ? "this node" : name_for_log(context.map, leader), raw(term));
   }
 }
@@ -109,19 +110,22 @@ void log_gossip_event(const Context& context, const membership::Event& event) {
       context.log.write(LogLevel::notice, "gossip: {} seems to be down", name);
       break;
     case EventKind::accused:
-      context.log.write(LogLevel::notice, "gossip: this node was suspected, and has refuted it");
+      context.log.write(
+          LogLevel::notice,
+          "gossip: another node suspected this node of being down; announcing that it is alive");
       break;
     case EventKind::suspected:
-      context.log.topic(LogTopic::gossip, "{} is suspected by node {}", name, raw(event.told_by));
+      context.log.topic(LogTopic::gossip, "{} is suspected of being down by node {}", name,
+                        raw(event.told_by));
       break;
     case EventKind::refuted:
-      context.log.topic(LogTopic::gossip, "{} has refuted", name);
+      context.log.topic(LogTopic::gossip, "{} has refuted the suspicion that it is down", name);
       break;
     case EventKind::back:
-      context.log.write(LogLevel::notice, "gossip: {} is back", name);
+      context.log.write(LogLevel::notice, "gossip: {} is reachable again", name);
       break;
     case EventKind::joined:
-      context.log.topic(LogTopic::gossip, "{} is heard of", name);
+      context.log.topic(LogTopic::gossip, "discovered the member {}", name);
       break;
     case EventKind::superseded:
     case EventKind::notes_changed:

@@ -49,8 +49,8 @@ void Forming::add_merge(std::vector<topology::MapChange>& changes) {
   std::vector<std::string_view> names;
   for (const NodeNumber node : step.awaited) names.push_back(context_.map.find(node)->name);
   const std::string line = fmt::format(
-      "cluster: each node answers from its own keys until all members run this version; waiting "
-      "for {}",
+      "cluster: replication is not enabled yet, so each node serves only its own keys until all "
+      "members run this version; waiting for {}",
       fmt::join(names, ", "));
   if (awaited_.may_log(line, context_.env.clock.monotonic_ns())) {
     context_.log.write(LogLevel::notice, "{}", line);
@@ -86,12 +86,11 @@ Status Forming::on_called_by_other_cluster(const bus::RefusalReport& report) con
   QUORIS_REACHED("control: a founder on an empty disk is found by its cluster");
   return Error{
       Errc::invalid_argument,
-      fmt::format(
-          "{} at {} belongs to a cluster that knows another node at this address: this node has "
-          "founded a second cluster with an empty data directory, and has served no data. To join "
-          "the existing cluster, start it with --seed and an empty data directory. To found a new "
-          "one, use another address or cluster-name",
-          report.node.name, report.address)};
+      fmt::format("{} at {} belongs to a cluster that knows another node at this address: this "
+                  "node has created a second cluster from an empty data directory, and has served "
+                  "no data. To join the existing cluster, start it with --seed and an empty data "
+                  "directory. To create a new one, use another address or cluster-name",
+                  report.node.name, report.address)};
 }
 
 }  // namespace quoris::control

@@ -144,10 +144,10 @@ void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
     if (QUORIS_PLANTED("health: a stalled link is not bypassed")) continue;
     bypassed_.insert(member);
     if (before.contains(member)) continue;
-    context_.log.write(
-        LogLevel::warning,
-        "cluster: the data link to node {} is open but delivers nothing; using a relay",
-        raw(member));
+    context_.log.write(LogLevel::warning,
+                       "cluster: the data link to node {} is open but delivers nothing; relaying "
+                       "through another node",
+                       raw(member));
   }
   directory_.set_relays(std::move(relays));
 }

@@ -77,7 +77,7 @@ Joiner::Progress Joiner::on_answer(const bus::Sender& from, const JoinAnswer& an
   const bool has_no_cluster = answer.error == kNoMemberYet;
   if (has_no_cluster && may_bootstrap) return not_admitted();
   if (!answer.error.empty() && is_new_refusal(answer.error)) {
-    context_.log.write(LogLevel::warning, "not let in: {}{}", answer.error,
+    context_.log.write(LogLevel::warning, "cannot join the cluster: {}{}", answer.error,
                        has_no_cluster ? kBootstrapAdvice : std::string_view());
   }
   return not_admitted();
@@ -109,8 +109,7 @@ Joiner::Progress Joiner::accept_map(const bus::Sender& from, std::string_view en
   }
   if (const Status kept = write_node_file(context_.env.disk, self_.directory, file); !kept) {
     return Error{kept.error().code,
-                 "cannot save what this node was told when it was let into the cluster: " +
-                     kept.error().message};
+                 "cannot save the cluster state received on joining: " + kept.error().message};
   }
   self_.file = std::move(file);
   self_.old_secret.reset();
@@ -155,7 +154,7 @@ void JoinHandler::refuse(bus::PeerId guest, const JoinAnswer& refusal) {
   if (facts == nullptr) return;
   if (refusal.is_final &&
       refused_.may_log(facts->identity + " " + refusal.error, context_.env.clock.monotonic_ns())) {
-    context_.log.write(LogLevel::warning, "not letting in {} ({}): {}",
+    context_.log.write(LogLevel::warning, "cluster: refused the join request of {} ({}): {}",
                        quote_for_display(facts->name), facts->identity, refusal.error);
   }
   static_cast<void>(channel_.send(guest, refusal));
@@ -188,9 +187,10 @@ void JoinHandler::send_map(bus::PeerId guest, NodeNumber number) {
     return links_.flush();
   }
   for (size_t at = 0; at < map.size(); at += kMapPieceMax) {
-    const JoinAnswer piece{.error = "the cluster's map is too large for this program's version",
-                           .is_final = at + kMapPieceMax >= map.size(),
-                           .map = map.substr(at, kMapPieceMax)};
+    const JoinAnswer piece{
+        .error = "the cluster map is too large for this node's version; upgrade it",
+        .is_final = at + kMapPieceMax >= map.size(),
+        .map = map.substr(at, kMapPieceMax)};
     if (channel_.send(guest, piece) != bus::SendResult::sent) break;
   }
   links_.flush();

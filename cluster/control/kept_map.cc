@@ -38,10 +38,9 @@ Result<ClusterMap> newest_map(const raft::StoredState& state) {
     }
     const auto change = topology::decode_change(entry.payload);
     if (!change) {
-      return Error{Errc::unsupported,
-                   fmt::format("entry {} of the log changes the cluster map in a way that this "
-                               "version does not know",
-                               raw(entry.index))};
+      return Error{Errc::unsupported, fmt::format("entry {} of the Raft log changes the cluster "
+                                                  "map in a way that this version does not know",
+                                                  raw(entry.index))};
     }
     // What is refused changes nothing, as on every other node.
     static_cast<void>(topology::apply(map, entry.index, *change));

@@ -34,12 +34,12 @@ Status check_is_no_cluster(Disk& disk, const std::string& directory) {
   if (!names) return names.error();
   for (const std::string_view name : {raft::kStateName, raft::kLogName, raft::kSnapshotName}) {
     if (std::ranges::find(*names, name) == names->end()) continue;
-    return Error{Errc::corrupt,
-                 fmt::format("{}/{} is missing, but not {}: this is the directory of a cluster's "
-                             "node, which can't go on without that file. Start it with --seed and "
-                             "an empty data directory; it takes the id over once the others have "
-                             "it down",
-                             directory, kNodeFileName, name)};
+    return Error{
+        Errc::corrupt,
+        fmt::format("{}/{} is missing, but {} exists: this directory belongs to a cluster node, "
+                    "which cannot start without that file. Start it with --seed and an empty data "
+                    "directory; it replaces the old node once that is marked DOWN",
+                    directory, kNodeFileName, name)};
   }
   return ok();
 }

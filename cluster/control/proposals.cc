@@ -70,8 +70,8 @@ void Proposals::give_up(uint64_t now_us) {
   std::vector<uint64_t> late;
   for (auto& [request, pending] : pending_) {
     if (pending.give_up_at_us > now_us) continue;
-    pending.result.message = pending.result.was_asked ? "no leader of the cluster answered in time"
-                                                      : "this node hears no leader of its cluster";
+    pending.result.message = pending.result.was_asked ? "the Raft leader did not answer in time"
+                                                      : "this node cannot reach a Raft leader";
     late.push_back(request);
   }
   for (const uint64_t request : late) settle(request);

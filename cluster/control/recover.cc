@@ -47,8 +47,10 @@ struct Kept {
 };
 
 Error no_member(const std::string& directory) {
-  return {Errc::not_found,
-          fmt::format("{} holds no member of a cluster: there is nothing to recover", directory)};
+  return {
+      Errc::not_found,
+      fmt::format("{} is not the data directory of a cluster member: there is nothing to recover",
+                  directory)};
 }
 
 // DataDirectory makes what is missing, here that would be to damage: so look first.
@@ -165,36 +167,38 @@ class Rebuilder {
 void tell_losses(const ClusterMap& before, const Kept& kept, const Holdings& holdings,
                  const LineSink& print) {
   const Member& self = *before.find(kept.file.number);
-  print(fmt::format("{} (node {}) becomes a cluster of its own.", self.name, raw(self.number)));
-  print(fmt::format("The map that it goes on from is of entry {}, term {}, as this node knows it.",
+  print(
+      fmt::format("{} (node {}) becomes a new single-node cluster.", self.name, raw(self.number)));
+  print(fmt::format("It starts from this node's latest cluster map: Raft entry {}, term {}.",
                     raw(before.version), raw(kept.raft.hard_state.term)));
   if (is_only_voter(kept.raft, self.number)) {
     print(
-        "IT WAS THE ONLY VOTER ALREADY and could decide alone: if it starts, there was nothing to");
-    print("recover. Members that learn from it are given up now, and its cluster gets another id.");
+        "IT WAS ALREADY THE ONLY VOTER and needed no other node: if it starts, there was nothing "
+        "to");
+    print("recover. The non-voting members are removed now, and the cluster gets a new id.");
   }
-  print("WHAT MAY BE LOST OF THE MAP: changes of members, settings and partitions that were made");
-  print("without this node. Those that it has heard of count as made, whether they were or not.");
+  print(
+      "POSSIBLE LOSS IN THE MAP: changes to members, settings and partitions that were committed");
+  print(
+      "without this node. All entries in its Raft log count as committed, even if they were not.");
   if (kept.torn_bytes > 0) {
-    print(fmt::format("The end of the log was torn: {} bytes of it are dropped.", kept.torn_bytes));
+    print(fmt::format("The Raft log had a torn tail: {} bytes are dropped.", kept.torn_bytes));
   }
   if (const LogIndex end = last_index(kept.raft); kept.raft.hard_state.commit > end) {
     print(
-        fmt::format("Changes of the cluster up to {} were made, but the log ends at {}: some are "
-                    "lost.",
+        fmt::format("Raft entries up to {} were committed, but the log ends at {}: some are lost.",
                     raw(kept.raft.hard_state.commit), raw(end)));
   }
-  print("WHAT MAY BE LOST OF THE DATA: writes that other nodes confirmed without this one.");
+  print("POSSIBLE DATA LOSS: writes that other nodes acknowledged without this one.");
   print(
-      fmt::format("Of {} partitions this node holds {}, {} are incomplete, and of {} it has NO "
-                  "COPY: they begin EMPTY.",
+      fmt::format("Of {} partitions, {} are complete on this node, {} are incomplete, and {} have "
+                  "NO REPLICA here and start EMPTY.",
                   before.partitions.size(), holdings.whole, holdings.incomplete, holdings.none));
   for (const Member& member : before.members) {
     if (member.number == self.number) continue;
     const HostPort place{.host = member.addresses.host, .port = member.addresses.cluster_port};
     print(
-        fmt::format("Given up: {} (node {}) at {}. It can't come back with its data directory; "
-                    "with an empty one it can.",
+        fmt::format("Removed: {} (node {}) at {}. It can rejoin only with an empty data directory.",
                     member.name, raw(member.number), format_host_port(place)));
   }
 }
@@ -224,10 +228,9 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   if (!map) return map.error();
   const Member* member = map->find(self);
   if (member == nullptr || member->identity != kept->directory->identity().node_id) {
-    return Error{Errc::not_found,
-                 fmt::format("by the map that it has, the node of {} is no member of the cluster "
-                             "(any more): recover another one",
-                             directory)};
+    return Error{Errc::not_found, fmt::format("according to its own cluster map, the node in {} is "
+                                              "not a member of the cluster: recover another node",
+                                              directory)};
   }
 
   const ClusterMap before = *map;
@@ -251,7 +254,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   if (Status cleared = clear_backup_marker(disk, directory); !cleared) return cleared;
   print(fmt::format("Done: the cluster {} has a new id, {}. Nodes of the old one are refused.",
                     map->name, map->id));
-  print("Recover ONE node only: two of them would be two clusters. Start it as usual, then the");
+  print("Recover ONE node only: two would form two clusters. Start it as usual, then the");
   print("others with empty data directories and --seed.");
   return ok();
 }

@@ -66,7 +66,9 @@ std::optional<HostPort> SeedBootstrap::run(bool has_listened) {
   if (!obstacle.empty()) {
     log_once(LogLevel::warning, "cannot join or bootstrap yet: " + obstacle);
   } else if (!is_proposing) {
-    log_once(LogLevel::notice, fmt::format("no seed has a cluster; {} will bootstrap one", first));
+    log_once(LogLevel::notice,
+             fmt::format("none of the seeds belongs to a cluster yet; {} will bootstrap a new one",
+                         first));
   }
   const auto has_promised = [this](const std::string& address) {
     const std::optional<SeedAnswer>& answer = seeds_[address].answer;
@@ -197,7 +199,8 @@ bool SeedBootstrap::promise(const std::string& identity) {
   const Status saved = self_.save(context_.env.disk);
   if (saved) return true;
   promised_to.clear();
-  log_once(LogLevel::warning, "cannot agree to a bootstrap: " + saved.error().message);
+  log_once(LogLevel::warning,
+           "cannot save this node's consent to bootstrap a new cluster: " + saved.error().message);
   return false;
 }
 

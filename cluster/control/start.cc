@@ -34,9 +34,9 @@ Result<StoredNode> read_stored_node(Disk& disk, const Self& self) {
   if (stored.file.is_member() && !*state) {
     return Error{
         Errc::corrupt,
-        fmt::format("{} is the directory of node {} ({}), but {} is missing: it may have "
-                    "voted, and would not know. Start it with --seed and an empty data "
-                    "directory; it takes the id over once the others have it down",
+        fmt::format("{} is the directory of node {} ({}), but {} is missing, so its last Raft vote "
+                    "is unknown. Start it with --seed and an empty data directory; it replaces the "
+                    "old node once that is marked DOWN",
                     self.directory, raw(stored.file.number), stored.file.name, raft::kStateName)};
   }
   if (*state) stored.raft = std::move(**state);
@@ -48,10 +48,10 @@ Result<StoredNode> read_stored_node(Disk& disk, const Self& self) {
   }
   stored.map = std::move(map).value();
   if (!stored.file.cluster_id.empty() && stored.file.cluster_id != stored.map.id) {
-    return Error{Errc::corrupt,
-                 fmt::format("{} was being recovered as a cluster of its own, and that was not "
-                             "ended: run `quoris recover --new-cluster` again",
-                             self.directory)};
+    return Error{
+        Errc::corrupt,
+        fmt::format("the recovery of {} was interrupted: run `quoris recover --new-cluster` again",
+                    self.directory)};
   }
   // A founder may have lost power between writing the snapshot and the node file.
   const topology::Member* member = stored.map.find_identity(self.identity);
@@ -64,8 +64,8 @@ Result<StoredNode> read_stored_node(Disk& disk, const Self& self) {
 Status check_secret(std::string_view secret) {
   if (secret.empty() || !bus::hmac_sha256(secret, "").empty()) return ok();
   return Error{Errc::unsupported,
-               "libcrypto refuses HMAC-SHA256, by which nodes prove that they know the "
-               "cluster-secret: see the configuration of OpenSSL (OPENSSL_CONF)"};
+               "libcrypto refuses HMAC-SHA256, which nodes need to authenticate with "
+               "cluster-secret: check the OpenSSL configuration (OPENSSL_CONF)"};
 }
 
 Result<raft::SnapshotPtr> bootstrap_cluster(const Self& self, const StartConfig& config, Rng& rng,
@@ -83,9 +83,10 @@ Result<raft::SnapshotPtr> bootstrap_cluster(const Self& self, const StartConfig&
   constexpr LogIndex kFirst{1};
   const auto applied = topology::apply(map, kFirst, founding);
   if (!applied) {
-    return Error{Errc::invalid_argument,
-                 "cannot create the cluster: " + applied.error().message +
-                     " (node-id, cluster-name and rack are letters, digits, '.', '_' and '-')"};
+    return Error{
+        Errc::invalid_argument,
+        "cannot create the cluster: " + applied.error().message +
+            " (node-id, cluster-name and rack may contain only letters, digits, '.', '_' and '-')"};
   }
   std::vector<topology::Setting> settings = config.settings;
   if (config.shares_data) {

@@ -15,7 +15,8 @@ constexpr const char* kDefaultClusterName = "quoris";
 
 Error contradiction(std::string_view what, std::string_view stored, std::string_view given) {
   return {Errc::invalid_argument,
-          fmt::format("the data directory says {} {}, the start says {}", what, stored, given)};
+          fmt::format("the data directory has {} {}, but the node was started with {}", what,
+                      stored, given)};
 }
 
 // A node number belongs to one data directory.
@@ -25,8 +26,8 @@ Status check_identity(const Self& self, const topology::ClusterMap& map) {
   return Error{
       Errc::corrupt,
       fmt::format("{} is the directory of node {} ({}), but its file {} belongs to another node, "
-                  "or was lost and made anew: put the right one back ({}), or start with --seed "
-                  "and an empty data directory; it takes the id over once the others have it down",
+                  "or was lost and recreated: restore the original ({}), or start with --seed and "
+                  "an empty data directory; the node replaces the old one once that is marked DOWN",
                   self.directory, raw(self.number), self.file.name, persistence::kIdentityName,
                   member->identity)};
 }
@@ -40,11 +41,10 @@ Status check_names(const NodeFile& file, const StartConfig& config) {
   if (!file.is_member()) {
     const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
     if (config.name.empty() || !std::ranges::all_of(config.name, is_digit)) return ok();
-    return Error{
-        Errc::invalid_argument,
-        fmt::format("node-id {} is digits only, which commands take for a node's number: it "
-                    "has to have a letter",
-                    config.name)};
+    return Error{Errc::invalid_argument,
+                 fmt::format("node-id {} has only digits, so commands would mistake it for a node "
+                             "number: add a letter",
+                             config.name)};
   }
   if (differs(file.name, config.name)) return contradiction("node-id", file.name, config.name);
   if (differs(file.cluster_name, config.cluster_name)) {

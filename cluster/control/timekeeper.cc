@@ -51,9 +51,10 @@ bool Timekeeper::adjust(membership::Gossip& gossip, const raft::Raft& raft,
     gossip.sample_clocks(*since_us, now);
   }
   if (step_us != 0) {
-    context_.log.write(LogLevel::warning,
-                       "cluster: the cluster time steps by {} ms, as a majority of the clocks says",
-                       step_us / int64_t{kUsPerMs});
+    context_.log.write(
+        LogLevel::warning,
+        "cluster: adjusted the cluster time by {} ms to match the majority of the nodes' clocks",
+        step_us / int64_t{kUsPerMs});
   }
   log_clock(now, raft.leader() != raft::kNobody);
   return !now.cluster_us && time_.is_known();
@@ -67,7 +68,7 @@ void Timekeeper::log_clock(const membership::Moment& now, bool has_leader) {
     time_warning_due_us_ = UINT64_MAX;
     context_.log.write(LogLevel::warning,
                        "cluster: no majority of the members' clocks agrees within {} ms; this node "
-                       "serves no data until they do",
+                       "serves no data until they do. Check NTP",
                        context_.options.clock_limit_us / int64_t{kUsPerMs});
     return;
   }
@@ -78,7 +79,7 @@ void Timekeeper::log_clock(const membership::Moment& now, bool has_leader) {
   if (std::exchange(is_wall_clock_off_, is_off) == is_off) return;
   if (is_off) {
     context_.log.write(LogLevel::warning,
-                       "cluster: this node's wall clock is {} ms off the cluster time",
+                       "cluster: this node's wall clock is {} ms off the cluster time; check NTP",
                        off_us / int64_t{kUsPerMs});
   } else {
     context_.log.write(LogLevel::notice,

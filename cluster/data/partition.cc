@@ -169,8 +169,9 @@ void Partition::acknowledge() {
   const std::optional<uint64_t> count = replica_.acknowledged();
   if (!count || (acknowledged_ && *count <= *acknowledged_)) return;
   acknowledged_ = count;
-  context_.debug_log(LogTopic::replication, "partition {}: the log here has all up to change {}",
-                     raw(index_), *count);
+  context_.debug_log(LogTopic::replication,
+                     "partition {}: this replica has logged all changes up to {}", raw(index_),
+                     *count);
   const Acknowledged own{.where = {.partition = index_, .epoch = entry_.epoch}, .count = *count};
   if (leadership_ == nullptr) return context_.peers().acknowledge(entry_.primary.node, own);
   leadership_->on_acknowledged(context_.self(), *count);

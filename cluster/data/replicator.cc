@@ -391,7 +391,7 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
   at(partition).on_own_change(batch, bytes);
   if (context_.is_debug_logged(LogTopic::replication)) {
     context_.debug_log(LogTopic::replication,
-                       "partition {}: change {} was made, {} bytes in epoch {}: {}", raw(partition),
+                       "partition {}: wrote change {}, {} bytes in epoch {}: {}", raw(partition),
                        at(partition).replica().state().position.count, bytes.size(),
                        raw(at(partition).entry().epoch), format_keys(batch));
   }

@@ -51,7 +51,7 @@ class Parser {
       : words_(words), resolve_(resolve), self_(self) {}
 
   Result<FaultCommand> run() {
-    if (words_.empty()) return wrong("FAULT needs a word that says what to do");
+    if (words_.empty()) return wrong("FAULT needs a subcommand. Try FAULT HELP.");
     const std::string_view name = next();
     bool known = false;
     for (const auto& [word, kind] : kKinds) {
@@ -97,7 +97,7 @@ class Parser {
   Status milliseconds(uint64_t& out) {
     const auto value = words_.empty() ? std::nullopt : parse_uint64(next_without("ms"));
     if (!value || *value > kDelayMaxMs) {
-      return wrong(fmt::format("a delay is given in milliseconds, 0 to {}", kDelayMaxMs));
+      return wrong(fmt::format("the delay must be 0 to {} milliseconds", kDelayMaxMs));
     }
     out = *value;
     return ok();
@@ -105,8 +105,7 @@ class Parser {
 
   Status percent() {
     const auto value = words_.empty() ? std::nullopt : parse_double(next_without("%"));
-    if (!value || !(*value >= 0 && *value <= 100))
-      return wrong("a share is given as 0 to 100 percent");
+    if (!value || !(*value >= 0 && *value <= 100)) return wrong("the percentage must be 0 to 100");
     command_.share = Share{static_cast<uint32_t>(std::lround(*value * kWhole / 100))};
     return ok();
   }
@@ -114,14 +113,15 @@ class Parser {
   Status nodes() {
     const bool is_partition = command_.kind == Kind::partition;
     if (words_.empty()) {
-      return is_partition ? Status(wrong("a partition needs nodes to be cut off from")) : ok();
+      return is_partition ? Status(wrong("a network partition needs the nodes to disconnect from"))
+                          : ok();
     }
     if (const auto way = way_of(words_.front())) {
       command_.way = *way;
       static_cast<void>(next());
-      if (words_.empty()) return wrong("WITH, TO and FROM are followed by nodes or ALL");
+      if (words_.empty()) return wrong("WITH, TO and FROM must be followed by nodes or ALL");
     } else if (!is_partition && !is_all(words_.front())) {
-      return wrong("nodes follow WITH, TO or FROM");
+      return wrong("put WITH, TO or FROM before the nodes");
     }
     if (words_.size() == 1 && is_all(words_.front())) {
       static_cast<void>(next());
@@ -131,12 +131,10 @@ class Parser {
       const std::string_view word = next();
       if (is_all(word)) return wrong("ALL already means every node: don't name others");
       const auto node = resolve_(word);
-      if (!node) return wrong(fmt::format("no node is called {}", quote_for_display(word)));
+      if (!node) return wrong(fmt::format("unknown node {}", quote_for_display(word)));
       if (*node == self_) {
-        return wrong(
-            fmt::format("{} is this node itself, which has no link to itself: name the "
-                        "others",
-                        quote_for_display(word)));
+        return wrong(fmt::format("{} is this node, which has no link to itself: name other nodes",
+                                 quote_for_display(word)));
       }
       command_.nodes.push_back(*node);
     }

@@ -354,7 +354,7 @@ void Replication::hand_over() {
   const uint64_t now_us = parts_.env.clock.monotonic_ns() / kNsPerUs;
   if (is_disk_failing_ && now_us >= well_from_us_) {
     is_disk_failing_ = false;
-    parts_.log.write(LogLevel::notice, "the disk has recovered: this node leads partitions again");
+    parts_.log.write(LogLevel::notice, "the disk has recovered: this node can be a primary again");
   }
   primary_transfers_->give_all(is_leaving_ || is_disk_failing_);
   primary_transfers_->check(*replicator_, now_us);
@@ -385,7 +385,7 @@ void Replication::note_disk(bool is_well) {
   has_events_ = true;
   parts_.log.write(
       LogLevel::warning,
-      "the disk takes no writes: transferring this node's partitions to healthy replicas");
+      "writes to the disk are failing: transferring this node's partitions to healthy replicas");
 }
 
 void Replication::run() {

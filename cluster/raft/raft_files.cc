@@ -46,9 +46,9 @@ Error damaged(const std::string& path, uint64_t offset, std::string_view what) {
 }
 
 Error too_new(const std::string& path, uint64_t version) {
-  return {Errc::unsupported, fmt::format("{}: written by a later version (format {}, this one "
-                                         "knows {})",
-                                         path, version, kFormatVersion)};
+  return {Errc::unsupported,
+          fmt::format("{}: written by a later version (format {}; this version supports {})", path,
+                      version, kFormatVersion)};
 }
 
 }  // namespace
@@ -102,12 +102,13 @@ class LogDecoder {
     while (at_ < bytes_.size()) {
       const FrameState state = read_frame(bytes_.substr(at_), LogPosition{at_}, frame);
       if (state != FrameState::good) break;
-      if (!take_entries(frame)) return damaged(path_, at_, "the entries in it are not valid");
+      if (!take_entries(frame)) return damaged(path_, at_, "it contains invalid entries");
       at_ += frame.size();
     }
-    if (at_ < named_size_) return damaged(path_, at_, "a part that was fsynced can't be read");
+    if (at_ < named_size_) return damaged(path_, at_, "an fsynced record can't be read");
     if (is_followed_by_later_frame())
-      return damaged(path_, at_, "a part that was fsynced, as a later one says, can't be read");
+      return damaged(path_, at_,
+                     "a record can't be read, although a later record shows that it was fsynced");
     content_.torn_bytes = bytes_.size() - at_;
     return std::move(content_);
   }
@@ -119,19 +120,18 @@ class LogDecoder {
     if (!bytes_.starts_with(kLogMagic) ||
         read_frame(bytes_.substr(at_), LogPosition{at_}, frame) != FrameState::good ||
         frame.type != FrameType::raft_log_head) {
-      return damaged(path_, 0, "the beginning of the file can't be read");
+      return damaged(path_, 0, "the file header can't be read");
     }
     VarintReader reader(frame.payload);
     uint64_t version = 0;
     uint64_t index = 0;
     uint64_t term = 0;
-    if (!reader.read({&version}))
-      return damaged(path_, at_, "the beginning of the file can't be read");
+    if (!reader.read({&version})) return damaged(path_, at_, "the file header can't be read");
     if (version > kFormatVersion) return too_new(path_, version);
     std::string_view size;
     if (!reader.read({&index, &term}) || !reader.read_bytes(sizeof named_size_, size) ||
         reader.left() > 0) {
-      return damaged(path_, at_, "the beginning of the file can't be read");
+      return damaged(path_, at_, "the file header can't be read");
     }
     for (size_t i = size.size(); i > 0; --i) {
       named_size_ = named_size_ << 8 | static_cast<uint8_t>(size[i - 1]);
@@ -253,19 +253,19 @@ Result<SnapshotPtr> decode_snapshot(std::string_view bytes, const std::string& p
   if (!bytes.starts_with(kSnapshotMagic) ||
       read_frame(bytes.substr(at), LogPosition{at}, frame) != FrameState::good ||
       frame.type != FrameType::raft_snapshot_head) {
-    return damaged(path, 0, "the beginning of the file can't be read");
+    return damaged(path, 0, "the file header can't be read");
   }
   const std::optional<uint64_t> version = decode_snapshot_head(frame.payload, *snapshot, data_size);
-  if (!version) return damaged(path, at, "the beginning of the file can't be read");
+  if (!version) return damaged(path, at, "the file header can't be read");
   if (*version > kFormatVersion) return too_new(path, *version);
   for (at += frame.size(); at < bytes.size(); at += frame.size()) {
     if (read_frame(bytes.substr(at), LogPosition{at}, frame) != FrameState::good ||
         frame.type != FrameType::raft_snapshot_data) {
-      return damaged(path, at, "this part can't be read");
+      return damaged(path, at, "this record can't be read");
     }
     snapshot->data += frame.payload;
   }
-  if (snapshot->data.size() != data_size) return damaged(path, at, "the file ends before its data");
+  if (snapshot->data.size() != data_size) return damaged(path, at, "the file is truncated");
   return SnapshotPtr(std::move(snapshot));
 }
 
@@ -284,7 +284,7 @@ Result<std::string> read_file(Disk& disk, const std::string& path) {
   const Result<size_t> read = (*file)->read_at(0, bytes);
   if (!read) return read.error();
   if (*read != bytes.size())
-    return Error{Errc::io, path + ": the file has become shorter while it was read"};
+    return Error{Errc::io, path + ": the file was truncated while it was being read"};
   return bytes;
 }
 
@@ -377,7 +377,8 @@ Result<std::optional<StoredState>> read_state(Disk& disk, const std::string& dir
   if (!hard_state && hard_state.error().code == Errc::not_found) {
     // The first start writes an empty log before it.
     if (state.snapshot != nullptr || (bytes && *bytes != encode_log({}, {})))
-      return inconsistent(state_path, "it is missing, though the log or the snapshot is there");
+      return inconsistent(state_path,
+                          "the file is missing, although the Raft log or snapshot exists");
     return std::optional<StoredState>();
   }
   if (!hard_state) return hard_state.error();

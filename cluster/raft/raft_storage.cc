@@ -66,8 +66,7 @@ struct RaftStorage::Job {
     Result<std::string> kept = read_file(disk, directory + "/" + std::string(kLogName));
     if (!kept) return kept.error();
     if (kept->size() < log->end)
-      return Error{Errc::corrupt,
-                   "the log of the cluster's map has become shorter than what was written to it"};
+      return Error{Errc::corrupt, "the Raft log file was truncated while in use"};
     kept->resize(log->end);
     return restart(disk, *kept + bytes);
   }
@@ -85,8 +84,7 @@ struct RaftStorage::Job {
   }
 
   [[nodiscard]] static Error too_long() {
-    return {Errc::limit_exceeded,
-            "the log of the cluster's map is too long: no snapshot was taken"};
+    return {Errc::limit_exceeded, "the Raft log is too long: it has not been compacted"};
   }
 
   [[nodiscard]] Status restart(Disk& disk, const std::string& bytes) const {

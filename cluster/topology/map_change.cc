@@ -113,14 +113,13 @@ class Applier {
 };
 
 Outcome Applier::apply(const FoundCluster& change) {
-  if (map_.is_founded()) return refuse(Refusal::already_founded, "the cluster is founded already");
+  if (map_.is_founded()) return refuse(Refusal::already_founded, "the cluster already exists");
   const bool is_valid = is_id(change.id) && is_name(change.name) &&
                         is_partition_count(change.partitions) && change.replication_factor > 0 &&
                         change.replication_factor <= kReplicationFactorMax &&
                         is_newcomer(change.founder);
   if (!is_valid)
-    return refuse(Refusal::invalid,
-                  "a name, an address or a number of the cluster to found is not valid");
+    return refuse(Refusal::invalid, "the new cluster has an invalid name, address or number");
   map_.name = change.name;
   map_.id = change.id;
   map_.hash_seed = change.hash_seed;
@@ -146,8 +145,8 @@ Outcome Applier::apply(const AddMember& change) {
   const Member* holder = map_.find_name(newcomer.name);
   if (holder != nullptr && holder->state != MemberState::down) {
     return refuse(Refusal::name_taken,
-                  fmt::format("{} is another node, number {}, which is not down", newcomer.name,
-                              raw(holder->number)));
+                  fmt::format("the node-id {} is already used by node {}, which is not down",
+                              newcomer.name, raw(holder->number)));
   }
   if (raw(map_.next_number) > kNodeNumberMax) {
     return refuse(Refusal::no_number, "all node numbers have been used");
@@ -161,10 +160,11 @@ Outcome Applier::apply(const ChangeState& change) {
   if (!found) return found.error();
   Member& member = **found;
   if (member.state != change.from || change.incarnation < member.incarnation) {
-    return refuse(Refusal::late, fmt::format("node {} is in another state", raw(member.number)));
+    return refuse(Refusal::late, fmt::format("the state of node {} has changed in the meantime",
+                                             raw(member.number)));
   }
   if (!is_transition(change.from, change.to)) {
-    return refuse(Refusal::transition, "a member can't change from its state to this one");
+    return refuse(Refusal::transition, "this state transition is not allowed for a member");
   }
   member.state = as_it_stands(change.to, member.departs);
   member.incarnation = change.incarnation;
@@ -187,10 +187,10 @@ Outcome Applier::apply(const AnnounceBoot& change) {
   Member* member = map_.find(change.number);
   if (member == nullptr) return refuse(Refusal::unknown_member, "no such member");
   if (!is_program(change.program))
-    return refuse(Refusal::invalid, "the version of the program is not valid");
+    return refuse(Refusal::invalid, "the node's version is not valid");
   if (change.boot < member->boot) {
     return refuse(Refusal::late,
-                  fmt::format("node {} has started again since", raw(change.number)));
+                  fmt::format("node {} has restarted in the meantime", raw(change.number)));
   }
   if (change.boot == member->boot) return Applied{.number = change.number, .refused = {}};
   begin_life(*member, change.boot);
@@ -209,10 +209,10 @@ Outcome Applier::apply(const SetDeparting& change) {
     return !other.departs && other.number != member.number;
   };
   if (change.departs && std::ranges::none_of(map_.members, stays)) {
-    return refuse(Refusal::still_needed, "no other member stays");
+    return refuse(Refusal::still_needed, "no other member would remain");
   }
   if (!change.departs && !is_name(member.name)) {
-    return refuse(Refusal::name_taken, "its name has passed to another node");
+    return refuse(Refusal::name_taken, "another node now has its name");
   }
   if (member.state == MemberState::leaving) member.state = MemberState::up;
   member.departs = change.departs;
@@ -237,7 +237,7 @@ Outcome Applier::apply(const RemoveMember& change) {
 
 Outcome Applier::apply(const SetSetting& change) {
   if (!is_name(change.name) || (change.value && change.value->size() > kSettingValueMax)) {
-    return refuse(Refusal::invalid, "not a setting");
+    return refuse(Refusal::invalid, "invalid setting");
   }
   std::vector<Setting>& settings = map_.settings;
   const auto at = std::ranges::lower_bound(settings, change.name, {}, &Setting::name);
@@ -262,13 +262,13 @@ Outcome Applier::apply(const ReplaceSetting& change) {
 Outcome Applier::apply(const GuardedSetting& change) {
   const std::string* const present = map_.find_setting(change.guard);
   const bool is_as_seen = present == nullptr ? !change.seen : change.seen == *present;
-  if (!is_as_seen) return refuse(Refusal::late, "the setting has changed since");
+  if (!is_as_seen) return refuse(Refusal::late, "the setting has changed in the meantime");
   return apply(SetSetting{.name = change.name, .value = change.value});
 }
 
 Outcome Applier::apply(const SetReplicationFactor& change) {
   if (change.wanted == 0 || change.wanted > kReplicationFactorMax) {
-    return refuse(Refusal::invalid, "not a replication factor");
+    return refuse(Refusal::invalid, "invalid replication factor");
   }
   map_.replication_wanted = change.wanted;
   return Applied{};
@@ -276,17 +276,17 @@ Outcome Applier::apply(const SetReplicationFactor& change) {
 
 Outcome Applier::apply(const SetReplicationInForce& change) {
   if (change.from != map_.replication_in_force) {
-    return refuse(Refusal::late, "another replication factor is in force");
+    return refuse(Refusal::late, "the replication factor has changed in the meantime");
   }
   if (change.to == 0 || change.to > kReplicationFactorMax) {
-    return refuse(Refusal::invalid, "not a replication factor");
+    return refuse(Refusal::invalid, "invalid replication factor");
   }
   const auto has_fewer = [&change](const Partition& partition) {
     return partition.replicas.size() < change.to ||
            (partition.is_moving() && partition.future.size() < change.to);
   };
   if (std::ranges::any_of(map_.partitions, has_fewer)) {
-    return refuse(Refusal::too_few, "a partition has fewer replicas");
+    return refuse(Refusal::too_few, "a partition has too few replicas for this replication factor");
   }
   map_.replication_in_force = change.to;
   return Applied{};
@@ -355,7 +355,8 @@ Result<Member*, Refused> Applier::find_seen(const SeenMember& seen) {
   if (member == nullptr) return refuse(Refusal::unknown_member, "no such member");
   const bool has_changed = member->boot != seen.boot || member->changed > seen.version;
   if (has_changed && !QUORIS_PLANTED("topology: a late change is applied")) {
-    return refuse(Refusal::late, fmt::format("node {} has changed since", raw(seen.number)));
+    return refuse(Refusal::late,
+                  fmt::format("node {} has changed in the meantime", raw(seen.number)));
   }
   return member;
 }
@@ -389,7 +390,7 @@ Outcome Applier::admit_again(Member& member, const Newcomer& newcomer) {
   }
   if (newcomer.boot < member.boot) {
     return refuse(Refusal::late,
-                  fmt::format("node {} has started again since", raw(member.number)));
+                  fmt::format("node {} has restarted in the meantime", raw(member.number)));
   }
   if (newcomer.boot > member.boot) {
     begin_life(member, newcomer.boot);

@@ -63,7 +63,7 @@ Status check_member(const ClusterMap& map, const Member& member) {
   if (member.boot == BootNumber{0}) return wrong_here("the boot number");
   if (!is_state(member.state)) return wrong_here("the state");
   if (!is_departure_consistent(member)) return wrong_here("the departure");
-  if (!is_program(member.program)) return wrong_here("the version of the program");
+  if (!is_program(member.program)) return wrong_here("the version");
   if (member.changed == LogIndex{0} || member.changed > map.version) return wrong_here("the age");
   return ok();
 }
@@ -87,11 +87,12 @@ Status check_members(const ClusterMap& map) {
 }
 
 Status check_node_set(const ClusterMap& map, const std::vector<NodeNumber>& nodes) {
-  if (nodes.size() < map.replication_in_force) return wrong("fewer than the replication factor");
+  if (nodes.size() < map.replication_in_force)
+    return wrong("a partition has fewer replicas than the replication factor");
   if (nodes.size() > kReplicationFactorMax) return wrong("too many replicas");
   if (!is_node_set(nodes)) return wrong("replicas aren't sorted");
   const auto is_member = [&map](NodeNumber node) { return map.find(node) != nullptr; };
-  if (!std::ranges::all_of(nodes, is_member)) return wrong("a replica is no member");
+  if (!std::ranges::all_of(nodes, is_member)) return wrong("a replica is not a member");
   return ok();
 }
 
@@ -99,12 +100,13 @@ Status check_since(const Partition& partition) {
   std::vector<NodeNumber> all;
   std::ranges::set_union(partition.replicas, partition.future, std::back_inserter(all));
   if (!std::ranges::equal(partition.since, all, {}, &Since::node)) {
-    return wrong("since covers others than the replicas");
+    return wrong("the replicas' start epochs don't match the replicas");
   }
   const auto is_possible = [&partition](const Since& since) {
     return since.epoch > Epoch{0} && since.epoch <= partition.epoch;
   };
-  if (!std::ranges::all_of(partition.since, is_possible)) return wrong("since after the epoch");
+  if (!std::ranges::all_of(partition.since, is_possible))
+    return wrong("a replica's start epoch is after the partition's epoch");
   return ok();
 }
 
@@ -113,13 +115,15 @@ Status check_partition(const ClusterMap& map, const Partition& partition) {
   if (Status sound = check_node_set(map, partition.replicas); !sound) return sound;
   if (partition.is_moving()) {
     if (Status sound = check_node_set(map, partition.future); !sound) return sound;
-    if (partition.future == partition.replicas) return wrong("a move to where it is");
+    if (partition.future == partition.replicas)
+      return wrong("a partition is moving to its current replicas");
   }
   const Primary& primary = partition.primary;
   if (!contains(partition.replicas, primary.node) && !contains(partition.future, primary.node)) {
-    return wrong("the primary is no replica");
+    return wrong("the primary is not a replica");
   }
-  if (primary.boot != map.find(primary.node)->boot) return wrong("a primary of an earlier life");
+  if (primary.boot != map.find(primary.node)->boot)
+    return wrong("a primary is from an earlier boot");
   return check_since(partition);
 }
 
@@ -137,7 +141,7 @@ Status check_settings(const ClusterMap& map) {
 Status check_unfounded(const ClusterMap& map) {
   ClusterMap expected;
   expected.version = map.version;
-  if (map != expected) return wrong("something stands in it before it was founded");
+  if (map != expected) return wrong("the map has content, but no cluster was created");
   return ok();
 }
 
@@ -147,8 +151,8 @@ Status check_head(const ClusterMap& map) {
   };
   if (!is_id(map.id)) return wrong("the cluster's id");
   if (!is_name(map.name)) return wrong("the cluster's name");
-  if (!is_factor(map.replication_wanted)) return wrong("the replication factor wanted");
-  if (!is_factor(map.replication_in_force)) return wrong("the replication factor in force");
+  if (!is_factor(map.replication_wanted)) return wrong("the target replication factor");
+  if (!is_factor(map.replication_in_force)) return wrong("the current replication factor");
   if (raw(map.next_number) > kNodeNumberMax + 1) return wrong("the next number");
   if (map.members.empty()) return wrong("no members");
   if (!is_partition_count(static_cast<uint32_t>(map.partitions.size()))) {
@@ -161,11 +165,12 @@ Status check_head(const ClusterMap& map) {
 Status check_member_succession(const Member& before, const Member& after) {
   const uint16_t number = raw(before.number);
   if (before.identity != after.identity) {
-    return wrong(fmt::format("number {} was given to another", number));
+    return wrong(fmt::format("number {} was given to another node", number));
   }
-  if (after.boot < before.boot) return wrong(fmt::format("a boot of {} went back", number));
+  if (after.boot < before.boot)
+    return wrong(fmt::format("the boot number of {} decreased", number));
   if (after.boot == before.boot && after.incarnation < before.incarnation) {
-    return wrong(fmt::format("an incarnation of {} went back", number));
+    return wrong(fmt::format("the incarnation of {} decreased", number));
   }
   if (after.changed < before.changed) return wrong(fmt::format("{} became older", number));
   if (after.changed == before.changed && before != after) {
@@ -175,14 +180,15 @@ Status check_member_succession(const Member& before, const Member& after) {
 }
 
 Status check_partition_succession(const Partition& before, const Partition& after) {
-  if (after.epoch < before.epoch) return wrong("an epoch went back");
+  if (after.epoch < before.epoch) return wrong("an epoch decreased");
   if (after.epoch == before.epoch && before != after) {
     return wrong("a partition changed without a new epoch");
   }
   for (const Since& since : after.since) {
     const auto earlier = std::ranges::find(before.since, since.node, &Since::node);
     const bool stayed = earlier != before.since.end() && earlier->epoch == since.epoch;
-    if (!stayed && since.epoch <= before.epoch) return wrong("a newcomer since before it came");
+    if (!stayed && since.epoch <= before.epoch)
+      return wrong("a new replica's start epoch is before it was added");
   }
   return ok();
 }
@@ -229,13 +235,14 @@ Status check(const ClusterMap& map) {
 }
 
 Status check_succession(const ClusterMap& before, const ClusterMap& after) {
-  if (after.version < before.version) return wrong("the version went back");
+  if (after.version < before.version) return wrong("the version decreased");
   if (!before.is_founded()) return ok();
   if (before.id != after.id || before.name != after.name || before.hash_seed != after.hash_seed) {
-    return wrong("another cluster's");
+    return wrong("the map belongs to another cluster");
   }
-  if (after.version == before.version && before != after) return wrong("two with one version");
-  if (after.next_number < before.next_number) return wrong("numbers went back");
+  if (after.version == before.version && before != after)
+    return wrong("two different maps have the same version");
+  if (after.next_number < before.next_number) return wrong("the next node number decreased");
   for (const Member& member : after.members) {
     if (const Member* earlier = before.find(member.number); earlier != nullptr) {
       if (Status sound = check_member_succession(*earlier, member); !sound) return sound;

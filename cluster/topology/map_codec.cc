@@ -31,7 +31,7 @@ std::string encode_map(const ClusterMap& map) {
 
 Result<ClusterMap> decode_map(std::string_view bytes) {
   if (bytes.size() > kMapBytesMax) return Error{Errc::limit_exceeded, "cluster map: too large"};
-  if (bytes.size() <= kSealSize) return Error{Errc::corrupt, "cluster map: cut short"};
+  if (bytes.size() <= kSealSize) return Error{Errc::corrupt, "cluster map: truncated"};
   const std::string_view body = bytes.substr(0, bytes.size() - kSealSize);
   uint64_t seal = 0;
   for (size_t i = bytes.size(); i-- > body.size();) {
@@ -39,10 +39,10 @@ Result<ClusterMap> decode_map(std::string_view bytes) {
   }
   if (seal != seal_of(body)) return Error{Errc::corrupt, "cluster map: wrong checksum"};
   if (static_cast<uint8_t>(body[0]) != kMapFormat) {
-    return Error{Errc::unsupported, "cluster map: a format of another version of Quoris"};
+    return Error{Errc::unsupported, "cluster map: written by an incompatible version of Quoris"};
   }
   std::optional<ClusterMap> map = decode_fields<ClusterMap>(body.substr(1));
-  if (!map) return Error{Errc::corrupt, "cluster map: not one"};
+  if (!map) return Error{Errc::corrupt, "cluster map: invalid format"};
   if (const Status sound = check(*map); !sound) return sound.error();
   return *std::move(map);
 }

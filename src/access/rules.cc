@@ -23,12 +23,12 @@ std::string_view to_string(RuleProblem problem) {
     case RuleProblem::argument_of_subcommand:
       return "Allowing first-arg of a subcommand is not supported";
     case RuleProblem::not_a_rate:
-      return "A rate is a number of requests per second, 2147483647 at most; 0 is no limit";
+      return "The rate must be 0 (no limit) to 2147483647 requests per second";
     case RuleProblem::not_a_level:
-      return "Use any, one, quorum, all or strong, read:LEVEL,write:LEVEL, or default for what the "
-             "setting 'consistency' says";
+      return "Use any, one, quorum, all or strong, read:LEVEL,write:LEVEL, or default to follow "
+             "the setting 'consistency'";
     case RuleProblem::not_an_order:
-      return "Use yes, no, or default for what the setting 'strict-order' says";
+      return "Use yes, no, or default to follow the setting 'strict-order'";
     case RuleProblem::limits_databases:
       return "Limiting a user to some databases is not supported. Remove the rule to allow all "
              "databases, or limit the user by key patterns";

@@ -176,7 +176,7 @@ std::vector<std::string> words_of(const User& user) {
 Result<User, std::string> user_of_line(std::string_view line, const RuleContext& context) {
   auto users = read_users(line, "line", context);
   if (!users) return users.error();
-  if (users->size() != 1) return std::string("not one user");
+  if (users->size() != 1) return std::string("expected exactly one user");
   return std::move(users->front());
 }
 

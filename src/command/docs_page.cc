@@ -79,10 +79,8 @@ void append_row(const Command& command, CommandGroup group, std::string& page) {
 
 std::string commands_markdown(const CommandTable& table) {
   std::string page =
-      "# Commands\n"
-      "\n"
-      "Made from the command table (the files `*_rows.cc` below `src`); do not edit.\n"
-      "\n"
+      "# Commands\n\n"
+      "Generated from the command table (the files `*_rows.cc` below `src`); do not edit.\n\n"
       "*Since* is the release of Redis that brought the command, or of Quoris (0.x) for its own\n"
       "commands. *In a cluster* says where a command runs: on *this node*, the one that was "
       "asked;\n"

@@ -57,11 +57,12 @@ inline constexpr std::string_view kNotAFunction = "ERR given type is not a funct
 inline constexpr std::string_view kBadFunctionPayload =
     "ERR failed loading the given functions payload";
 inline constexpr std::string_view kFunctionsTooLarge =
-    "ERR nothing was changed: the libraries of a cluster may take 512 KiB together";
+    "ERR nothing was changed: a cluster's function libraries are limited to 512 KiB in total";
 inline constexpr std::string_view kFunctionsNotInMulti =
-    "ERR the cluster's map has the functions: not inside MULTI";
+    "ERR functions are stored in the cluster map, and can't be changed inside MULTI";
 inline constexpr std::string_view kFunctionsChanged =
-    "ERR another client has changed the functions at the same time: FUNCTION LIST shows what holds";
+    "ERR another client has changed the functions at the same time: check the result with FUNCTION "
+    "LIST";
 inline constexpr std::string_view kScriptHasWritten =
     "UNKILLABLE Sorry the script already executed write commands against the dataset. You can "
     "either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE "
@@ -82,7 +83,7 @@ inline constexpr std::string_view kDebugInPipeline =
 inline constexpr std::string_view kNoDebugBySha1 =
     "ERR Please use EVAL instead of EVALSHA for debugging";
 inline constexpr std::string_view kNoDebugHere =
-    "ERR scripts can't be debugged over this connection: use one that speaks Redis's protocol";
+    "ERR scripts can't be debugged over this connection: use a RESP connection";
 inline constexpr std::string_view kNoDebugOverTls =
     "ERR scripts can't be debugged over TLS: use a connection without it";
 inline constexpr std::string_view kNoDebugInPipeline =
@@ -95,7 +96,7 @@ inline constexpr std::string_view kNoDebugInMulti = "ERR scripts can't be debugg
 }
 
 inline constexpr std::string_view kNoDebugNow =
-    "ERR this node can't run the script by itself at the moment: try again";
+    "ERR this node can't run the script locally at the moment: try again";
 
 // Connections and transactions.
 inline constexpr std::string_view kWrongPass =
@@ -126,10 +127,10 @@ inline constexpr std::string_view kTransactionTooLarge =
     "ERR transaction is larger than client-query-buffer-limit";
 inline constexpr std::string_view kLoading = "LOADING Redis is loading the dataset in memory";
 inline constexpr std::string_view kCopyingSource =
-    "LOADING a full copy of the REPLICAOF source is in progress";
+    "LOADING a full sync from the REPLICAOF source is in progress";
 inline constexpr std::string_view kLinkEndUncertain =
-    "UNCERTAIN the link is ended, but some partitions have not confirmed it: send REPLICAOF NO ONE "
-    "again before you write";
+    "UNCERTAIN replication has stopped, but some partitions have not confirmed it: send REPLICAOF "
+    "NO ONE again before you write";
 inline constexpr std::string_view kLinkGapReply =
     "-TRYAGAIN an earlier command of the source has not been applied\r\n";
 inline constexpr std::string_view kLinkMustSplit =
@@ -137,7 +138,7 @@ inline constexpr std::string_view kLinkMustSplit =
 inline constexpr std::string_view kLinkFencedReply =
     "-TRYAGAIN the primary does not accept this link to the source\r\n";
 inline constexpr std::string_view kNewcomer =
-    "LOADING this node waits to be let into its cluster: see NODES and CLUSTER JOIN";
+    "LOADING this node is waiting to join its cluster: see NODES and CLUSTER JOIN";
 inline constexpr std::string_view kForming =
     "LOADING the cluster is forming: see NODES and the setting bootstrap-expect";
 inline constexpr std::string_view kTooFewReplicas = "NOREPLICAS Not enough good replicas to write.";
@@ -170,9 +171,9 @@ inline constexpr std::string_view kNoSaveBesideRewrite =
 inline constexpr std::string_view kReadOnlyReplica =
     "READONLY You can't write against a read only replica.";
 inline constexpr std::string_view kNoReplicas =
-    "ERR a redis-server can't follow this one: snapshots are sent, and no changes";
+    "ERR replicating from Quoris is not supported: it sends snapshots, but no stream of changes";
 inline constexpr std::string_view kNeedsEof =
-    "ERR the snapshot's length isn't known: say REPLCONF capa eof first";
+    "ERR the snapshot's length isn't known in advance: send REPLCONF capa eof first";
 inline constexpr std::string_view kMigrateKeys =
     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string";
 inline constexpr std::string_view kMigrateAlone = "ERR MIGRATE can't run within a transaction";
@@ -250,7 +251,7 @@ inline constexpr std::string_view kCorruptHyperLogLog = "INVALIDOBJ Corrupted HL
 inline constexpr std::string_view kNoSuchHyperLogLog = "ERR The specified key does not exist";
 inline constexpr std::string_view kNotSparse = "ERR HLL encoding is not sparse";
 inline constexpr std::string_view kHyperLogLogTestFailed =
-    "ERR HyperLogLogs count wrongly on this machine";
+    "ERR the HyperLogLog self-test has failed on this machine";
 
 // Places.
 inline constexpr std::string_view kBadGeoUnit =
@@ -534,24 +535,26 @@ inline constexpr std::string_view kNoCluster = "ERR This instance has cluster su
 inline constexpr std::string_view kInvalidSlot = "ERR Invalid slot";
 inline constexpr std::string_view kInvalidSlotOrCount = "ERR Invalid slot or number of keys";
 inline constexpr std::string_view kNotLetIn =
-    "ERR this node is in no cluster yet: CLUSTER JOIN host:port names a member to ask";
+    "ERR this node has not joined a cluster yet: use CLUSTER JOIN host:port";
 inline constexpr std::string_view kJoinWhom =
-    "ERR this node is in no cluster yet: CLUSTER JOIN needs the host and cluster port of a member";
-inline constexpr std::string_view kBadClusterPort = "ERR a port is a number from 1 to 65535";
+    "ERR this node has not joined a cluster yet: CLUSTER JOIN needs the host and cluster port of a "
+    "member";
+inline constexpr std::string_view kBadClusterPort = "ERR the port must be a number from 1 to 65535";
 inline constexpr std::string_view kLastNodeStays =
-    "ERR the only node that stays can't leave: it holds all data";
+    "ERR the last remaining node can't leave: it holds all data";
 inline constexpr std::string_view kNoManualFailover =
-    "ERR slots change their primaries by themselves: CLUSTER FAILOVER [node] hands Raft's "
-    "leadership over, without FORCE or TAKEOVER";
-inline constexpr std::string_view kNoLeader = "ERR no leader is known: nobody can hand over";
-inline constexpr std::string_view kLeadsAlready = "ERR this node leads already";
+    "ERR primaries fail over automatically: CLUSTER FAILOVER [node] transfers Raft leadership, and "
+    "takes neither FORCE nor TAKEOVER";
+inline constexpr std::string_view kNoLeader =
+    "ERR there is no known Raft leader to transfer leadership from";
+inline constexpr std::string_view kLeadsAlready = "ERR this node is already the Raft leader";
 inline constexpr std::string_view kNoRing =
-    "ERR this node runs alone or is not let in yet: there is no ring";
+    "ERR this node is standalone or has not joined a cluster yet: there is no ring";
 inline constexpr std::string_view kFaultNotAllowed =
     "ERR FAULT command not allowed: start the node with enable-fault-command yes, or local to "
-    "allow it to clients of this machine only";
+    "allow only local clients";
 inline constexpr std::string_view kNoLinks =
-    "ERR this node runs alone: there are no links to disturb";
+    "ERR this node is standalone: it has no cluster links to inject faults into";
 inline constexpr std::string_view kNothingToCorrupt =
     "ERR the key does not exist on this node. RING KEY shows the nodes that hold its partition";
 
@@ -583,22 +586,22 @@ inline constexpr std::string_view kSlotFilterTwice =
 inline constexpr std::string_view kPatternElsewhere =
     "CROSSSLOT BY and GET of SORT need a hash tag of the sorted key before their '*'";
 inline constexpr std::string_view kNotKnownThere =
-    "ERR the node that has these keys does not know this command: it has another version";
+    "ERR the primary of these keys runs another version, which does not support this command";
 
 [[nodiscard]] inline std::string moved(unsigned slot, std::string_view address) {
   return "MOVED " + std::to_string(slot) + ' ' + std::string(address);
 }
 
 inline constexpr std::string_view kClusterCutOff =
-    "CLUSTERDOWN nothing was done: this node hears no majority of its cluster";
+    "CLUSTERDOWN nothing was done: this node cannot reach a majority of the cluster";
 
 // Whole replies, with their '-' and line end.
 inline constexpr std::string_view kClusterDown =
     "-CLUSTERDOWN nothing was done: no primary of these keys could be reached in time\r\n";
 inline constexpr std::string_view kDoneInPart =
-    "-UNCERTAIN it was done for some of the keys only: ";
+    "-UNCERTAIN the command was applied to only some of the keys: ";
 inline constexpr std::string_view kCutOffReply =
-    "-UNAVAILABLE nothing was done: this node hears no majority of its cluster\r\n";
+    "-UNAVAILABLE nothing was done: this node cannot reach a majority of the cluster\r\n";
 inline constexpr std::string_view kNoPrimary =
     "-NOPRIMARY nothing was done: no primary of these keys could be reached in time\r\n";
 inline constexpr std::string_view kUncertain =
@@ -618,11 +621,11 @@ inline constexpr std::string_view kDatabasesUnconfirmed =
 // A name, number or id that is no member's.
 [[nodiscard]] inline std::string no_such_node(std::string_view word) {
   return "ERR no node '" + std::string(word.substr(0, 128)) +
-         "': a node is named by its name, number or 40-digit id, see NODES FULL";
+         "': give a node's name, number or 40-digit id, see NODES FULL";
 }
 
 [[nodiscard]] inline std::string is_member_already(std::string_view cluster, unsigned number) {
-  return "ERR this node is a member of cluster '" + std::string(cluster) + "' already, number " +
+  return "ERR this node is already a member of cluster '" + std::string(cluster) + "', as node " +
          std::to_string(number);
 }
 
@@ -636,13 +639,13 @@ inline constexpr std::string_view kDatabasesUnconfirmed =
 
 [[nodiscard]] inline std::string is_not_down_yet(std::string_view node) {
   return "ERR node '" + std::string(node) +
-         "' can't be given up now: this node hears no leader, who would have to declare it down. "
-         "If "
-         "a majority is gone for good, stop this node and run `quoris recover`";
+         "' can't be removed now: this node cannot reach a Raft leader to mark it down. If a "
+         "majority is permanently lost, stop this node and run `quoris recover`";
 }
 
 [[nodiscard]] inline std::string leads_instead(std::string_view node, std::string_view address) {
-  return "ERR this node does not lead: ask '" + std::string(node) + "' at " + std::string(address);
+  return "ERR this node is not the Raft leader: send the command to '" + std::string(node) +
+         "' at " + std::string(address);
 }
 
 // `why`: of the map, of the control. The first two surely did not happen, the third may have.
@@ -655,7 +658,7 @@ inline constexpr std::string_view kDatabasesUnconfirmed =
 }
 
 [[nodiscard]] inline std::string change_uncertain(std::string_view why) {
-  return "UNCERTAIN the change may yet come about: " + std::string(why);
+  return "UNCERTAIN the change may still take effect: " + std::string(why);
 }
 
 // A subcommand of Redis Cluster, and what stands in its place.
@@ -727,11 +730,12 @@ inline constexpr std::string_view kBadPasswordBits =
     "ERR ACL GENPASS argument must be the number of bits for the output password, a positive "
     "number up to 4096";
 inline constexpr std::string_view kUsersNotInMulti =
-    "ERR the cluster's map has the users: not inside MULTI";
+    "ERR users are stored in the cluster map, and can't be changed inside MULTI";
 inline constexpr std::string_view kUsersTooLarge =
-    "ERR nothing was changed: a cluster takes 500 users, and 4 KiB of rules for each";
+    "ERR nothing was changed: a cluster is limited to 500 users, with 4 KiB of rules each";
 inline constexpr std::string_view kUsersChanged =
-    "ERR another client has changed the same user at the same time: ACL GETUSER shows what holds";
+    "ERR another client has changed the same user at the same time: check the result with ACL "
+    "GETUSER";
 
 [[nodiscard]] inline std::string no_command_right(std::string_view command) {
   return "NOPERM this user has no permissions to run the '" + std::string(command) + "' command";
@@ -787,8 +791,8 @@ inline constexpr std::string_view kUsersChanged =
 }
 
 [[nodiscard]] inline std::string no_level_for(std::string_view command) {
-  return "ERR CONSISTENCY runs one command on keys at a level, '" +
-         std::string(command.substr(0, 128)) + "' is none";
+  return "ERR CONSISTENCY needs a command that accesses keys, but '" +
+         std::string(command.substr(0, 128)) + "' does not";
 }
 
 }  // namespace quoris::command::errors

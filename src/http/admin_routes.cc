@@ -41,8 +41,8 @@ Outcome change_cluster(Call& call, std::string_view what, std::string_view membe
     const bool is_empty = json->kind == Json::Kind::object && json->items.empty();
     if (!error.empty() || (!argument && !is_empty)) {
       if (!error.empty()) error += "; ";
-      return error_response(400, "ERR",
-                            error + "the body may have one member, a text: " + std::string(member));
+      return error_response(
+          400, "ERR", error + "the body may have only one field, a string: " + std::string(member));
     }
   }
   return argument ? ask_result({"CLUSTER", what, *argument}) : ask_result({"CLUSTER", what});

@@ -60,15 +60,17 @@ bool is_refused(std::span<const std::string> words) {
 std::optional<Response> take_words(const Json& json, Words& words) {
   const auto refuse = [](std::string_view why) { return error_response(400, "ERR", why); };
   if (json.kind != Json::Kind::array || json.items.empty()) {
-    return refuse("a command is an array of its words: [\"SET\", \"key\", \"value\"]");
+    return refuse(
+        "a command must be an array of its name and arguments: [\"SET\", \"key\", \"value\"]");
   }
   for (const Json& item : json.items) {
     std::optional<std::string> word = bytes_of(item);
-    if (!word) return refuse("words of a command are text, numbers or {\"base64\": \"...\"}");
+    if (!word) return refuse("command arguments must be strings, numbers or {\"base64\": \"...\"}");
     words.push_back(std::move(*word));
   }
   if (!is_refused(words)) return std::nullopt;
-  return refuse(fmt::format("{} needs a connection of the Redis protocol", to_upper(words[0])));
+  return refuse(
+      fmt::format("{} is not available over HTTP: use a Redis connection", to_upper(words[0])));
 }
 
 // True for a well-formed call of a script or function that is allowed to write.

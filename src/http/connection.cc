@@ -95,7 +95,7 @@ void Connection::set_body_bytes(uint64_t bytes) {
   }
   const uint64_t before = std::exchange(body_bytes_, bytes);
   if (before == bytes || port_.count_body(before, bytes)) return;
-  fail(error_response(503, "ERR", "too many bodies at once"));
+  fail(error_response(503, "ERR", "too many request bodies are being received; try again later"));
 }
 
 // --- requests -----------------------------------------------------------------------------------
@@ -116,7 +116,7 @@ void Connection::begin_request() {
   const uint64_t body_max =
       has_json_body(request) ? std::min(kJsonMax, facts.body_max) : facts.body_max;
   if (request.length > body_max) {
-    return refuse(error_response(413, "ERR", "the body is longer than this server takes"));
+    return refuse(error_response(413, "ERR", "the request body is too large"));
   }
   parser_.limit_body(found_.route->is_open ? 0 : body_max);
   if (found_.route->is_open) return begin_body();
@@ -133,7 +133,7 @@ void Connection::begin_body() {
   const std::string_view expected = request.header("expect");
   if (expected.empty() || request.is_old || !request.has_body()) return;
   if (!equals_ignoring_case(expected, "100-continue")) {
-    return refuse(error_response(417, "ERR", "this server knows Expect: 100-continue only"));
+    return refuse(error_response(417, "ERR", "only Expect: 100-continue is supported"));
   }
   ByteChain go_on;
   go_on.append("HTTP/1.1 100 Continue\r\n\r\n");
@@ -165,7 +165,8 @@ void Connection::open_session(std::string_view authorization) {
   const std::optional<Credentials> credentials = credentials_of(
       authorization, [this](std::string_view text) { return port_.is_password_prefix(text); });
   if (!authorization.empty() && !credentials) {
-    return refuse(error_response(401, "NOAUTH", "log in by Basic, or by Bearer name:password"));
+    return refuse(
+        error_response(401, "NOAUTH", "authenticate with Basic, or with Bearer name:password"));
   }
   line_ = std::make_unique<SessionLine>(*stream_, [this] { port_.note_news(id_); });
   port_.count_session(1);
@@ -174,11 +175,11 @@ void Connection::open_session(std::string_view authorization) {
     std::string why;
     line_->take_replies().copy_to(why);
     drop_session();
-    return refuse(why.starts_with("-DENIED")
-                      ? error_response(403, "DENIED",
-                                       "protected mode: without a password only this machine is "
-                                       "served")
-                      : error_response(503, "ERR", "the server takes no more clients"));
+    return refuse(
+        why.starts_with("-DENIED")
+            ? error_response(403, "DENIED",
+                             "protected mode: without a password, only local clients are accepted")
+            : error_response(503, "ERR", "the maximum number of clients is reached"));
   }
   Ask hello;
   if (credentials) {
@@ -228,8 +229,8 @@ void Connection::hear() {
   if (step_ == Step::request && parser_.is_idle()) return close();
   if (step_ == Step::answer) {
     return fail(error_response(504, "UNCERTAIN",
-                               "the server has closed this client's session before it answered: "
-                               "what was asked may have been done"));
+                               "the server closed this client's session before it answered: the "
+                               "request may have been executed"));
   }
   fail(error_response(503, "ERR", "the server has closed this client's session"));
 }
@@ -255,9 +256,10 @@ void Connection::conclude() {
     if (answer.kind != resp::Value::Kind::error) return begin_body();
     step_ = Step::request;
     drop_session();
-    return refuse(answer.text.starts_with("NOAUTH")
-                      ? error_response(401, "NOAUTH", "log in by Basic, or by Bearer name:password")
-                      : error_response(answer.text));
+    return refuse(
+        answer.text.starts_with("NOAUTH")
+            ? error_response(401, "NOAUTH", "authenticate with Basic, or with Bearer name:password")
+            : error_response(answer.text));
   }
   const Ask asked = std::exchange(ask_, {});
   is_session_spent_ = asked.is_free;
@@ -388,8 +390,7 @@ bool Connection::look(uint64_t now_ms) {
     case Step::login:
     case Step::answer:
       if (waited_ms > kAnswerMs && !reader_.has_backlog()) {
-        fail(error_response(504, "TIMEOUT",
-                            "no answer within a minute: what was asked is given up"));
+        fail(error_response(504, "TIMEOUT", "the request timed out after a minute"));
       }
       return true;
     case Step::events:

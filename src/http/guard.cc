@@ -43,12 +43,12 @@ std::optional<Response> refusal_of(const Request& request, bool is_by_trust) {
   const std::string_view host = request.header("host");
   if (is_of_another_site(request)) {
     return forbid(
-        "requests of another site's pages are refused; a proxy on the way has to hand on the "
-        "browser's Host");
+        "cross-origin requests are refused; a reverse proxy must forward the browser's Host "
+        "header");
   }
   if (is_by_trust && !is_unmistakable(host)) {
     return forbid(
-        "in protected mode, without a password, call this server by its address or localhost");
+        "in protected mode without a password, the Host header must be an IP address or localhost");
   }
   if (request.method == "POST" && !has_json_body(request)) {
     return error_response(415, "ERR", "send this with Content-Type: application/json");

@@ -73,7 +73,7 @@ class TreeBuilder {
   // The addresses of open values hold: nothing is put beside them until they are closed.
   bool open(Json::Kind kind) {
     if (open_.size() == Json::kDepthMax) {
-      error_ = "the JSON of the body is nested too deep";
+      error_ = "the JSON of the body is nested too deeply";
       return false;
     }
     Json* const value = place({.kind = kind});

@@ -41,12 +41,12 @@ struct KeyOptions {
 KeyOptions options_of(std::string_view level, std::string_view ttl_s) {
   KeyOptions options{.level = to_lower(level)};
   if (!level.empty() && std::ranges::find(kLevels, options.level) == kLevels.end()) {
-    options.error = "consistency is one of any, one, quorum, all and strong";
+    options.error = "consistency must be any, one, quorum, all or strong";
   }
   if (ttl_s.empty()) return options;
   const std::optional<double> seconds = parse_double(ttl_s);
   if (!seconds || !(*seconds >= 0.001) || *seconds > kTtlMaxS) {
-    options.error = "ttl is a number of seconds above 0";
+    options.error = "ttl must be a positive number of seconds";
   } else {
     options.ttl_ms = fmt::format("{}", static_cast<int64_t>(std::llround(*seconds * 1000)));
   }
@@ -197,7 +197,7 @@ Writing writing_of_json(const Call& call) {
   const std::optional<std::string> bytes = value == nullptr ? std::nullopt : bytes_of(*value);
   if (!bytes) {
     writing.options.error =
-        "the body lacks a \"value\" that is text or a number" + std::string(kAdvice);
+        "the body needs a \"value\" that is a string or a number" + std::string(kAdvice);
     return writing;
   }
   writing.value.append(*bytes);
@@ -225,7 +225,7 @@ std::optional<std::string_view> condition_of(const Request& request) {
 }
 
 Response unsupported_condition() {
-  return bad_request("If-Match and If-None-Match take * only, and one of them");
+  return bad_request("only one of If-Match and If-None-Match may be given, with the value *");
 }
 
 Response failed_condition(std::string_view condition) {

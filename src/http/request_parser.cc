@@ -195,7 +195,7 @@ RequestParser::Event RequestParser::parse_lines(bool is_empty_line) {
   const beast::error_code error = machine_->consume(rest);
   is_in_fields_ = error == beast::http::error::need_more && !is_empty_line;
   if (error == beast::http::error::bad_version) {
-    if (is_version_well_formed(lines_)) return fail(505, "this server speaks HTTP/1.1");
+    if (is_version_well_formed(lines_)) return fail(505, "only HTTP/1.1 is supported");
     return fail(400, "malformed request line; a space in the path must be sent as %20");
   }
   if (error && !is_in_fields_) return fail(400, "malformed request: " + error.message());

@@ -87,8 +87,8 @@ std::optional<std::string> check_parameters(const Route& route, std::string_view
 Response not_allowed(const std::string& allowed, std::string_view method) {
   const std::string headers = fmt::format("Allow: {}\r\n", allowed);
   if (method == "OPTIONS") return Response{.status = 204, .headers = headers};
-  Response response =
-      error_response(405, "ERR", fmt::format("{} isn't possible here: {}", method, allowed));
+  Response response = error_response(
+      405, "ERR", fmt::format("the method {} is not allowed here; use {}", method, allowed));
   response.headers = headers;
   return response;
 }
@@ -108,7 +108,8 @@ std::variant<Found, Response> find_route(const Request& request) {
       std::optional<std::string> rest = decode_percent(path.substr(route.path.size()));
       std::string query(target.substr(std::min(path.size() + 1, target.size())));
       if (!rest || !decode_percent(query)) {
-        return error_response(400, "ERR", "a % in the address lacks its two digits");
+        return error_response(400, "ERR",
+                              "a % in the URL must be followed by two hexadecimal digits");
       }
       if (const std::optional<std::string> error = check_parameters(route, query)) {
         return error_response(400, "ERR", *error);
@@ -118,7 +119,7 @@ std::variant<Found, Response> find_route(const Request& request) {
     allowed += route.method == "GET" ? "GET, HEAD, " : fmt::format("{}, ", route.method);
   }
   if (!allowed.empty()) return not_allowed(allowed + "OPTIONS", request.method);
-  return error_response(404, "ERR", "there is nothing at this path: docs/http.md lists them");
+  return error_response(404, "ERR", "unknown path: docs/http.md lists the routes");
 }
 
 }  // namespace quoris::http

@@ -107,7 +107,7 @@ void CommandLog::take(const Words& words) {
   if (db && *db < store_.databases()) {
     db_ = DbIndex{static_cast<uint16_t>(*db)};
   } else {
-    left_out_.add("a database with this number", words.back());
+    left_out_.add("a database number that is out of range", words.back());
   }
 }
 

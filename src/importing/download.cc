@@ -107,7 +107,7 @@ class Downloader final : private ConnectHandler {
 
   void report() {
     const uint64_t now_ns = edge_.clock.monotonic_ns();
-    if (now_ns > heard_ns_ + kSilenceNs) disconnect("it doesn't answer");
+    if (now_ns > heard_ns_ + kSilenceNs) disconnect("the server doesn't answer");
     if (is_over_ || now_ns < reported_ns_ + kReportNs) return;
     reported_ns_ = now_ns;
     print_(fmt::format("{} read", counted(result_.keys, "key")));
@@ -118,7 +118,8 @@ class Downloader final : private ConnectHandler {
       const size_t end = bytes.find('\n');
       line_ += bytes.substr(0, end);
       bytes.remove_prefix(end == std::string_view::npos ? bytes.size() : end + 1);
-      if (line_.size() > kErrorMax) return Error{Errc::corrupt, "it speaks another protocol"};
+      if (line_.size() > kErrorMax)
+        return Error{Errc::corrupt, "the server does not use the Redis protocol"};
       if (end == std::string_view::npos) return ok();
       if (Status taken = take_line(std::exchange(line_, {})); !taken) return taken;
     }
@@ -137,7 +138,7 @@ class Downloader final : private ConnectHandler {
     if (!line.starts_with(kMarked)) return ok();
     mark_ = line.substr(kMarked.size());
     if (mark_.size() == kMarkSize) return ok();
-    return Error{Errc::corrupt, "it speaks another protocol"};
+    return Error{Errc::corrupt, "the server does not use the Redis protocol"};
   }
 
   // The mark at the end is no part of the file.

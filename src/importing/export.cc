@@ -22,10 +22,10 @@ Error wrong_export(const std::string& what) {
 void report_export(const Download& download, const std::string& path, const LineSink& print) {
   print(fmt::format("exported {} to {}", counted(download.keys, "key"), path));
   if (download.idmp_streams > 0) {
-    print(fmt::format("Redis 8.6 and later load it, and no others: {} streams use IDMP",
+    print(fmt::format("the file needs Redis 8.6 or later: {} streams use IDMP",
                       download.idmp_streams));
   } else if (download.timed_hashes > 0) {
-    print(fmt::format("Redis 7.4 and later load it, and no others: fields of {} hashes expire",
+    print(fmt::format("the file needs Redis 7.4 or later: {} hashes have fields with a TTL",
                       download.timed_hashes));
   }
 }
@@ -55,12 +55,12 @@ std::string export_help_text() {
       "{}\n\n"
       "Writes all keys of a running server, or of its whole cluster, into a file that "
       "redis-server\n"
-      "7.0 and later load. Clients go on meanwhile. The file holds the keys as they were when\n"
+      "7.0 and later load. Clients are not blocked. The file holds the keys as they were when\n"
       "the export began, with every transaction and script whole or not at all.\n\n"
-      "  --rdb FILE        where to; a file of this name is replaced\n"
+      "  --rdb FILE        the output file; an existing file is replaced\n"
       "  --from HOST:PORT  a node's client port, or a redis:// or rediss:// URL\n"
-      "  --user NAME       as whom to log in; by default the user `default`\n"
-      "  --password WORD   of that user; by default what $REDISCLI_AUTH holds\n",
+      "  --user NAME       the user to log in as; by default `default`\n"
+      "  --password WORD   that user's password; by default $REDISCLI_AUTH\n",
       kExportUsage);
 }
 
@@ -75,7 +75,7 @@ Result<ExportOptions> parse_export_options(std::span<const std::string> argument
     if (word != "--rdb" && word != "--from" && word != "--user" && word != "--password") {
       return wrong_export(fmt::format("'{}' is not expected here", word));
     }
-    if (i + 1 == arguments.size()) return wrong_export(word + " wants a value");
+    if (i + 1 == arguments.size()) return wrong_export(word + " needs a value");
     const std::string& value = arguments[++i];
     if (word == "--rdb") options.path = value;
     if (word == "--user") options.source.user = value;
@@ -85,9 +85,9 @@ Result<ExportOptions> parse_export_options(std::span<const std::string> argument
     if (!address) return wrong_export("--from: " + address.error().message);
     options.source.address = std::move(address).value();
   }
-  if (options.path.empty()) return wrong_export("say which file, as in --rdb dump.rdb");
+  if (options.path.empty()) return wrong_export("name the output file, as in --rdb dump.rdb");
   if (options.source.address.host.empty()) {
-    return wrong_export("say where from, as in --from 127.0.0.1:7001");
+    return wrong_export("name the source server, as in --from 127.0.0.1:7001");
   }
   return options;
 }

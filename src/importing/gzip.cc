@@ -14,7 +14,7 @@ Status gunzip(std::string_view bytes, const ByteSink& sink) {
   constexpr size_t kStepBytes = size_t{256} << 10;
   z_stream stream{};
   if (inflateInit2(&stream, kGzipWindowBits) != Z_OK) {
-    return Error{Errc::limit_exceeded, "there is no memory to decompress it"};
+    return Error{Errc::limit_exceeded, "not enough memory to decompress it"};
   }
   const std::unique_ptr<z_stream, decltype(&inflateEnd)> closer(&stream, &inflateEnd);
   std::string output(kStepBytes, '\0');

@@ -12,19 +12,19 @@ constexpr restore::LineForm kForm = {
     .command = "import",
     .usage =
         "usage: quoris import FILE|DIR --to HOST:PORT [--replace] [--user NAME] [--password WORD]",
-    .no_paths = "say which file or directory",
+    .no_paths = "name a file or directory",
     .paths_max = 1};
 
 constexpr std::string_view kAbout =
-    "Writes the keys of Redis's or Valkey's files into a running server or cluster, by way of\n"
-    "the node that is named. FILE is a dump.rdb or an appendonly.aof, DIR an appendonlydir or\n"
+    "Writes the keys of Redis's or Valkey's files into a running server or cluster, through\n"
+    "the given node. FILE is a dump.rdb or an appendonly.aof, DIR an appendonlydir or\n"
     "the data directory of redis-server. Files may be gzipped.\n";
 
 }  // namespace
 
 std::string help_text() {
   return restore::help_for(kForm, kAbout) +
-         "\nExit status: 0 if everything was taken, 3 if something was left out, 1 if it failed.\n";
+         "\nExit status: 0 if everything was imported, 3 if something was skipped, 1 on failure.\n";
 }
 
 Result<Options> parse_options(std::span<const std::string> arguments) {

@@ -66,7 +66,7 @@ Result<std::vector<std::string>> match_files(const std::string& pattern) {
   if (status == 0) paths.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
   globfree(&found);
   if (status == 0 || status == GLOB_NOMATCH) return paths;
-  return Error{Errc::io, "cannot look for " + pattern};
+  return Error{Errc::io, "cannot check for " + pattern};
 }
 
 int64_t modified_ns(const std::string& path) {

@@ -39,7 +39,7 @@ Result<std::unique_ptr<Listener>> Listener::open_tcp(const Context& context,
   sockaddr_storage address{};
   socklen_t length = sizeof address;
   if (getsockname(self->socket_.get(), reinterpret_cast<sockaddr*>(&address), &length) != 0) {
-    return os_error("cannot learn the port", errno);
+    return os_error("cannot determine the listening port", errno);
   }
   self->address_ = SocketAddress::from(reinterpret_cast<const sockaddr*>(&address));
   if (auto started = self->start(); !started) return started.error();
@@ -69,7 +69,7 @@ Result<std::vector<std::unique_ptr<Listener>>> Listener::open_all(
       const Error& error = listener.error();
       if (optional && error.code == Errc::not_found) continue;
       if (error.code != Errc::unsupported) return error;
-      context.log.write(LogLevel::warning, "{}; this address is left out", error.message);
+      context.log.write(LogLevel::warning, "{}; skipping this bind address", error.message);
       continue;
     }
     one.port = listener.value()->port();

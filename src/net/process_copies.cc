@@ -81,14 +81,13 @@ bool is_process_copy() { return is_copy; }
 Result<pid_t> ProcessCopies::begin(int socket) {
   collect();
   if (running_.size() >= kMax) {
-    return Error{
-        Errc::limit_exceeded,
-        fmt::format("there are {} debugging sessions already, and no more are allowed", kMax)};
+    return Error{Errc::limit_exceeded,
+                 fmt::format("the limit of {} debugging sessions is reached", kMax)};
   }
   const SignalsHeld held;
   const pid_t original = getpid();
   const pid_t copy = fork();
-  if (copy < 0) return os_error("the process can't be copied", errno);
+  if (copy < 0) return os_error("cannot fork the process", errno);
   if (copy == 0) {
     become_copy(original, socket);
     return copy;

@@ -35,7 +35,7 @@ uint64_t number_of(const char* variable) {
 }  // namespace
 
 Status tell_service_manager(const std::string& address, std::string_view news) {
-  const std::string what = "cannot tell the service manager at " + address;
+  const std::string what = "cannot notify the service manager at " + address;
   sockaddr_un name{};
   name.sun_family = AF_UNIX;
   const bool is_abstract = address.starts_with('@');

@@ -36,7 +36,7 @@ void wake_loop() {
 void on_stop_signal(int signal) {
   if (stopping.exchange(true)) {
     if (signal != SIGINT) return;
-    constexpr std::string_view kFarewell = "Interrupted again: leaving at once.\n";
+    constexpr std::string_view kFarewell = "Interrupted again: exiting immediately.\n";
     static_cast<void>(!::write(STDERR_FILENO, kFarewell.data(), kFarewell.size()));
     _exit(EXIT_FAILURE);
   }

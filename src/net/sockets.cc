@@ -72,11 +72,11 @@ Status remove_stale_socket(const std::string& path) {
 
   if (lstat(path.c_str(), &state) != 0) {
     if (errno == ENOENT) return ok();
-    return os_error("cannot look at " + path, errno);
+    return os_error("cannot stat " + path, errno);
   }
   if (!S_ISSOCK(state.st_mode)) {
     return Error{Errc::already_exists,
-                 fmt::format("cannot listen on {}: a file of another kind is there", path)};
+                 fmt::format("cannot listen on {}: the file exists and is not a socket", path)};
   }
   // Only one that nobody answers on any more is stale.
   sockaddr_un address{};
@@ -146,7 +146,7 @@ Result<FileDescriptor> listen_unix(const UnixListenOptions& options) {
   address.sun_family = AF_UNIX;
   if (options.path.empty() || options.path.size() >= sizeof address.sun_path) {
     return Error{Errc::invalid_argument,
-                 fmt::format("the path of a unix socket has 1 to {} bytes: '{}'",
+                 fmt::format("the path of a unix socket must have 1 to {} bytes: '{}'",
                              sizeof address.sun_path - 1, options.path)};
   }
   std::memcpy(static_cast<void*>(address.sun_path), options.path.data(), options.path.size());

@@ -119,7 +119,7 @@ class UvFile final : public File {
   [[nodiscard]] Result<uint64_t> size() override {
     struct stat state {};
 
-    if (fstat(file_.get(), &state) != 0) return failed("tell the size of");
+    if (fstat(file_.get(), &state) != 0) return failed("get the size of");
     return static_cast<uint64_t>(state.st_size);
   }
 

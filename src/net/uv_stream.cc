@@ -76,7 +76,7 @@ Result<std::unique_ptr<UvStream>> UvStream::open_tcp(EventLoop& loop, FileDescri
   uv_tcp_init(loop.raw(), &self->socket_->tcp);
   self->socket()->data = self.get();
   if (const int status = uv_tcp_open(&self->socket_->tcp, socket.get()); status != 0) {
-    return uv_error("cannot take a connection", status);
+    return uv_error("cannot accept a connection", status);
   }
   static_cast<void>(socket.release());
   return self;
@@ -87,7 +87,7 @@ Result<std::unique_ptr<UvStream>> UvStream::open_unix(EventLoop& loop, FileDescr
   uv_pipe_init(loop.raw(), &self->socket_->pipe, 0);
   self->socket()->data = self.get();
   if (const int status = uv_pipe_open(&self->socket_->pipe, socket.get()); status != 0) {
-    return uv_error("cannot take a connection", status);
+    return uv_error("cannot accept a connection", status);
   }
   static_cast<void>(socket.release());
   return self;

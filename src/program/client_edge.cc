@@ -40,13 +40,13 @@ Result<TlsFlags> take_tls_flags(std::span<const std::string> words) {
       flags.options.verifies_name = false;
       if (word == "--insecure") flags.options.trusts_everybody = true;
     } else if (i + 1 == words.size()) {
-      return Error{Errc::invalid_argument, word + " wants a value"};
+      return Error{Errc::invalid_argument, word + " needs a value"};
     } else {
       *place = words[++i];
     }
   }
   if (!flags.is_on && !last.empty()) {
-    return Error{Errc::invalid_argument, fmt::format("{} means nothing without --tls", last)};
+    return Error{Errc::invalid_argument, fmt::format("{} needs --tls", last)};
   }
   return flags;
 }

@@ -30,13 +30,13 @@ struct TlsFlags {
 
 // For the end of a help text that lists flags.
 inline constexpr std::string_view kTlsFlagsHelp =
-    "\n  --tls             speaks TLS\n"
-    "  --cacert FILE     authorities whose certificates are good; by default the system's\n"
-    "  --cacertdir DIR   the same as a directory\n"
-    "  --cert FILE       a certificate to show, with --key FILE\n"
-    "  --sni NAME        the name to send and to verify; by default the host that is dialled\n"
+    "\n  --tls             connects over TLS\n"
+    "  --cacert FILE     trusted CA certificates; by default the system's\n"
+    "  --cacertdir DIR   a directory of trusted CA certificates\n"
+    "  --cert FILE       the client certificate, with --key FILE\n"
+    "  --sni NAME        the name to send and to verify; by default the server's host\n"
     "  --no-verify-name  accepts a certificate of a trusted CA for any name\n"
-    "  --insecure        takes any certificate\n";
+    "  --insecure        skips certificate verification\n";
 
 // The log of a subcommand.
 class StderrSink final : public LogSink {

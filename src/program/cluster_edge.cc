@@ -68,8 +68,8 @@ void warn_of_no_cluster(const server::Settings& settings, LogSink& sink) {
   Log log(sink);
   log.set_level(settings.values().loglevel);
   log.write(LogLevel::warning,
-            "Ignored, because this node runs alone: {}. A cluster is founded with cluster-port, "
-            "joined with seed",
+            "Ignoring these cluster settings, because this node is standalone: {}. Set "
+            "cluster-port to create a cluster, or seed to join one",
             said);
 }
 
@@ -94,7 +94,7 @@ Result<NodePorts> find_ports(const server::Settings& settings,
   if (cluster == 0) cluster = known + kOffset;
   if (known == 0) {
     return Error{Errc::invalid_argument,
-                 "port and tls-port are 0: a cluster's node has to have one of them"};
+                 "port and tls-port are both 0: a cluster node needs one of them"};
   }
   if (cluster > kPortMax) {
     return Error{
@@ -165,10 +165,9 @@ Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, O
   if (has_own_data && (!values.seeds.empty() || (*kept && !(*kept)->contacts.empty()))) {
     return Error{
         Errc::invalid_argument,
-        fmt::format("the data directory {} holds the data of a node that ran alone, but a "
-                    "node joins a cluster with an empty directory: use another --data-dir. "
-                    "To keep this data, start the node with cluster-port and without seed, "
-                    "and let the others join it",
+        fmt::format("the data directory {} holds the data of a standalone node, but a node must be "
+                    "empty to join a cluster: use another --data-dir. To keep this data, start the "
+                    "node with cluster-port and without seed, and let the others join it",
                     directory)};
   }
   if (has_own_data) {
@@ -254,7 +253,8 @@ void ClusterEdge::mark_departure() {
       *disk_, context_.directory.path(),
       member_->control().has_left() ? DepartureMarker::left : DepartureMarker::removed);
   if (written) return;
-  log_.write(LogLevel::warning, "cannot mark the data directory as departed: {}",
+  log_.write(LogLevel::warning,
+             "cannot record in the data directory that this node has left the cluster: {}",
              written.error().message);
 }
 
@@ -295,7 +295,7 @@ Status ClusterEdge::listen() {
   listeners_ = std::move(listeners).value();
   if (!listeners_.empty()) return ok();
   return Error{Errc::invalid_argument,
-               "bind is empty: a cluster's node has to listen for the others"};
+               "bind is empty: a cluster node must listen for the other nodes"};
 }
 
 void ClusterEdge::start() {
@@ -319,9 +319,9 @@ void ClusterEdge::warn_of_open_port() {
   }
   if (!secret.empty()) return;
   log_.write(LogLevel::warning,
-             "cluster port {} is open on every interface, and there is no cluster-secret: whoever "
-             "reaches it can join the cluster. Start all nodes with the same --cluster-secret, or "
-             "with --bind 127.0.0.1 if all of them are on this machine",
+             "cluster port {} is open on every interface, and there is no cluster-secret: anyone "
+             "who can reach it can join the cluster. Start all nodes with the same "
+             "--cluster-secret, or with --bind 127.0.0.1 if all of them are on this machine",
              values.cluster_port);
 }
 

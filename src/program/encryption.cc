@@ -48,13 +48,13 @@ Status check_whole(const SettingValues& values) {
   const bool looks_at_nodes = values.tls_cluster || values.tls_replication;
   const bool has_authority = !values.tls_ca_cert_file.empty() || !values.tls_ca_cert_dir.empty();
   if ((looks_at_clients || looks_at_nodes) && !has_authority) {
-    return Error{Errc::invalid_argument,
-                 fmt::format("{} needs to know whose certificates are good: set tls-ca-cert-file "
-                             "or tls-ca-cert-dir{}",
-                             user_of(values),
-                             looks_at_nodes ? ""
-                                            : ", or tls-auth-clients no for clients without "
-                                              "certificates")};
+    return Error{
+        Errc::invalid_argument,
+        fmt::format("{} needs trusted CA certificates: set tls-ca-cert-file or tls-ca-cert-dir{}",
+                    user_of(values),
+                    looks_at_nodes ? ""
+                                   : ", or tls-auth-clients no for clients without "
+                                     "certificates")};
   }
   return ok();
 }
@@ -72,7 +72,8 @@ Status Encryption::load() {
   Status status = check_whole(values);
   if (status) status = context_.load(options_of(values));
   if (!status && !is_used) {
-    log_.write(LogLevel::warning, "{}; nothing uses TLS yet", status.error().message);
+    log_.write(LogLevel::warning, "{}; continuing, because TLS is not enabled",
+               status.error().message);
     return ok();
   }
   if (!status) return status;

@@ -46,7 +46,8 @@ void Ports::tell_http() const {
   std::vector<std::string> addresses;
   if (http_) http_->port().add_addresses(addresses);
   if (addresses.empty()) return;
-  context_.node.runtime().log().write(LogLevel::notice, "HTTP on {}", fmt::join(addresses, ", "));
+  context_.node.runtime().log().write(LogLevel::notice, "listening for HTTP on {}",
+                                      fmt::join(addresses, ", "));
 }
 
 Status Ports::open(const SettingValues& values) {

@@ -105,13 +105,13 @@ void Server::end_at_once() { std::_Exit(EXIT_SUCCESS); }
 Result<bool> Server::begin_copy(const Stream& stream) {
   if (!copies_) {
     copies_ = std::make_unique<net::ProcessCopies>(*timers_, [this](pid_t copy) {
-      log().write(LogLevel::notice, "the debugging session of process {} is over", copy);
+      log().write(LogLevel::notice, "the script debugging session in process {} has ended", copy);
     });
   }
   const Result<pid_t> copy = copies_->begin(stream.descriptor());
   if (!copy) return copy.error();
   if (*copy == 0) return true;
-  log().write(LogLevel::notice, "process {} debugs a script of client addr={}", *copy,
+  log().write(LogLevel::notice, "forked process {} to debug a script for client addr={}", *copy,
               stream.peer_address());
   return false;
 }
@@ -148,8 +148,8 @@ Status Server::start() {
   write_pid_file();
   if (values().maxclients < maxclients) {
     log().write(LogLevel::warning,
-                "maxclients is lowered from {} to {}: the system allows this process no more "
-                "open files (ulimit -n)",
+                "lowered maxclients from {} to {} because of the open-file limit; raise `ulimit "
+                "-n` to allow more clients",
                 maxclients, values().maxclients);
   }
   if (has_service_manager()) {
@@ -246,7 +246,8 @@ void Server::make_node() {
 Status Server::watch_signals() {
   auto signals = net::Signals::open(*loop_, [this](int signal) {
     if (signal == SIGHUP) return hang_up();
-    log().write(LogLevel::notice, "{}: stopping", signal == SIGINT ? "SIGINT" : "SIGTERM");
+    log().write(LogLevel::notice, "received {}: stopping the server",
+                signal == SIGINT ? "SIGINT" : "SIGTERM");
     set_busy(true);
     node_->shutdown({}, [this] {
       net::Signals::stop_is_off();
@@ -279,14 +280,14 @@ void Server::reload() {
   if (!values().logfile.empty()) {
     const Status opened = sink_->reopen();
     log().write(LogLevel::notice, "SIGHUP: {}",
-                opened ? "the log file is opened anew" : opened.error().message);
+                opened ? "reopened the log file" : opened.error().message);
   }
   if (values().tls_cert_file.empty()) return;
   if (const Status loaded = encryption_->load(); !loaded) {
-    log().write(LogLevel::warning, "SIGHUP: {}; the certificates in force stay",
+    log().write(LogLevel::warning, "SIGHUP: {}; the old certificates stay in use",
                 loaded.error().message);
   } else {
-    log().write(LogLevel::notice, "SIGHUP: the files of tls-* settings are read again");
+    log().write(LogLevel::notice, "SIGHUP: reloaded the TLS certificates and keys");
   }
 }
 
@@ -325,10 +326,10 @@ Status Server::fit_maxclients() {
   const uint64_t allowed = process_.raise_open_files(wanted);
   if (allowed >= wanted) return ok();
   if (allowed <= reserved_descriptors()) {
-    return Error{Errc::limit_exceeded,
-                 fmt::format("the system allows this process {} open files (ulimit -n); it needs "
-                             "more than {}",
-                             allowed, reserved_descriptors())};
+    return Error{
+        Errc::limit_exceeded,
+        fmt::format("the open-file limit is {} (ulimit -n), but this process needs more than {}",
+                    allowed, reserved_descriptors())};
   }
   settings_.lower_maxclients(static_cast<int64_t>(allowed - reserved_descriptors()));
   return ok();
@@ -373,12 +374,12 @@ Status Server::move_ports(const SettingValues& wished) {
   if (cluster_ && server::client_port(wished) != ports_->client_port()) {
     return Error{
         Errc::invalid_argument,
-        "the cluster knows this node by its port: to change it, start the node with another one"};
+        "a cluster node's port can't change at run time: restart the node with the new port"};
   }
   if (!allow_clients(wished)) {
     return Error{Errc::limit_exceeded,
-                 "the system allows this process too few open files (ulimit -n) for another port "
-                 "beside maxclients clients: lower maxclients first"};
+                 "the open-file limit (ulimit -n) is too low for another port in addition to "
+                 "maxclients: lower maxclients first"};
   }
   return ports_->move(wished);
 }
@@ -405,20 +406,21 @@ void Server::announce() {
   }
   if (values().supervised == server::Supervised::systemd &&
       process_.facts().notify_socket.empty()) {
-    log().write(LogLevel::warning,
-                "supervised is systemd, but there is no $NOTIFY_SOCKET: nobody is told that the "
-                "server runs");
+    log().write(
+        LogLevel::warning,
+        "supervised is systemd, but $NOTIFY_SOCKET is not set: systemd will not be notified");
   }
   if (!directory_) {
     log().write(LogLevel::notice,
-                "the data directory {} can't be written: all data is gone when the server stops",
+                "the data directory {} is not writable: running without persistence, so all data "
+                "is lost when the server stops",
                 values().data_dir);
     return;
   }
   log().write(LogLevel::notice, "data directory {}; {}", values().data_dir,
-              values().appendonly ? "every write goes to the log there"
-                                  : "without a log (appendonly no): what no snapshot holds is "
-                                    "gone when the server stops");
+              values().appendonly ? "writes are saved in the append-only log"
+                                  : "appendonly is off, so writes that are not in a snapshot are "
+                                    "lost when the server stops");
   warn_of_redis_files();
 }
 
@@ -432,8 +434,8 @@ void Server::warn_of_redis_files() {
   for (const char* name : {"dump.rdb", "appendonlydir", "appendonly.aof"}) {
     if (!net::exists(fmt::format("{}/{}", values().data_dir, name))) continue;
     log().write(LogLevel::warning,
-                "the data directory holds {}, data of Redis: the server starts without keys, and "
-                "leaves that alone. `quoris import {} --to 127.0.0.1:{}` brings them over",
+                "found Redis's {} in the data directory; it is not loaded or changed, and the "
+                "server starts empty. To load it, run `quoris import {} --to 127.0.0.1:{}`",
                 name, values().data_dir, server::client_port(values()));
     return;
   }
@@ -442,7 +444,7 @@ void Server::warn_of_redis_files() {
 // --- the cluster --------------------------------------------------------------------------------
 
 void Server::on_cluster_fatal(const std::string& why) {
-  log().write(LogLevel::warning, "this node leaves the cluster and stops: {}", why);
+  log().write(LogLevel::warning, "cluster: this node is shutting down: {}", why);
   has_failed_ = !cluster_->member().control().has_left();
   node_->shutdown({.save = false, .force = true, .now = true}, [] {});
 }

@@ -65,9 +65,8 @@ Status serve_simulation(const sim::SimOptions& options, const PrintLine& print,
     if (signal != SIGHUP) show.close();
   });
   if (!signals) return signals.error();
-  print(
-      fmt::format("http://{}/ shows the run, which begins when the page is opened; Ctrl-C ends it",
-                  (*listener)->address()));
+  print(fmt::format("open http://{}/ to start and watch the run; Ctrl-C ends it",
+                    (*listener)->address()));
   show.run();
   loop.clear_turn_handler();
   return ok();

@@ -33,7 +33,8 @@ Status TcpPort::move(const Place& wished) {
     place_ = wished;
     return ok();
   }
-  context_.log.write(LogLevel::warning, "{}; listening as before", listeners.error().message);
+  context_.log.write(LogLevel::warning, "{}; keeping the previous address and port",
+                     listeners.error().message);
   if (same_port) {
     Result<Listeners> before = listen(place_);
     if (before) {

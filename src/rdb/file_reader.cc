@@ -54,14 +54,13 @@ void FileReader::note_done() {
 
 Result<bool> FileReader::next(FileKey& key) {
   if (version_ > (is_of_valkey() ? kNewestOfValkey : kNewestOfRedis)) {
-    return Error{
-        Errc::unsupported,
-        fmt::format("it has a newer version of the format ({}) than this program reads", header_)};
+    return Error{Errc::unsupported,
+                 fmt::format("its RDB version ({}) is newer than this release supports", header_)};
   }
   while (true) {
     good_offset_ = offset();
     const uint8_t code = reader_.byte();
-    if (!reader_.is_good()) return damage("it ends too early");
+    if (!reader_.is_good()) return damage("it is truncated");
     switch (read_note(code, key)) {
       case Found::note:
         note_done();
@@ -86,7 +85,7 @@ Result<bool> FileReader::next(FileKey& key) {
     if (verdict == Verdict::unsupported) {
       key.left_out = leave_out(code, reader_);
       if (key.left_out.empty()) {
-        return damage(fmt::format("there is a value of type {}, which is unknown", code));
+        return damage(fmt::format("unknown value type {}", code));
       }
     }
     if (verdict == Verdict::damaged || !reader_.is_good()) return damage("it is damaged");

@@ -25,7 +25,7 @@ Result<FileStream::Found> FileStream::next(FileKey& key, bool all_there) {
   if (there.size() < wanted_ && !all_there) return Found::nothing;
   if (!reader_) {
     if (there.size() < kBeginning) return want(kBeginning, all_there);
-    if (!is_file(there)) return Error{Errc::corrupt, "it doesn't begin like a dump"};
+    if (!is_file(there)) return Error{Errc::corrupt, "it has no RDB header"};
     reader_.emplace(there);
   } else {
     reader_->go_on(there);
@@ -44,7 +44,7 @@ Result<FileStream::Found> FileStream::next(FileKey& key, bool all_there) {
 }
 
 Result<FileStream::Found> FileStream::want(uint64_t size, bool all_there) {
-  if (all_there) return Error{Errc::corrupt, "it ends too early"};
+  if (all_there) return Error{Errc::corrupt, "it is truncated"};
   if (size > key_max_) {
     return Error{Errc::limit_exceeded, fmt::format("a key and its value take {} bytes or more, and "
                                                    "client-query-buffer-limit allows {}",

@@ -23,8 +23,9 @@ class LineReader {
     if (arguments_.shows_help || form_.no_paths.empty()) return std::move(arguments_);
     if (arguments_.paths.empty()) return wrong(form_.no_paths);
     if (arguments_.filler.target.addresses.empty() && !arguments_.flags.contains("--dry-run")) {
-      return wrong(fmt::format("say where {}, as in {} 127.0.0.1:7001", address_flag().substr(2),
-                               address_flag()));
+      return wrong(
+          fmt::format("--{} is missing: give the server's address, as in {} 127.0.0.1:7001",
+                      address_flag().substr(2), address_flag()));
     }
     return std::move(arguments_);
   }
@@ -44,10 +45,10 @@ class LineReader {
     } else if (!word.empty() && std::ranges::count(form_.flags, word) > 0) {
       arguments_.flags.insert(word);
     } else if (!word.empty() && std::ranges::count(form_.valued_flags, word) > 0) {
-      if (at_ == words_.size()) return wrong(word + " wants a value");
+      if (at_ == words_.size()) return wrong(word + " needs a value");
       arguments_.values.emplace_back(word, words_[at_++]);
     } else if (word == address_flag() || word == "--user" || word == "--password") {
-      if (at_ == words_.size()) return wrong(word + " wants a value");
+      if (at_ == words_.size()) return wrong(word + " needs a value");
       return take_value(word, words_[at_++]);
     } else if (word.empty() || (word.front() == '-' && word != "-") ||
                arguments_.paths.size() == form_.paths_max) {

@@ -116,8 +116,8 @@ Status Backup::find_cluster() {
   if (!map->shares_data()) return ok();
   if (map->is_merging()) {
     return Error{Errc::unsupported,
-                 fmt::format("{}: when this copy was made, the nodes were handing over keys that "
-                             "they had had of their own. Start them again, and take another copy",
+                 fmt::format("{}: this copy was made while the nodes were merging their standalone "
+                             "keys into the cluster. Start them again, and take another copy",
                              directory_)};
   }
   cluster_id_ = map->id;

@@ -29,7 +29,7 @@ Status Filler::begin(DbIndex db) {
   db_ = db;
   if (!options_.selection.has(db) || options_.target.addresses.empty()) return ok();
   const auto refused = [db](Errc code, std::string_view why) {
-    return Error{code, fmt::format("the target takes no keys in database {}: {}", raw(db), why)};
+    return Error{code, fmt::format("cannot write to database {} of the target: {}", raw(db), why)};
   };
   if (const Status selected = target_.select(db); !selected) {
     return refused(selected.error().code, selected.error().message);
@@ -104,7 +104,7 @@ Error Filler::after_some(const Error& error) const {
 
 std::string Filler::summary(std::string_view verb) const {
   const std::string expired =
-      expired_ == 0 ? "" : fmt::format("; the time of {} more is over", expired_);
+      expired_ == 0 ? "" : fmt::format("; skipped {} that had expired", expired_);
   if (!options_.is_dry_run) {
     return fmt::format("{} {}{}", verb, counted(target_.written(), "key"), expired);
   }

@@ -68,7 +68,7 @@ Result<ChosenFlush> choose_flush(std::vector<FlushPart> parts, uint16_t partitio
   if (!ambiguous.empty() && (parts.empty() || ambiguous.front().version > parts.front().version)) {
     return Error{Errc::invalid_argument,
                  fmt::format("the transaction at {} flushed or swapped two databases, and the log "
-                             "doesn't say which. Use --until with an earlier time; add "
+                             "doesn't show which. Use --until with an earlier time; add "
                              "--before-flush only if it was a swap",
                              format_time(ambiguous.front().time_ms))};
   }

@@ -29,7 +29,7 @@ Status load_libraries(Filler& filler, std::vector<std::string> libraries, const 
       if (refusal.empty()) {
         ++loaded;
       } else if (refusal.starts_with("ERR Library ") && refusal.ends_with(" already exists")) {
-        print(fmt::format("{}, and stays as it is", refusal.substr(refusal.find(' ') + 1)));
+        print(fmt::format("{}, and was not changed", refusal.substr(refusal.find(' ') + 1)));
       } else {
         refusals +=
             fmt::format("\n{}: {}", quote_for_display(code.substr(0, code.find('\n'))), refusal);

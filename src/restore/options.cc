@@ -13,7 +13,7 @@ namespace {
 constexpr LineForm kForm = {
     .command = "restore",
     .usage = "usage: quoris restore DIR... --to HOST:PORT [option]...",
-    .no_paths = "say which directories",
+    .no_paths = "name a backup or data directories",
     .flags = {"--partial", "--newest", "--users", "--settings", "--before-flush", "--dry-run"},
     .valued_flags = {"--until", "--match", "--db"}};
 
@@ -28,14 +28,14 @@ Status take_value(const std::string& flag, const std::string& value, Options& op
     selection.patterns.push_back(value);
   } else if (flag == "--db") {
     const std::optional<uint64_t> number = parse_uint64(value);
-    if (!number || *number >= UINT16_MAX) return usage_error(kForm, "--db wants a database number");
+    if (!number || *number >= UINT16_MAX) return usage_error(kForm, "--db needs a database number");
     selection.databases.insert(static_cast<DbIndex>(*number));
   } else {
     if (options.until_ms) return usage_error(kForm, "--until is given twice");
     options.until_ms = parse_time(value);
     if (options.until_ms) return ok();
     return usage_error(kForm,
-                       "--until wants Unix seconds, or a time with a zone, such as "
+                       "--until needs Unix seconds, or a time with a zone, such as "
                        "2026-03-01T12:30:05Z or 2026-03-01T13:30:05.250+01:00");
   }
   return ok();

@@ -94,10 +94,10 @@ class Restorer {
       }
       if (backups_.size() == 1) continue;
       if (first.cluster_id().empty() || backup.cluster_id() != first.cluster_id()) {
-        return Error{Errc::invalid_argument,
-                     fmt::format("{} and {} are not of nodes of one cluster: restore one of them "
-                                 "after the other",
-                                 first.directory(), directory)};
+        return Error{
+            Errc::invalid_argument,
+            fmt::format("{} and {} don't belong to the same cluster: restore them separately",
+                        first.directory(), directory)};
       }
     }
     return ok();
@@ -229,8 +229,8 @@ class Restorer {
   Status check_whole(const Choice& choice) {
     if (choice.missing == 0 && choice.unfinished == 0) return ok();
     const std::string what = fmt::format(
-        "of {} partitions of the cluster {}, these directories hold no copy of {}, and a copy that "
-        "was not finished of {}",
+        "of {} partitions of the cluster {}, these directories hold no replica of {}, and only an "
+        "incomplete replica of {}",
         choice.sources.size(), backups_[0]->cluster_name(), choice.missing, choice.unfinished);
     if (!options_.is_partial) {
       return Error{Errc::not_found,

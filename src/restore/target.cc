@@ -127,9 +127,9 @@ Status Target::greet() {
   const std::string& user = options_.user;
   const std::string& password = options_.password;
   if (!user.empty()) {
-    if (Status done = check(ask({"AUTH", user, password}), "the login"); !done) return done;
+    if (Status done = check(ask({"AUTH", user, password}), "login failed"); !done) return done;
   } else if (!password.empty()) {
-    if (Status done = check(ask({"AUTH", password}), "the password"); !done) return done;
+    if (Status done = check(ask({"AUTH", password}), "authentication failed"); !done) return done;
   }
   // A node that sends clients to the primaries of their keys serves this one itself. Other servers
   // know nothing of it.
@@ -138,7 +138,7 @@ Status Target::greet() {
     if (asked && passes(error_in(*asked))) hang_up(std::string(error_in(*asked)));
   }
   if (is_connected_ && db_ != DbIndex{0}) {
-    return check(ask({"SELECT", std::to_string(raw(db_))}), "the database");
+    return check(ask({"SELECT", std::to_string(raw(db_))}), "cannot select the database");
   }
   return ok();
 }
@@ -158,7 +158,7 @@ void Target::sleep_for(uint64_t delay_us) {
   if (!is_over) edge_.timers.cancel(timer);
   if (!breach_.empty()) hang_up(std::exchange(breach_, {}));
   if (is_connected_ && !under_way_.empty() && now_us() > heard_us_ + options_.silence_us) {
-    hang_up("it doesn't answer");
+    hang_up("the server doesn't answer");
   }
   on_wait_();
 }
@@ -172,7 +172,7 @@ Status Target::wait() {
 
 Status Target::give_up() const {
   if (options_.patience_us < kPatienceUs) return Error{Errc::io, problem_};
-  return Error{Errc::io, fmt::format("nothing was taken for {} s. The last problem: {}",
+  return Error{Errc::io, fmt::format("the target accepted no write for {} s. Last error: {}",
                                      options_.patience_us / 1'000'000, problem_)};
 }
 
@@ -284,7 +284,7 @@ void Target::on_read(size_t count) {
   while (!under_way_.empty() && breach_.empty()) {
     Result<std::optional<Value>> reply = parser_.next();
     if (!reply) {
-      breach_ = "it speaks another protocol: " + reply.error().message;
+      breach_ = "the server does not use the Redis protocol: " + reply.error().message;
     } else if (*reply) {
       take(std::move(**reply));
     } else {
@@ -325,10 +325,11 @@ void Target::conclude(const Sent& sent) {
   // Every further collection would fail in the same way, after replacing the server's value.
   const bool is_unguarded = sent.is_first_refused && sent.has_changed_key;
   if (left_out_ != nullptr && refuses_request_only(sent.error) && !is_unguarded) {
-    left_out_->add(fmt::format("a key that the target refuses{} ({})",
-                               sent.has_changed_key ? " midway, and that is deleted there" : "",
-                               sent.error.substr(0, kErrorShown)),
-                   sent.entry->key());
+    left_out_->add(
+        fmt::format("a key that the target refuses{} ({})",
+                    sent.has_changed_key ? " after a partial write, which is deleted" : "",
+                    sent.error.substr(0, kErrorShown)),
+        sent.entry->key());
     if (sent.has_changed_key) partial_keys_.emplace_back(sent.entry->key());
     succeeded_us_ = now_us();
     return;

@@ -143,7 +143,7 @@ void Debugger::on_line(lua_State* lua, lua_Debug& where) {
 void Debugger::on_steps(lua_State* lua, lua_Debug& where) {
   if (is_talking_) {
     // Nobody could end it: the console waits for it.
-    if (console_.is_overdue()) end_script(lua, "the code has run for too long");
+    if (console_.is_overdue()) end_script(lua, "the script has run for too long");
     return;
   }
   if (is_stepping_ || is_stop_asked_ || !console_.is_overdue()) return;
@@ -411,8 +411,7 @@ void Debugger::add(std::string line) {
   constexpr size_t kLineCost = 64;
   if (waiting_bytes_ > kWaitingMax) return;
   waiting_bytes_ += line.size() + kLineCost;
-  if (waiting_bytes_ > kWaitingMax)
-    line = "<hint> There is too much to show: the rest is left out.";
+  if (waiting_bytes_ > kWaitingMax) line = "<hint> The output is too long, and was truncated.";
   waiting_.push_back(std::move(line));
 }
 

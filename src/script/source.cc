@@ -60,7 +60,8 @@ class SourceReader {
 
   // Returns why the piece in `rest_` is rejected, or null.
   const char* count_piece() {
-    if (total_ == 0 && rest_.starts_with(LUA_SIGNATURE[0])) return "compiled code is not loaded";
+    if (total_ == 0 && rest_.starts_with(LUA_SIGNATURE[0]))
+      return "loading compiled code is not allowed";
     total_ += rest_.size();
     return total_ > kSourceSizeMax ? "source is longer than 1 GiB" : nullptr;
   }

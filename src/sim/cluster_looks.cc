@@ -158,8 +158,8 @@ std::string disorder_of(World& world, const topology::ClusterMap& map, Partition
   for (const NodeNumber node : entry.replicas) {
     const data::Partition* copy = copy_of(node);
     if (copy != nullptr && copy->replica().is_in_sync()) continue;
-    return fmt::format("the copy of partition {} on node number {} is not in line", raw(partition),
-                       raw(node));
+    return fmt::format("the replica of partition {} on node number {} is not in sync",
+                       raw(partition), raw(node));
   }
   return {};
 }
@@ -186,7 +186,7 @@ std::string copies_apart(World& world) {
     for (const NodeNumber node : map->partitions[i].replicas) {
       Machine* const machine = machine_of(world, node);
       const data::Replicator* const found = machine == nullptr ? nullptr : replicator_of(*machine);
-      if (found == nullptr) return fmt::format("node number {} has no copies", raw(node));
+      if (found == nullptr) return fmt::format("node number {} has no replicas", raw(node));
       positions[found->partition(partition).replica().state().position] = machine->index();
     }
     if (positions.size() < 2) continue;
@@ -207,10 +207,11 @@ std::string debts_left(World& world) {
     const data::HintDelivery* const hint_delivery = hint_delivery_of(machine);
     if (hint_delivery == nullptr) continue;
     if (hint_delivery->hints().size() > 0) {
-      return fmt::format("{} owes {} writes", machine.name(), hint_delivery->hints().size());
+      return fmt::format("{} has {} undelivered hints", machine.name(),
+                         hint_delivery->hints().size());
     }
     if (!hint_delivery->tombstones().is_empty()) {
-      return fmt::format("{} remembers {} removals", machine.name(),
+      return fmt::format("{} holds {} tombstones", machine.name(),
                          hint_delivery->tombstones().size());
     }
   }
@@ -221,10 +222,10 @@ std::string plan_left(World& world) {
   const topology::ClusterMap* map = world.shares_data() ? newest_map(world) : nullptr;
   if (map == nullptr) return {};
   for (const topology::Member& member : map->members) {
-    if (member.departs) return fmt::format("{} is to go, and is a member", member.name);
+    if (member.departs) return fmt::format("{} should have left, but is a member", member.name);
   }
   const topology::Plan plan = topology::make_plan(*map);
-  if (plan.replication) return "the replication factor in force is not what it can be";
+  if (plan.replication) return "the replication factor has not reached its target";
   const size_t moves = plan.moves.size() + plan.cancels.size() + plan.moving;
   return moves == 0 ? std::string() : fmt::format("{} partitions have yet to move", moves);
 }

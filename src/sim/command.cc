@@ -123,12 +123,10 @@ void Command::print_progress(uint64_t seed, std::optional<uint64_t> at_us) {
 
 void Command::print_counts(uint64_t took_ns) {
   const NetworkFigures& network = sum_.network;
-  line(
-      "operations  {} ok, {} refused, {} unknown; {} of {} that nothing stood in the way of were "
-      "done",
-      sum_.outcomes[static_cast<size_t>(Outcome::ok)],
-      sum_.outcomes[static_cast<size_t>(Outcome::refused)],
-      sum_.outcomes[static_cast<size_t>(Outcome::unknown)], sum_.kept, sum_.promised);
+  line("operations  {} ok, {} refused, {} unknown; {} of {} that no fault affected were done",
+       sum_.outcomes[static_cast<size_t>(Outcome::ok)],
+       sum_.outcomes[static_cast<size_t>(Outcome::refused)],
+       sum_.outcomes[static_cast<size_t>(Outcome::unknown)], sum_.kept, sum_.promised);
   line("network     {} delivered ({} bytes), {} dropped, {} duplicated, {} delayed",
        network.delivered, network.bytes, network.dropped, network.duplicated, network.delayed);
   line("connections {} made, {} refused, {} reset, {} timed out", network.connected,
@@ -150,10 +148,11 @@ void Command::print_counts(uint64_t took_ns) {
   }
   if (options_.shared) {
     line(
-        "shared data {} of {} operations done while a majority was there; in line {} ms after the "
+        "shared data {} of {} operations done while a majority was up; in sync {} ms after the "
         "last fault",
         sum_.shared.done, sum_.shared.asked, sum_.shared.settled_us_max / kUsPerMs);
-    line("owed writes {}; {} writes stand in CONFLICTS", sum_.shared.owed, sum_.shared.conflicts);
+    line("hints       {}; {} writes are listed in CONFLICTS", sum_.shared.owed,
+         sum_.shared.conflicts);
     line("excused     {} losses that the docs allow, {} checks weakened for them", sum_.losses,
          sum_.excuses);
   }

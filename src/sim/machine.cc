@@ -423,7 +423,7 @@ Status Machine::apply_setting(std::string_view /*name*/, const server::SettingVa
 // --- TurnHandler ---------------------------------------------------------------------------------
 
 void Machine::on_fatal(const std::string& why) {
-  write(LogLevel::warning, "this node can't go on: " + why);
+  write(LogLevel::warning, "this node is shutting down: " + why);
   end_soon(ProcessEvent::gave_up);
 }
 

@@ -52,15 +52,15 @@ class Narrator final : public Observer {
             machine.name(), answered_[0]);
         return note_end_of(machine);
       case ProcessEvent::paused:
-        say("{} stands still (SIGSTOP): its kernel takes requests, nobody answers.",
+        say("{} is frozen (SIGSTOP): its kernel accepts requests, but the process doesn't answer.",
             machine.name());
         return note_end_of(machine);
       case ProcessEvent::stopped:
         return say("{} has stopped cleanly.", machine.name());
       case ProcessEvent::gave_up:
-        return say("{} has no place in the cluster any more, and ends.", machine.name());
+        return say("{} is no longer a member of the cluster, and exits.", machine.name());
       case ProcessEvent::resumed:
-        return say("{} goes on as if nothing had been.", machine.name());
+        return say("{} resumes.", machine.name());
       case ProcessEvent::start_failed:
         return say("{} does not start.", machine.name());
       default:
@@ -71,7 +71,8 @@ class Narrator final : public Observer {
   void tell_ready(Machine& machine) {
     const auto* report = machine.node()->storage().durability().recovered();
     if (machine.lives() == 1) {
-      return say("{} runs, with an empty data directory, and takes clients.", machine.name());
+      return say("{} is running with an empty data directory, and accepts clients.",
+                 machine.name());
     }
     say("{} is back: {} keys, {} bytes of log read{}{}.", machine.name(), report->keys,
         report->log_bytes,
@@ -91,7 +92,7 @@ class Narrator final : public Observer {
       case FaultKind::wipe:
         return say("Node {} loses its disk; it comes back with an empty one.", fault.node + 1);
       case FaultKind::hand_over:
-        return say("Node {} is asked to hand leadership over.", fault.node + 1);
+        return say("Node {} is asked to transfer Raft leadership.", fault.node + 1);
       case FaultKind::restart:
         return say("Node {} is asked to stop (SIGTERM); its supervisor starts it again.",
                    fault.node + 1);
@@ -108,7 +109,7 @@ class Narrator final : public Observer {
     tell_of_cluster(fault);
     if (fault.kind == FaultKind::partition) {
       if (fault.begins) {
-        say("Nobody can reach node {} any more, and nobody is told so.", fault.node + 1);
+        say("Node {} is cut off by a silent network partition.", fault.node + 1);
         if (fault.node == leader_) note_end_of(world_.machine(fault.node));
       } else {
         say("Node {} can be reached again.", fault.node + 1);
@@ -123,7 +124,7 @@ class Narrator final : public Observer {
       }
     }
     if (fault.kind == FaultKind::power_cut_at_reply && fault.begins) {
-      say("The next reply of node {} is going to be its last word.", fault.node + 1);
+      say("Node {} will crash right after its next reply.", fault.node + 1);
     }
   }
 
@@ -162,7 +163,7 @@ class Narrator final : public Observer {
       states.emplace(member.number, std::move(state));
     }
     for (const auto& [number, state] : states_) {
-      if (!states.contains(number)) say("Node number {} is no member any more.", raw(number));
+      if (!states.contains(number)) say("Node number {} is no longer a member.", raw(number));
     }
     states_ = std::move(states);
   }
@@ -171,7 +172,7 @@ class Narrator final : public Observer {
     if (leader_ != machine.index()) return;
     leader_ = ~size_t{0};
     leader_lost_us_ = world_.now_us();
-    say("The leader is gone. The others notice that it says nothing any more.");
+    say("The leader is gone. The other nodes notice that its heartbeats have stopped.");
   }
 
   void on_proposal(const Proposal& proposal) override {
@@ -183,16 +184,16 @@ class Narrator final : public Observer {
   void on_rest() override {
     const topology::ClusterMap* map = newest_map(world_);
     if (map == nullptr) return;
-    say("All is at rest: {} members have one map, of version {}; {} changes were asked for and "
-        "done.",
+    say("The cluster has settled: {} members have the same map, version {}; {} requested changes "
+        "were committed.",
         map->members.size(), raw(map->version), changes_);
   }
 
-  void on_quiet() override { say("From here on nothing goes wrong any more."); }
+  void on_quiet() override { say("No more faults are injected from here on."); }
 
   void on_end() override {
-    say("The end: {} operations were answered, {} were refused or nobody knows.", answered_[0],
-        answered_[1]);
+    say("The end: {} operations were answered, {} were refused or have an unknown outcome.",
+        answered_[0], answered_[1]);
   }
 
   World& world_;

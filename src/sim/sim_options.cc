@@ -58,7 +58,7 @@ Result<uint64_t> duration_us(std::string_view value) {
 }
 
 Status set_seeds(SimOptions& options, std::string_view value) {
-  constexpr std::string_view kAllowed = "a row of seeds is written as 1..1000";
+  constexpr std::string_view kAllowed = "a range of seeds is written as 1..1000";
   const size_t dots = value.find("..");
   if (dots == std::string_view::npos) return wrong(value, kAllowed);
   const std::optional<uint64_t> first = parse_uint64(value.substr(0, dots));
@@ -165,13 +165,13 @@ constexpr std::array kRows = {
         .get = nullptr},
     Row{.name = "seeds",
         .value = "A..B",
-        .help = "A run from each of these",
+        .help = "One run for each seed in this range",
         .set = &set_seeds,
         .get = nullptr,
         .is_of_demo = true},
     Row{.name = "search",
         .value = "",
-        .help = "The seed draws all that no option fixes (the default, see above)",
+        .help = "The seed chooses everything that no option sets (the default, see above)",
         .set = [](SimOptions& options, std::string_view) -> Status {
           options.is_search = true;
           return ok();
@@ -213,14 +213,13 @@ constexpr std::array kRows = {
         .is_of_demo = true},
     Row{.name = "faults",
         .value = "LIST",
-        .help = "Profiles and kinds of faults, with commas (default: all)",
+        .help = "Fault profiles and kinds, comma-separated (default: all)",
         .set = &set_faults,
         .get = [](const SimOptions& options) { return options.faults; },
         .is_of_demo = true},
     Row{.name = "by-hand",
         .value = "LIST",
-        .help = "What is done to nodes by hand, as kill:2@12.5 (or stop, start, cut, mend), with "
-                "commas",
+        .help = "Manual faults, such as kill:2@12.5 (or stop, start, cut, mend), comma-separated",
         .set = &set_acts,
         .get = [](const SimOptions& options) { return format_acts(options.acts); }},
     Row{.name = "workload",
@@ -275,7 +274,7 @@ constexpr std::array kRows = {
         .is_printed_if_given = true},
     Row{.name = "cluster",
         .value = "",
-        .help = "The nodes are a cluster, be it of one (default where there are several)",
+        .help = "The nodes form a cluster, even a single node (default with several nodes)",
         .set = [](SimOptions& options, std::string_view) -> Status {
           options.cluster = true;
           return ok();
@@ -284,8 +283,8 @@ constexpr std::array kRows = {
         .is_of_demo = true},
     Row{.name = "shared",
         .value = "",
-        .help = "The nodes are a cluster that keeps its data together; its workload is 'shared' by "
-                "default",
+        .help =
+            "The nodes form a cluster that replicates its data; the default workload is 'shared'",
         .set = [](SimOptions& options, std::string_view) -> Status {
           options.shared = true;
           return ok();
@@ -294,7 +293,7 @@ constexpr std::array kRows = {
         .is_of_demo = true},
     Row{.name = "alone",
         .value = "",
-        .help = "Each node stands for itself (default where there is one)",
+        .help = "Each node is standalone (default with one node)",
         .set = [](SimOptions& options, std::string_view) -> Status {
           options.cluster = false;
           return ok();
@@ -303,7 +302,7 @@ constexpr std::array kRows = {
         .is_of_demo = true},
     Row{.name = "plant",
         .value = "BUG",
-        .help = "A bug that is planted in the code, to see it found (builds with tests only)",
+        .help = "Enables a planted bug, to test that the checkers find it (builds with tests only)",
         .set = [](SimOptions& options, std::string_view value) -> Status {
           if (!kHasPlantedBugs && !value.empty()) {
             return wrong(value, "this build has no planted bugs");
@@ -314,7 +313,7 @@ constexpr std::array kRows = {
         .get = [](const SimOptions& options) { return options.plant; }},
     Row{.name = "serve",
         .value = "PORT",
-        .help = "Shows the run as a page at http://127.0.0.1:PORT/, with its time under control",
+        .help = "Shows the run at http://127.0.0.1:PORT/, where you can pause and step it",
         .set = &set_port,
         .get = nullptr},
     Row{.name = "trace",
@@ -327,7 +326,7 @@ constexpr std::array kRows = {
         .get = nullptr},
     Row{.name = "demo",
         .value = "",
-        .help = "A short run that tells its story",
+        .help = "A short run with a narrative",
         .set = [](SimOptions& options, std::string_view) -> Status {
           options.demo = true;
           return ok();
@@ -385,8 +384,7 @@ Status check_acts(const SimOptions& asked) {
     }
     if (act.at_us < options.quiet_at_us()) continue;
     return Error{Errc::invalid_argument,
-                 fmt::format("sim: --by-hand: from {} s on nothing goes wrong any more; a longer "
-                             "--time moves that",
+                 fmt::format("sim: --by-hand: faults end at {} s; a longer --time moves that",
                              options.quiet_at_us() / kUsPerSecond)};
   }
   return ok();
@@ -411,24 +409,26 @@ Status check_together(const SimOptions& options, const std::vector<const Row*>& 
   if (has("scenario") && !options.shared) {
     return Error{Errc::invalid_argument, "sim: --scenario needs --search or --shared"};
   }
-  if (has("seed") && has("seeds")) return contradiction("seed", "seeds", "say which of them");
-  if (has("cluster") && has("alone")) return contradiction("cluster", "alone", "say which of them");
+  if (has("seed") && has("seeds")) return contradiction("seed", "seeds", "choose one of them");
+  if (has("cluster") && has("alone"))
+    return contradiction("cluster", "alone", "choose one of them");
   if (has("shared") && has("alone")) {
     return contradiction("shared", "alone", "nodes that share data are a cluster");
   }
   for (const Row* row : said) {
     if (options.demo && row->is_of_demo) {
-      return contradiction("demo", row->name, "the demo is one run whose story is written");
+      return contradiction("demo", row->name, "the demo is a single fixed run");
     }
   }
   if (options.demo && options.trace) {
-    return contradiction("demo", "trace", "one tells the story, the other every event");
+    return contradiction("demo", "trace", "one prints a narrative, the other every event");
   }
   if (options.trace && options.first_seed != options.last_seed) {
-    return contradiction("trace", "seeds", "events are told of one run; give it with --seed");
+    return contradiction("trace", "seeds",
+                         "events are printed for one run only; choose it with --seed");
   }
   if (options.serve != 0 && options.trace) {
-    return contradiction("serve", "trace", "the page tells what happens");
+    return contradiction("serve", "trace", "the page already shows the events");
   }
   if (options.serve != 0 && options.first_seed != options.last_seed) {
     return contradiction("serve", "seeds", "one run is shown at a time; give it with --seed");
@@ -506,8 +506,8 @@ std::string sim_help() {
   std::string text =
       "usage: quoris sim [--option value]...\n\n"
       "Runs whole nodes with their clients in one thread, with simulated time, network and disk,\n"
-      "lets things go wrong, and checks what nodes promise. The same seed and build give the same\n"
-      "run. Exit status: 0 if all is well, 1 if something is not, 2 if an option is wrong.\n\n"
+      "injects faults, and checks the nodes' guarantees. The same seed and build give the same\n"
+      "run. Exit status: 0 if all checks pass, 1 if one fails, 2 if an option is wrong.\n\n"
       "By default it searches: each seed draws the cluster, its settings, faults and workloads.\n"
       "--nodes, --clients, --faults, --workload, --appendfsync, --cluster, --shared, --alone,\n"
       "--by-hand and --serve choose a fixed configuration with the defaults below instead. Beside\n"

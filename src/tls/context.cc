@@ -63,10 +63,10 @@ Status use_keys(SSL_CTX* context, const KeyPair& keys, const KeyPairNames& names
   } else if (SSL_CTX_check_private_key(context) != 1) {
     // While loading, OpenSSL compares a key only with a certificate of the same type.
     ERR_clear_error();
-    status = Error{Errc::invalid_argument,
-                   fmt::format("{}: cannot use {}: the key is of another type than the certificate "
-                               "in {}",
-                               names.key, keys.key_file, keys.cert_file)};
+    status =
+        Error{Errc::invalid_argument,
+              fmt::format("{}: cannot use {}: the key type does not match the certificate in {}",
+                          names.key, keys.key_file, keys.cert_file)};
   }
   SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
   return status;
@@ -98,7 +98,7 @@ Status use_protocols(SSL_CTX* context, std::string_view protocols) {
     if (!is_older && !equals_ignoring_case(word, "TLSv1.3")) {
       return Error{
           Errc::invalid_argument,
-          fmt::format("tls-protocols: {} is not spoken here, only TLSv1.2 and TLSv1.3", word)};
+          fmt::format("tls-protocols: {} is not supported, only TLSv1.2 and TLSv1.3", word)};
     }
     lowest = std::min(lowest, is_older ? TLS1_2_VERSION : TLS1_3_VERSION);
     highest = std::max(highest, is_older ? TLS1_2_VERSION : TLS1_3_VERSION);
@@ -240,7 +240,7 @@ void SslFree::operator()(ssl_ctx_st* context) const noexcept { SSL_CTX_free(cont
 std::string take_openssl_error() {
   const unsigned long code = ERR_get_error();
   ERR_clear_error();
-  if (code == 0) return "no reason is known";
+  if (code == 0) return "unknown error";
   if (ERR_SYSTEM_ERROR(code)) return std::strerror(ERR_GET_REASON(code));
   const char* const reason = ERR_reason_error_string(code);
   return reason != nullptr ? reason : fmt::format("error {}", ERR_GET_REASON(code));
@@ -273,11 +273,12 @@ std::string TlsContext::warning() const {
   const X509* const certificate = server_ ? SSL_CTX_get0_certificate(server_.get()) : nullptr;
   if (certificate == nullptr) return {};
   if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) {
-    return "the certificate in tls-cert-file has expired: clients that look at it will refuse it";
+    return "the certificate in tls-cert-file has expired: clients that verify it will refuse to "
+           "connect";
   }
   if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) {
-    return "the certificate in tls-cert-file is not valid yet: clients that look at it will "
-           "refuse it";
+    return "the certificate in tls-cert-file is not valid yet: clients that verify it will refuse "
+           "to connect";
   }
   return {};
 }

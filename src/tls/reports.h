@@ -20,8 +20,8 @@ class Reports {
   // `what` happened to a connection with `peer`.
   void note(std::string_view peer, const std::string& what) {
     if (!limiter_.may_log(what, clock_.monotonic_ns())) return;
-    log_.write(LogLevel::warning, "TLS with {}: {} (the same is not logged again for a minute)",
-               peer, what);
+    log_.write(LogLevel::warning,
+               "TLS connection with {} failed: {} (logged at most once a minute)", peer, what);
   }
 
   // A server has refused our certificate, or the lack of one. With TLS 1.3 it does so after the

@@ -12,7 +12,7 @@ StreamHandler* TlsAcceptor::accept(std::unique_ptr<Stream> stream) {
   if (terms_.takes_plain && !context_.can_serve()) return next_.accept(std::move(stream));
   if (greetings_.size() >= kGreetingsMax) {
     around_.reports.note(greetings_.front()->peer_address(),
-                         "too many clients are silent, the oldest is closed");
+                         "too many pending handshakes, closing the oldest");
     greetings_.pop_front();
   }
   const auto place = greetings_.emplace(greetings_.end());

@@ -86,7 +86,7 @@ void TlsStream::connect(Transport& transport, const HostPort& to) {
 void TlsStream::on_connected() {
   timer_ = around_.timers.schedule(kGreetingUs, [this] { note_silence(); });
   if (!engine_.begin(context_.new_client(host_))) {
-    return give_up(Errc::limit_exceeded, "there is no memory");
+    return give_up(Errc::limit_exceeded, "out of memory");
   }
   static_cast<void>(go_on_greeting());
 }
@@ -97,7 +97,7 @@ void TlsStream::note_silence() {
   timer_ = TimerId{0};
   // Where no greeting is due, silence is nobody's fault: browsers connect ahead of their requests.
   const bool owes_nothing = terms_ != nullptr && terms_->takes_plain && !engine_.has_begun();
-  give_up(Errc::io, owes_nothing ? "" : "the greeting took too long");
+  give_up(Errc::io, owes_nothing ? "" : "the handshake timed out");
 }
 
 bool TlsStream::is_plain_peer() const {
@@ -109,7 +109,7 @@ bool TlsStream::is_plain_peer() const {
 bool TlsStream::begin_engine() {
   if (!is_plain_peer() && context_.can_serve()) {
     if (engine_.begin(context_.new_server(terms_->client_certificate))) return true;
-    give_up(Errc::limit_exceeded, "there is no memory");
+    give_up(Errc::limit_exceeded, "out of memory");
     return false;
   }
   if (terms_->takes_plain) {
@@ -117,13 +117,13 @@ bool TlsStream::begin_engine() {
     return true;
   }
   if (!is_plain_peer()) {  // the settings have changed since it called
-    give_up(Errc::unsupported, "there is no certificate for this port any more");
+    give_up(Errc::unsupported, "this port no longer has a certificate");
     return false;
   }
   ByteChain answer;
   answer.append(terms_->answer_to_plain);
   inner_->write(std::move(answer));
-  give_up(Errc::unsupported, "the client does not speak TLS, and this port takes no others");
+  give_up(Errc::unsupported, "the client does not speak TLS, which this port requires");
   return false;
 }
 
@@ -133,7 +133,7 @@ bool TlsStream::go_on_greeting() {
   send();
   if (outcome == Engine::Outcome::starved) return false;
   if (outcome == Engine::Outcome::ended) {
-    give_up(Errc::io, "the peer ended the greeting");
+    give_up(Errc::io, "the peer aborted the handshake");
     return false;
   }
   if (outcome == Engine::Outcome::failed) {
@@ -329,7 +329,7 @@ void TlsStream::on_closed() {
   if (on_greeted_ != nullptr) {
     // A look whether somebody listens is not worth a word.
     const bool has_spoken = terms_ == nullptr || engine_.has_begun();
-    return give_up(Errc::io, has_spoken ? "the connection was closed during the greeting" : "");
+    return give_up(Errc::io, has_spoken ? "the connection was closed during the handshake" : "");
   }
   phase_ = Phase::finished;
   waiting_.clear();

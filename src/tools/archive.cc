@@ -122,7 +122,7 @@ Result<Archive> Archive::open(std::string_view bytes) {
   }
   bytes.remove_prefix(signature.size());
   const size_t size = ZSTD_findFrameCompressedSize(bytes.data(), bytes.size());
-  if (ZSTD_isError(size) != 0) return damaged("its keys have no end");
+  if (ZSTD_isError(size) != 0) return damaged("its key data is truncated");
   const std::string_view text = bytes.substr(std::min(size + kSkippableHeaderSize, bytes.size()));
   if (!bytes.substr(size).starts_with(skippable_header(text.size()))) {
     return damaged("it doesn't end with a manifest");

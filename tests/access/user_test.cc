@@ -156,7 +156,7 @@ TEST_CASE("user: what is no rate and no level is refused, and nothing changes", 
   for (const std::string_view rule : {"rate=", "rate=-1", "rate=1.5", "rate=01", "rate=2147483648",
                                       "rate=99999999999999999999"}) {
     CAPTURE(rule);
-    CHECK(apply(user, {rule}).find("A rate is a number of requests") != std::string::npos);
+    CHECK(apply(user, {rule}).find("The rate must be 0") != std::string::npos);
   }
   for (const std::string_view rule :
        {"consistency=", "consistency=two", "consistency=read", "consistency=read:",

@@ -210,10 +210,10 @@ TEST_CASE("http: unknown parameters and fields get a 400 that names them", "[htt
            {"PUT /keys/a?ttl=1&ttl=2", R"({"value":1})", "'ttl' is given twice"},
            {"PUT /keys/a", R"({"value":1,"TTL":60})", "'TTL'"},
            {"PUT /keys/a", R"({"value":1,"value":2})", "'value' is given twice"},
-           {"PUT /keys/a", R"({"value":1,"ttl":true})", "ttl is a number"},
-           {"PUT /keys/a", R"({"value":1,"consistency":["all"]})", "consistency is one of"},
+           {"PUT /keys/a", R"({"value":1,"ttl":true})", "ttl must be a positive number"},
+           {"PUT /keys/a", R"({"value":1,"consistency":["all"]})", "consistency must be any"},
            {"PUT /keys/a?ttl=", R"({"value":1,"ttl":5})", "'ttl' is empty"},
-           {"PUT /keys/a", R"({"value":1,"ttl":""})", "ttl is a number"},
+           {"PUT /keys/a", R"({"value":1,"ttl":""})", "ttl must be a positive number"},
            {"GET /keys/a?consistency=", "", "'consistency' is empty"},
            {"DELETE /keys/a?consistency", "", "'consistency' is empty"},
            {"GET /keys/a?consistancy=all", "", "'consistancy'"},
@@ -467,7 +467,7 @@ TEST_CASE("http: a body that names no node as it should doesn't stand for this o
     CAPTURE(body);
     const std::string answer =
         client.ask("POST /admin/leave", "Content-Type: application/json\r\n", body);
-    CHECK(has(answer, "the body may have one member"));
+    CHECK(has(answer, "the body may have only one field"));
   }
 }
 

@@ -97,8 +97,8 @@ TEST_CASE("check: small files that are not there are not called good", "[persist
   REQUIRE(bench.disk().remove(join(kDirectory, kManifestName)));
   Said said;
   REQUIRE(bench.check(said));
-  REQUIRE(said.has("quoris.ceiling: not there"));
-  REQUIRE(said.has("quoris.manifest: not there; the log is needed from position 0 on"));
+  REQUIRE(said.has("quoris.ceiling: missing"));
+  REQUIRE(said.has("quoris.manifest: missing; the log is needed from position 0 on"));
   REQUIRE(write_manifest(bench.disk(), kDirectory, Manifest()));
   REQUIRE(write_ceiling(bench.disk(), kDirectory, store::Version{5}));
   Said again;
@@ -173,7 +173,7 @@ TEST_CASE("check: what stands behind the manifest's end of the log is told, and 
   Said said;
   REQUIRE(bench.check(said));
   REQUIRE(said.has("needed from position 0 to " + position));
-  REQUIRE(said.has(unused + " bytes of the log behind position " + position + " are not used"));
+  REQUIRE(said.has(unused + " bytes of the log after position " + position + " are not used"));
   Said dumped;
   REQUIRE(*dump_directory(bench.disk(), kDirectory, dumped.sink()));
   REQUIRE(dumped.has("{\"unused_bytes\":" + unused + ",\"position\":" + position + "}"));
@@ -281,7 +281,7 @@ TEST_CASE("check: a repair that could not help does not offer itself again", "[p
   Said repaired;
   REQUIRE_FALSE(bench.repair(repaired));
   REQUIRE_FALSE(repaired.has("--repair"));
-  REQUIRE(repaired.has("DAMAGED; what is left of it can't be repaired: restore a backup"));
+  REQUIRE(repaired.has("DAMAGED; it can't be repaired: restore a backup"));
 }
 
 TEST_CASE("check: no repair while a node runs", "[persistence]") {

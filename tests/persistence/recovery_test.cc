@@ -407,7 +407,7 @@ TEST_CASE("recovery: a damaged snapshot gives way to the one before, and that to
   report = node.recover(&contents);
   REQUIRE(!report);
   CHECK(report.error().code == Errc::corrupt);
-  CHECK(report.error().message.find("no good snapshot") != std::string::npos);
+  CHECK(report.error().message.find("no valid snapshot") != std::string::npos);
 }
 
 // How a directory came to be whose bytes are changed one by one.
@@ -675,7 +675,7 @@ TEST_CASE("recovery: a full disk is told from damage, with the room that a start
   REQUIRE(!report);
   CHECK(report.error().code == Errc::no_space);
   const std::string& message = report.error().message;
-  const std::string_view before = "anew and needs ";
+  const std::string_view before = "at startup needs ";
   const size_t at = message.find(before);
   REQUIRE(at != std::string::npos);
   const uint64_t room = std::stoull(message.substr(at + before.size()));
@@ -718,7 +718,7 @@ TEST_CASE("recovery: without the only snapshot a log that begins late is not tak
   const auto report = node.recover();
   REQUIRE(!report);
   CHECK(report.error().code == Errc::corrupt);
-  CHECK(report.error().message.find("no good snapshot") != std::string::npos);
+  CHECK(report.error().message.find("no valid snapshot") != std::string::npos);
 }
 
 TEST_CASE("recovery: more databases than there are is an error that says so", "[persistence]") {

@@ -70,10 +70,10 @@ TEST_CASE("arguments: an error names the command, the word, and the usage", "[re
         "copy: \"b\" is not expected here\nusage: copy FILE");
   CHECK(error_of({"--partial"}).find("copy: \"--partial\" is not expected here\n") == 0);
   CHECK(error_of({""}).find("copy: \"\" is not expected here\n") == 0);
-  CHECK(error_of({"a", "--to"}).find("copy: --to wants a value\n") == 0);
+  CHECK(error_of({"a", "--to"}).find("copy: --to needs a value\n") == 0);
   CHECK(error_of({"a", "--to", "7001"}).find("copy: --to: ") == 0);
   CHECK(error_of({"--to", "h:1"}).find("copy: say what\n") == 0);
-  CHECK(error_of({"a"}).find("copy: say where to, ") == 0);
+  CHECK(error_of({"a"}).find("copy: --to is missing: ") == 0);
 }
 
 }  // namespace quoris::restore

@@ -205,7 +205,7 @@ TEST_CASE("target: a server that stays away is given up, and one that says nothi
   }
   const Status done = bench.put_all();
   REQUIRE_FALSE(done);
-  CHECK_THAT(done.error().message, Catch::Contains("nothing was taken for 60 s"));
+  CHECK_THAT(done.error().message, Catch::Contains("the target accepted no write for 60 s"));
   const uint64_t took_us = (bench.bench.env.clock().monotonic_ns() - begun_ns) / 1'000;
   CHECK(took_us >= Target::kPatienceUs);
   CHECK(took_us < 2 * Target::kPatienceUs);

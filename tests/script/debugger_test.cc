@@ -206,7 +206,7 @@ TEST_CASE("script debugger: code of the console that has no end is ended", "[scr
   world.host.ends_at = 1'000'000;
   world.console.overdue = true;
   const std::string shown = world.run("return 1", {"e while true do end", "c"});
-  CHECK(shown.find("<error> ERR the code has run for too long\n") != std::string::npos);
+  CHECK(shown.find("<error> ERR the script has run for too long\n") != std::string::npos);
   CHECK(shown.ends_with("<endsession>\n:1\r\n"));
 }
 

@@ -574,7 +574,7 @@ TEST_CASE("durability: a torn tail behind an idle time is cut", "[durability]") 
                                    [&](std::string_view line) { said.append(line).append("\n"); });
   REQUIRE(sound);
   CHECK(*sound);
-  CHECK(said.find(kept + ": 100 bytes that a start cut off") != std::string::npos);
+  CHECK(said.find(kept + ": 100 bytes truncated from the log at startup") != std::string::npos);
 }
 
 TEST_CASE("durability: an idle node writes nothing", "[durability]") {

@@ -89,7 +89,7 @@ TEST_CASE("replica: a snapshot that can't be read leaves what is here", "[replic
   const std::string newer = "REDIS9999" + dump({{"b", "2"}}).substr(9);
   copying.source.say(copying.node,
                      fmt::format("+FULLRESYNC {} 1\r\n${}\r\n{}", kId, newer.size(), newer));
-  CHECK(copying.info("master_link_problem").find("newer version") != std::string::npos);
+  CHECK(copying.info("master_link_problem").find("newer than this release") != std::string::npos);
   CHECK(copying.info("master_full_copies") == "1");
   CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
 }

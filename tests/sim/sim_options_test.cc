@@ -66,13 +66,13 @@ TEST_CASE("sim options: what is wrong is named with what is allowed", "[sim]") {
       {{"run"}, "'run' is not expected here"},
       {{"--serve", "0"}, "a number from 1 to 65535"},
       {{"--by-hand", "kill:2"},
-       "'kill:2' is not allowed; an act is written as kill:2@12.5: kill, "},
+       "'kill:2' is not allowed; an action is written as kill:2@12.5: kill, "},
       {{"--by-hand", "kill:0@1"}, "'kill:0@1' is not allowed"},
       {{"--by-hand", "burn:1@1"}, "'burn:1@1' is not allowed"},
       {{"--by-hand", "kill:1@1.0000001"}, "is not allowed"},
       {{"--by-hand", "kill:1@1,"}, "'' is not allowed"},
       {{"--by-hand", "kill:4@1", "--faults", "kill"}, "there is no node 4"},
-      {{"--by-hand", "kill:1@48"}, "from 48 s on nothing goes wrong any more"},
+      {{"--by-hand", "kill:1@48"}, "faults end at 48 s"},
       {{"--trace=yes"}, "--trace takes no value"},
   };
   for (const auto& [arguments, expected] : cases) {
@@ -204,7 +204,7 @@ TEST_CASE("sim command: a demo tells its story, a trace every event", "[sim]") {
   INFO(demo.printed);
   CHECK(demo.status == 0);
   for (const char* expected : {"is the leader (term", "is killed", "The power of node", "is back",
-                               "is no member any more", "PASSED"}) {
+                               "is no longer a member", "PASSED"}) {
     CHECK(demo.printed.find(expected) != std::string::npos);
   }
   const Output trace = run({"--trace", "--time", "10s", "--nodes", "1"});

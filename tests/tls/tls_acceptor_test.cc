@@ -118,7 +118,7 @@ TEST_CASE("TLS: who says nothing has to go after a while, or when too many do so
   CHECK(world.acceptor->greetings() == 0);
   world.run();
   CHECK(silent.is_closed);
-  CHECK(world.lines.has("took too long"));
+  CHECK(world.lines.has("the handshake timed out"));
 
   for (size_t i = 0; i < kGreetingsMax + 10; ++i) {
     static_cast<void>(world.connect(world.network.transport("silent")));

@@ -51,7 +51,8 @@ uint64_t Forwarder::send(NodeNumber to, const Request& request) {
   QUORIS_PEER_INVARIANT(std::ranges::all_of(request.batched, [&](PartitionIndex other) {
     return other == where.partition || hints.are_all_sent(other, kMaxPosition.synced);
   }));
-  context_.debug_log(LogTopic::replication, "partition {}: request {} goes to node {}, epoch {}",
+  context_.debug_log(LogTopic::replication,
+                     "partition {}: forwarding request {} to node {}, epoch {}",
                      raw(where.partition), request.id, raw(to), raw(where.epoch));
   if (to == context_.self()) {
     context_.mailbox().requests.emplace_back(request);

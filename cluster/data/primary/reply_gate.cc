@@ -71,7 +71,7 @@ bool ReplyGate::passes(const Condition& condition, uint64_t now_us) {
   if (!is_met(condition, 0, now_us)) return false;
   note_passed(condition);
   if (!condition.is_read) {
-    context_.debug_log(LogTopic::replication, "partition {}: change {} is answered at once",
+    context_.debug_log(LogTopic::replication, "partition {}: replying to change {} without waiting",
                        raw(index_), condition.count);
   }
   return true;
@@ -87,9 +87,9 @@ void ReplyGate::add(Reply&& reply) {
 }
 
 void ReplyGate::send(Reply& reply, bool is_met) {
-  context_.debug_log(LogTopic::replication, "partition {}: a {} that needs change {} is {}",
+  context_.debug_log(LogTopic::replication, "partition {}: a {} that waited for change {} is {}",
                      raw(index_), reply.condition.is_read ? "read" : "write", reply.condition.count,
-                     is_met ? "answered" : "given up");
+                     is_met ? "answered" : "abandoned");
   if (reply.traced != 0) [[unlikely]]
     context_.executor().on_answered(reply.traced);
   if (Watcher::installed != nullptr) [[unlikely]] {

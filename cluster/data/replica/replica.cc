@@ -239,7 +239,7 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
     context_.debug_log(LogTopic::replication,
                        "partition {}: change {} received, {} bytes of epoch {}: {}", raw(index_),
                        count, batch.size(), raw(of),
-                       is_good ? format_keys(*mutations) : "it can't be applied");
+                       is_good ? format_keys(*mutations) : "cannot be applied");
   }
   if (!is_good) return false;
   resync_sender_.remember(of, batch);

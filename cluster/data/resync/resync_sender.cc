@@ -113,9 +113,10 @@ void ResyncSender::bring_in_sync(NodeNumber to, uint64_t request, const ReplicaS
   Tail tail{.request = request, .count = state.position.count, .keys = keys};
   const bool gets_tail =
       is_prefix && has_tail(to, tail) && !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
-  context_.debug_log(LogTopic::repair, "partition {}: node {} is at change {} of {} and gets {}",
+  context_.debug_log(LogTopic::repair,
+                     "partition {}: resyncing node {}, which is at change {} of {}, {}",
                      raw(index_), raw(to), state.position.count, state_.position.count,
-                     gets_tail ? "the changes since" : "what differs");
+                     gets_tail ? "from the replication backlog" : "by comparing Merkle trees");
   if (gets_tail) {
     if (state.position.count == state_.position.count) return send_end(to, request);
     tails_[to] = std::move(tail);

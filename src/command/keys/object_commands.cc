@@ -60,7 +60,7 @@ void handle_object_refcount(DataContext& context) {
 void handle_object_help(DataContext& context) {
   static constexpr std::string_view kLines[] = {
       "ENCODING <key>",
-      "    How the value of <key> is held in memory.",
+      "    The encoding of the value of <key>.",
       "FREQ <key>",
       "    How often <key> was used lately, on a logarithmic scale (LFU policies).",
       "IDLETIME <key>",

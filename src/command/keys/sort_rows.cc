@@ -120,8 +120,8 @@ constexpr auto kSortCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "1.0.0",
      .complexity = kComplexity,
-     .summary = "Sorts a list, a set or a sorted set, by its own items or by values that stand "
-                "elsewhere; stores the result if wanted.",
+     .summary = "Sorts a list, a set or a sorted set, by its items or by the values of other keys, "
+                "and optionally stores the result.",
      .arguments = kSortArguments,
      .key_finder = &find_sort_keys,
      .handler = &handle_sort},
@@ -134,7 +134,7 @@ constexpr auto kSortCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "7.0.0",
      .complexity = kComplexity,
-     .summary = "Sorts as `SORT` does, without the means to store the result.",
+     .summary = "Sorts like `SORT`, but can't store the result.",
      .arguments = kSortRoArguments,
      .key_finder = &find_sort_ro_keys,
      .handler = &handle_sort_ro},

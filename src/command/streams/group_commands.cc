@@ -159,19 +159,19 @@ void handle_xgroup_delconsumer(DataContext& context) {
 void handle_xgroup_help(DataContext& context) {
   static constexpr std::string_view kLines[] = {
       "CREATE <key> <groupname> <id|$> [option]",
-      "    Makes a group that reads from behind this entry on; $ is the last one. Options:",
+      "    Creates a group that reads the entries after this id; $ is the last id. Options:",
       "    * MKSTREAM",
-      "      Makes the stream as well, if it is not there.",
+      "      Creates the stream too, if it doesn't exist.",
       "    * ENTRIESREAD entries_read",
-      "      Says how many entries the group has read.",
+      "      Sets how many entries the group has read.",
       "CREATECONSUMER <key> <groupname> <consumer>",
-      "    Makes a consumer.",
+      "    Creates a consumer.",
       "DELCONSUMER <key> <groupname> <consumer>",
-      "    Removes a consumer, with what is pending for it.",
+      "    Removes a consumer and its pending entries.",
       "DESTROY <key> <groupname>",
       "    Removes a group.",
       "SETID <key> <groupname> <id|$> [ENTRIESREAD entries_read]",
-      "    Lets a group read on from behind another entry.",
+      "    Sets the id after which the group continues reading.",
   };
   reply_help(context.reply(), "XGROUP", kLines);
 }

@@ -229,7 +229,7 @@ void handle_xinfo_help(DataContext& context) {
       "GROUPS <key>",
       "    The groups of a stream.",
       "STREAM <key> [FULL [COUNT <count>]",
-      "    A stream: its length, ids and ends; with FULL its entries and groups as well.",
+      "    A stream's length, ids, first and last entry; with FULL also its entries and groups.",
   };
   reply_help(context.reply(), "XINFO", kLines);
 }

@@ -110,7 +110,7 @@ constexpr auto kXidmprecordArguments =
                Argument{.name = "stream-id"}};
 
 constexpr auto kXrangeHistory = std::to_array<HistoryNote>({
-    {"6.2.0", "Intervals without their ends."},
+    {"6.2.0", "Exclusive ranges."},
 });
 
 constexpr auto kXrangeArguments = std::to_array<Argument>({
@@ -307,7 +307,7 @@ constexpr auto kXgroupSubcommands = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(1)",
-     .summary = "Makes a consumer group.",
+     .summary = "Creates a consumer group.",
      .history = kXgroupCreateHistory,
      .arguments = kXgroupCreateArguments,
      .handler = &handle_xgroup_create},
@@ -320,7 +320,7 @@ constexpr auto kXgroupSubcommands = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(1)",
-     .summary = "Lets a consumer group read on from behind another entry.",
+     .summary = "Sets the id after which a consumer group continues reading.",
      .history = kXgroupCreateHistory,
      .arguments = kXgroupSetidArguments,
      .handler = &handle_xgroup_setid},
@@ -345,7 +345,7 @@ constexpr auto kXgroupSubcommands = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "6.2.0",
      .complexity = "O(1)",
-     .summary = "Makes a consumer in a group.",
+     .summary = "Creates a consumer in a group.",
      .arguments = kXgroupCreateconsumerArguments,
      .handler = &handle_xgroup_createconsumer},
     {.name = "DELCONSUMER",
@@ -357,7 +357,7 @@ constexpr auto kXgroupSubcommands = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(N), N being the pending entries of the consumer",
-     .summary = "Removes a consumer from its group, with what is pending for it.",
+     .summary = "Removes a consumer and its pending entries from a group.",
      .arguments = kXgroupCreateconsumerArguments,
      .handler = &handle_xgroup_delconsumer},
     {.name = "HELP",
@@ -378,7 +378,7 @@ constexpr auto kXackArguments = std::to_array<Argument>({
 });
 
 constexpr auto kXpendingHistory = std::to_array<HistoryNote>({
-    {"6.2.0", "Option `IDLE`, and intervals without their ends."},
+    {"6.2.0", "Option `IDLE`, and exclusive ranges."},
 });
 
 constexpr auto kXpendingFiltersArguments = std::to_array<Argument>({
@@ -423,7 +423,7 @@ constexpr auto kXclaimArguments = std::to_array<Argument>({
 });
 
 constexpr auto kXautoclaimHistory = std::to_array<HistoryNote>({
-    {"7.0.0", "The ids of pending entries that are gone, in the reply."},
+    {"7.0.0", "The reply includes the ids of deleted pending entries."},
 });
 
 constexpr auto kXautoclaimArguments = std::to_array<Argument>({
@@ -459,7 +459,7 @@ constexpr auto kXinfoStreamArguments = std::to_array<Argument>({
 });
 
 constexpr auto kXinfoGroupsHistory = std::to_array<HistoryNote>({
-    {"7.0.0", "What the group has read, and what it has not."},
+    {"7.0.0", "The group's read count and lag."},
 });
 
 constexpr auto kXinfoSubcommands = std::to_array<CommandSpec>({
@@ -472,7 +472,7 @@ constexpr auto kXinfoSubcommands = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(1); with FULL O(N), N being the entries shown",
-     .summary = "Tells of a stream.",
+     .summary = "Describes a stream.",
      .history = kXinfoStreamHistory,
      .arguments = kXinfoStreamArguments,
      .handler = &handle_xinfo_stream},
@@ -485,7 +485,7 @@ constexpr auto kXinfoSubcommands = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(N), N being the groups",
-     .summary = "Tells of the consumer groups of a stream.",
+     .summary = "Describes the consumer groups of a stream.",
      .history = kXinfoGroupsHistory,
      .arguments = kKeyArgument,
      .handler = &handle_xinfo_groups},
@@ -499,7 +499,7 @@ constexpr auto kXinfoSubcommands = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(N), N being the consumers",
-     .summary = "Tells of the consumers of a group.",
+     .summary = "Describes the consumers of a group.",
      .arguments = kXgroupDestroyArguments,
      .handler = &handle_xinfo_consumers},
     {.name = "HELP",
@@ -524,8 +524,8 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .rank = WriteRank::push,
      .since = "5.0.0",
-     .complexity = "O(1); O(N) more when it trims, N being the entries that go",
-     .summary = "Adds an entry to the end of a stream, which is made if it is not there.",
+     .complexity = "O(1); O(N) more when it trims, N being the entries removed",
+     .summary = "Appends an entry to a stream, and creates the stream if needed.",
      .history = kXaddHistory,
      .arguments = kXaddArguments,
      .handler = &handle_xadd},
@@ -550,7 +550,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(N), N being the entries returned",
-     .summary = "Returns the entries of a stream whose ids lie between two others.",
+     .summary = "Returns the entries of a stream in an id range.",
      .history = kXrangeHistory,
      .arguments = kXrangeArguments,
      .handler = &handle_xrange},
@@ -563,8 +563,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(N), N being the entries returned",
-     .summary =
-         "Returns the entries of a stream whose ids lie between two others, the newest first.",
+     .summary = "Returns the entries of a stream in an id range, the newest first.",
      .history = kXrangeHistory,
      .arguments = kXrevrangeArguments,
      .handler = &handle_xrevrange},
@@ -577,8 +576,8 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(N) for each stream, N being the entries returned",
-     .summary = "Returns the entries of several streams behind given ids, and waits for some if "
-                "there are none.",
+     .summary = "Returns the entries after the given ids in several streams; can block until there "
+                "are some.",
      .arguments = kXreadArguments,
      .handler = &handle_xread},
     {.name = "XREADGROUP",
@@ -590,8 +589,8 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(N) for each stream, N being the entries returned",
-     .summary = "Gives a consumer of a group entries that the group has not read, or those that it "
-                "has not acknowledged; waits if there are none.",
+     .summary = "Delivers a group's unread entries to a consumer, or its own pending ones; can "
+                "block until there are some.",
      .arguments = kXreadgroupArguments,
      .handler = &handle_xreadgroup},
     {.name = "XDEL",
@@ -627,7 +626,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .group = CommandGroup::stream,
      .routing = Routing::one_slot,
      .since = "5.0.0",
-     .complexity = "O(N), N being the entries that go",
+     .complexity = "O(N), N being the entries removed",
      .summary = "Removes the oldest entries of a stream, down to a length or up to an id.",
      .history = kXtrimHistory,
      .arguments = kXtrimArguments,
@@ -641,7 +640,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(1)",
-     .summary = "Sets the id behind which a stream goes on, and its counts.",
+     .summary = "Sets the last id of a stream, and its counters.",
      .history = kXsetidHistory,
      .arguments = kXsetidArguments,
      .handler = &handle_xsetid},
@@ -722,7 +721,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(N), N being the entries looked at; the summary O(M), M being the consumers",
-     .summary = "Tells of the entries that were delivered to a group and not acknowledged.",
+     .summary = "Lists the entries that were delivered to a group and not acknowledged.",
      .history = kXpendingHistory,
      .arguments = kXpendingArguments,
      .handler = &handle_xpending},
@@ -736,7 +735,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "5.0.0",
      .complexity = "O(log N) for each id, N being the pending entries of the group",
-     .summary = "Gives pending entries to another consumer.",
+     .summary = "Transfers pending entries to another consumer.",
      .arguments = kXclaimArguments,
      .handler = &handle_xclaim},
     {.name = "XAUTOCLAIM",
@@ -749,7 +748,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .routing = Routing::one_slot,
      .since = "6.2.0",
      .complexity = "O(N), N being COUNT",
-     .summary = "Gives entries that have been pending for long to another consumer.",
+     .summary = "Transfers entries that have been pending for a minimum time to another consumer.",
      .history = kXautoclaimHistory,
      .arguments = kXautoclaimArguments,
      .handler = &handle_xautoclaim},
@@ -758,7 +757,7 @@ constexpr auto kStreamCommandRows = std::to_array<CommandSpec>({
      .group = CommandGroup::stream,
      .since = "5.0.0",
      .complexity = "Depends on the subcommand",
-     .summary = "Commands that look at streams and their groups.",
+     .summary = "Commands that inspect streams and their groups.",
      .subcommands = kXinfoSubcommands},
 });
 

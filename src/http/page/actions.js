@@ -48,7 +48,7 @@ function verdictOn(told) {
   if (heard.length === 0) text = "No replica answered.";
   else if (!isWhole) text += ` ${copies.length - heard.length} of ${copies.length} didn't answer.`;
   if (!told.serving) text += " Its primary doesn't serve it at the moment.";
-  if (told["hint-pending"]) text += " A newer write waits here for the primary.";
+  if (told["hint-pending"]) text += " This node holds a newer write as a hint.";
   return text;
 }
 

@@ -37,13 +37,13 @@ const subject = (nodes, one, many) => `${names(nodes)} ${nodes.length > 1 ? many
 function standing({ cluster, nodes, node }) {
   const isOutside = nodes.find((each) => each.is_self)?.state === "joining" && !cluster.in_touch;
   if (isOutside) {
-    return [bad(`${named(node)} has not been let into the cluster yet, and serves no data.`)];
+    return [bad(`${named(node)} has not joined the cluster yet, and serves no data.`)];
   }
   if (cluster.in_touch === false) {
     const rest = "its clients can read and write at level ANY only.";
-    return [bad(`${named(node)} reaches no majority of the nodes: ${rest}`)];
+    return [bad(`${named(node)} cannot reach a majority of the nodes: ${rest}`)];
   }
-  return cluster.leader ? [] : [warn("No leader is known. The nodes elect one.")];
+  return cluster.leader ? [] : [warn("No leader is known. The nodes are electing one.")];
 }
 
 /** What one more failure does. @param {Status} status */
@@ -88,8 +88,8 @@ function otherStates(status) {
     [
       inState(status, "stale"),
       warn,
-      "is out of service: its clock is off, or its disk fails",
-      "are out of service: their clocks are off, or their disks fail",
+      "is out of service: its clock is off, or its disk is failing",
+      "are out of service: their clocks are off, or their disks are failing",
     ],
     [joining, note, "is joining", "are joining"],
     [inState(status, "leaving"), note, "is leaving", "are leaving"],
@@ -118,7 +118,7 @@ function moves({ cluster, nodes }) {
 /** Trouble that a node can have in a cluster or alone. @param {Status} status */
 function* health(status) {
   const { log, lag } = status.stats ?? {};
-  const disk = "look at its disk.";
+  const disk = "check its disk.";
   if (log?.last_write_ok === false) yield bad(`${named(status.node)} can't write its log: ${disk}`);
   if (log?.last_snapshot_ok === false) {
     yield warn(`${named(status.node)} could not write its last snapshot: ${disk}`);
@@ -189,7 +189,7 @@ function* failureDomains({ cluster }) {
 /** That all is up, and what that is good for. @param {Status} status */
 function summary({ cluster, nodes, node }) {
   if (!cluster) {
-    return [good(`${named(node)} is up. It runs alone: there is no other copy of its data.`)];
+    return [good(`${named(node)} is up. It is standalone: its data has no replica.`)];
   }
   const isUp = (each) => !["down", "suspect", "stale"].includes(each.state);
   if (!cluster.in_touch || !nodes.every(isUp)) return [];
@@ -213,6 +213,6 @@ function diagnose(status, past = {}) {
   const found = [...(status.cluster ? shared : []), ...own].flatMap((look) => [
     ...look(status, past),
   ]);
-  if (found.length === 0) found.push(note("Little is known yet."));
+  if (found.length === 0) found.push(note("No status is available yet."));
   return found.sort((one, other) => ORDER.indexOf(one.grade) - ORDER.indexOf(other.grade));
 }

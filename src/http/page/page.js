@@ -58,18 +58,18 @@ const FORBIDDEN = "This user may not see the node's status. The overview needs t
 function showSilence() {
   const node = known.status ? visible(known.status.node, 40) : "The node";
   const since = new Date(known.heard_ms).toLocaleTimeString();
-  let why = `${node} doesn't answer. It is down, or the way to it is.`;
+  let why = `${node} doesn't answer. It is down or unreachable.`;
   if (simulation) why = silenceOf(simulation);
-  if (known.refusal) why = `${node} tells nothing: ${known.refusal}`;
+  if (known.refusal) why = `${node} reports no status: ${known.refusal}`;
   const findings = [isForbidden() ? note(FORBIDDEN) : bad(why)];
   if (known.status) {
-    findings.push(note(`All below is as it was at ${since}. The page goes on by itself.`));
+    findings.push(note(`The data below is from ${since}. The page keeps retrying.`));
   }
   showVerdict(findings);
   const links = pagesElsewhere();
   if ($("elsewhere").hidden && links.length > 0) {
     $("elsewhere").replaceChildren(
-      "Other nodes may tell more: ",
+      "Try another node: ",
       ...links.flatMap((link) => [link, " "]),
     );
   }
@@ -137,7 +137,7 @@ function showRing({ cluster, nodes, partitions }) {
   const inner = most > 1 ? " Inner bands: their other replicas." : "";
   put(
     $("ring-text"),
-    `${count(partitions.length)} partitions, side by side by their primary.${inner}`,
+    `${count(partitions.length)} partitions, grouped by their primary.${inner}`,
   );
 }
 
@@ -322,7 +322,7 @@ function listen() {
     try {
       hear(JSON.parse(event.data));
     } catch (error) {
-      known.refusal = `its answer can't be shown (${error.message}). Load the page again.`;
+      known.refusal = `its answer can't be shown (${error.message}). Reload the page.`;
       throw error;
     }
   };

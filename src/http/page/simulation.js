@@ -24,12 +24,12 @@ const DONE = {
 
 function modeInWords({ mode, speed, result, quiet_us: quiet, time_us: now, end_us: end }) {
   if (result) {
-    const verdict = result.passed ? "all that nodes promise has held" : "something is wrong";
+    const verdict = result.passed ? "all checks passed" : "a check failed";
     return `is the end: ${verdict} (hash ${result.hash})`;
   }
-  const rest = now < quiet ? `faults end at ${quiet / 1e6} s` : "nothing goes wrong any more";
-  const pace = speed === null ? "as fast as it goes" : `at ${speed}×`;
-  const does = { still: "stands still", runs: `runs ${pace}` }[mode] ?? "goes on";
+  const rest = now < quiet ? `faults end at ${quiet / 1e6} s` : "faults have ended";
+  const pace = speed === null ? "at full speed" : `at ${speed}×`;
+  const does = { still: "paused", runs: `runs ${pace}` }[mode] ?? "advancing";
   return `of ${end / 1e6} s, ${does}; ${rest}`;
 }
 
@@ -89,13 +89,13 @@ function showSimulation(told) {
     ({ act, node, time_us: at }) => `node ${node} ${DONE[act]} at ${moment(at)}`,
   );
   $("sim-acts").hidden = acts.length === 0;
-  put($("sim-acts"), `By hand: ${acts.join(", ")}. The command repeats that, too.`);
+  put($("sim-acts"), `Manual faults: ${acts.join(", ")}. The command repeats that, too.`);
 }
 
 /** Why nothing is heard of a node. */
 function silenceOf({ looked_at: number, machines }) {
   if (Date.now() - told_ms > OLD_MS) {
-    return "The simulator doesn't answer. It has ended, or judges what has happened.";
+    return "The simulator doesn't answer. It has exited, or is checking the results.";
   }
   const machine = machines.find((each) => each.number === number);
   return machine ? `${visible(machine.name, 40)} doesn't answer.` : "No node answers.";

@@ -168,7 +168,7 @@ async function execute(words) {
   const name = upperCase(words[0]);
   if (name === "AUTH") throw new Error("The console uses the login of the browser.");
   const stateful = [name, `${name} ${upperCase(words[1])}`].find((each) => STATEFUL.has(each));
-  if (stateful) throw new Error(`${stateful} needs a connection of the Redis protocol.`);
+  if (stateful) throw new Error(`${stateful} is not available here: use a Redis connection.`);
   if (name === "CONSISTENCY" && /^(READ|WRITE)$/i.test(String(words[1]))) {
     throw new Error("The console has one level for reads and writes: use CONSISTENCY level.");
   }

@@ -43,8 +43,8 @@ Status load_users(Settings& settings, const ReadFile& read) {
   const std::string path = acl_path(values);
   if (!path.empty() && !values.user_lines.empty()) {
     return Error{Errc::invalid_argument,
-                 "there are users both in the settings (user) and in an ACL file (aclfile): keep "
-                 "them in one place"};
+                 "users are defined both in the settings (user) and in an ACL file (aclfile): use "
+                 "only one of them"};
   }
   const access::RuleContext context{
       .commands = command_table(),
@@ -63,12 +63,13 @@ Status load_users(Settings& settings, const ReadFile& read) {
       return line.size() > topology::kSettingValueMax;
     };
     if (lines.size() > MapUsers::kUsersMax || std::ranges::any_of(lines, is_too_long)) {
-      return Error{Errc::limit_exceeded, "a cluster takes 500 users, and 4 KiB of rules for each"};
+      return Error{Errc::limit_exceeded,
+                   "a cluster is limited to 500 users, with 4 KiB of rules each"};
     }
     size_t bytes = 0;
     for (const std::string& line : lines) bytes += line.size();
     if (bytes > MapUsers::kBytesMax) {
-      return Error{Errc::limit_exceeded, "a cluster takes 256 KiB of rules for all users together"};
+      return Error{Errc::limit_exceeded, "a cluster is limited to 256 KiB of ACL rules in total"};
     }
   }
   settings.set_users(std::move(lines));

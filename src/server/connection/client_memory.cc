@@ -46,11 +46,11 @@ void ClientMemory::evict() {
   std::ranges::stable_sort(sessions, std::greater(), &Session::counted_memory);
   for (Session* session : sessions) {
     if (total_ < limit_) return;
-    runtime_.log().write(
-        LogLevel::notice,
-        "closing client id={} addr={}: it holds {} bytes, and all clients more than "
-        "maxmemory-clients",
-        raw(session->id()), session->stream().peer_address(), session->counted_memory);
+    runtime_.log().write(LogLevel::notice,
+                         "closing client id={} addr={}: it uses {} bytes, and all clients together "
+                         "exceed maxmemory-clients",
+                         raw(session->id()), session->stream().peer_address(),
+                         session->counted_memory);
     ++runtime_.stats().evicted_clients;
     total_ -= std::exchange(session->counted_memory, 0);
     session->close_now();

@@ -128,7 +128,7 @@ void Clients::destroy(Session& session) {
     --blocked_;
   }
   connections_.client_pause().forget(session);
-  runtime_.log().topic(LogTopic::network, "client id={} is gone", raw(session.id()));
+  runtime_.log().topic(LogTopic::network, "client id={} disconnected", raw(session.id()));
   if (session.progress.is_ready) std::erase(ready_, &session);
   if (connections_.backpressure() != nullptr) connections_.backpressure()->forget(session);
   connections_.replies().forget(session);

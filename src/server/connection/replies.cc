@@ -277,10 +277,9 @@ void Replies::check_limit(Session& session) {
   if (!close) return;
   ++runtime_.stats().output_buffer_limit_disconnections;
   runtime_.log().write(
-      LogLevel::warning,
-      "closing client id={} addr={}: {} bytes of replies wait for it, past the limit of {}",
+      LogLevel::warning, "closing client id={} addr={}: {} bytes of unread replies exceed {}",
       raw(session.id()), session.stream().peer_address(), pending,
-      stranger ? "a client that is not logged in" : "client-output-buffer-limit");
+      stranger ? "the limit for unauthenticated clients" : "client-output-buffer-limit");
   session.close_now();
 }
 

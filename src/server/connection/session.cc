@@ -83,18 +83,17 @@ void Session::parse(size_t count) {
     ++runtime().stats().query_buffer_limit_disconnections;
     runtime().log().write(
         LogLevel::warning,
-        "closing client id={} addr={}: its query buffer passed the limit of {} bytes", raw(id_),
+        "closing client id={} addr={}: its query buffer exceeded the limit of {} bytes", raw(id_),
         stream_->peer_address(), limits.buffer_max);
     close_now();
     return;
   }
   if (reader_.error().ends_with("speak TLS") &&
       may_log_greeting(runtime().env().clock.monotonic_ns())) {
-    runtime().log().write(
-        LogLevel::warning,
-        "client addr={} speaks TLS to a port without it, and is refused (the same is "
-        "not logged again for a minute)",
-        stream_->peer_address());
+    runtime().log().write(LogLevel::warning,
+                          "refusing client addr={}: it tried TLS on a port without TLS (logged at "
+                          "most once a minute)",
+                          stream_->peer_address());
   }
   if (!reader_.commands().empty() || !reader_.error().empty()) {
     connections_.clients().mark_ready(*this);

@@ -376,11 +376,10 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
   const command::Command* command = planned.command;
   if (command == nullptr) {
     if (is_http(arguments[0])) {
-      runtime_.log().write(
-          LogLevel::warning,
-          "closing client addr={}: it sent an HTTP request; a web page may have made "
-          "a browser do that",
-          session.stream().peer_address());
+      runtime_.log().write(LogLevel::warning,
+                           "closing client addr={}: it sent an HTTP request to the Redis port, "
+                           "which may be a cross-protocol attack from a web page",
+                           session.stream().peer_address());
       session.close_now();
       return true;
     }

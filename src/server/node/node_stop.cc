@@ -29,20 +29,18 @@ void Node::begin_stop(const Shutdown& how) {
   if (!runtime_.knows_copies()) return leave(how.now);
   const bool disk_fails = durability.log_fails();
   if (disk_fails && !how.force && how.save.value_or(true)) {
-    runtime_.log().write(
-        LogLevel::warning,
-        "the disk can't be written, so the last snapshot is impossible: the server goes on. "
-        "SHUTDOWN NOSAVE stops it without one");
+    runtime_.log().write(LogLevel::warning,
+                         "shutdown cancelled: the disk is not writable, so the final snapshot "
+                         "can't be saved. SHUTDOWN NOSAVE stops the server without one");
     return go_on();
   }
   if (disk_fails || !how.save.value_or(!runtime_.values().save.empty())) return leave(how.now);
   auto saved = [this, how](const Error* error) {
     if (!abort_stop_ && (error == nullptr || how.force)) return leave(how.now);
-    runtime_.log().write(
-        LogLevel::warning, "{}",
-        abort_stop_ ? "the stop was called off: the server goes on"
-                    : "the last snapshot could not be written: the server goes on. SHUTDOWN "
-                      "NOSAVE stops it without one");
+    runtime_.log().write(LogLevel::warning, "{}",
+                         abort_stop_ ? "shutdown aborted: the server keeps running"
+                                     : "shutdown cancelled: the final snapshot failed. SHUTDOWN "
+                                       "NOSAVE stops the server without one");
     go_on();
   };
   if (durability.saving().is_running()) {
@@ -65,13 +63,14 @@ void Node::tell_stop_failed() {
 bool Node::abort_shutdown() {
   if (runtime_.drain().is_active()) {
     runtime_.drain().cancel();
-    runtime_.log().write(LogLevel::warning, "the shutdown was aborted during the drain");
+    runtime_.log().write(LogLevel::warning,
+                         "shutdown aborted while draining: the server keeps running");
     tell_stop_failed();
     return true;
   }
   if (!runtime_.is_stopping() || runtime_.is_leaving()) return false;
   if (runtime_.stop_phase() == StopPhase::handing_over) {
-    runtime_.log().write(LogLevel::warning, "the stop was called off: the server goes on");
+    runtime_.log().write(LogLevel::warning, "shutdown aborted: the server keeps running");
     shared_data_->replication().stay();
     go_on();
     return true;

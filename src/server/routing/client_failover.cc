@@ -84,7 +84,8 @@ bool ClientFailover::disconnect(Session& session, const command::Command& comman
   // callers share may never be idle, so it is closed behind its pending replies after a while.
   if (has_pending_replies(session) && updates_ < kUpdatesPerGracePeriod) return false;
   if (QUORIS_PLANTED("server: an isolated node keeps its clients")) return false;
-  runtime_.log().write(LogLevel::verbose, "closing client id={}: it should use another node",
+  runtime_.log().write(LogLevel::verbose,
+                       "closing client id={} so that it reconnects to another node",
                        raw(session.id()));
   // The cluster client of node-redis reloads the topology after a redirect, but not after a
   // connection loss. Its standalone client fails the command in both cases.

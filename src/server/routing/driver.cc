@@ -27,7 +27,8 @@ using member::Work;
 namespace {
 
 constexpr std::string_view kReplicaMissing =
-    "-UNAVAILABLE nothing was done: ALL needs every copy of these keys, and one is missing\r\n";
+    "-UNAVAILABLE nothing was done: ALL needs every replica of these keys, and one is "
+    "unavailable\r\n";
 
 // Returns the -BUSY error, which names SCRIPT KILL or FUNCTION KILL depending on what is running.
 std::string_view busy_reply(const member::BusyNodes& busy) {

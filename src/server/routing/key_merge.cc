@@ -33,8 +33,8 @@ void KeyMerge::begin() {
   keys_ = replication_.standalone_keys().size();
   if (keys_ == 0) return;
   runtime_.log().write(LogLevel::notice,
-                       "cluster: handing over the {} standalone keys of this node; data "
-                       "commands are answered with -LOADING until all members have finished",
+                       "cluster: merging this node's {} standalone keys into the cluster; data "
+                       "commands get -LOADING until all members have finished",
                        keys_);
 }
 
@@ -135,9 +135,8 @@ void KeyMerge::declare() {
   if (names.empty() || !awaited_.may_log(names, now_ns)) return;
   runtime_.log().write(
       LogLevel::notice,
-      "cluster: data commands are answered with -LOADING until these have handed "
-      "over their keys: {}. One that won't come back is given up with CLUSTER REMOVE "
-      "<node> FORCE",
+      "cluster: data commands get -LOADING until these nodes have merged their standalone keys: "
+      "{}. If one won't come back, use CLUSTER REMOVE <node> FORCE",
       names);
 }
 
@@ -146,7 +145,7 @@ void KeyMerge::log_progress() {
   if (now_ns < logged_ns_ + kLogProgressNs) return;
   logged_ns_ = now_ns;
   const uint64_t left = replication_.standalone_keys().size();
-  runtime_.log().write(LogLevel::notice, "cluster: {} of {} keys are handed over",
+  runtime_.log().write(LogLevel::notice, "cluster: merged {} of {} standalone keys",
                        keys_ - std::min(left, keys_), keys_);
 }
 
@@ -157,11 +156,10 @@ void KeyMerge::end() {
   // A restart replays old cluster maps, in which a merge ends that this process had no part in.
   if (!has_begun_) return;
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - began_ns_;
-  runtime_.log().write(
-      LogLevel::notice,
-      "cluster: the members' keys are brought together ({:.3f} seconds); from now on "
-      "each node serves all keys",
-      static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond));
+  runtime_.log().write(LogLevel::notice,
+                       "cluster: merged the standalone keys of all members ({:.3f} seconds); every "
+                       "node now serves all keys",
+                       static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond));
 }
 
 }  // namespace quoris::server

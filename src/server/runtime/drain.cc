@@ -45,7 +45,8 @@ bool Drain::begin(std::function<void()> done) {
   const uint64_t drain_ms = duration_ms();
   if (drain_ms == 0) return false;
   runtime_.log().write(LogLevel::notice,
-                       "draining for {} ms (shutdown-drain-time): not ready, but still serving",
+                       "draining for {} ms before shutdown (shutdown-drain-time): /health/ready "
+                       "fails, but clients are still served",
                        drain_ms);
   timer_ = runtime_.env().timers.schedule(drain_ms * 1000, [this, then = std::move(done)] {
     timer_ = TimerId{0};

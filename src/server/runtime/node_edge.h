@@ -55,7 +55,7 @@ class NodeEdge : public Breather {
   // SCRIPT DEBUG YES: makes a copy of the process, which has `stream`'s connection and no other way
   // to reach anybody. True in the copy, which has to end by end_at_once().
   [[nodiscard]] virtual Result<bool> begin_copy(const Stream& /*stream*/) {
-    return Error{Errc::unsupported, "this process can't be copied"};
+    return Error{Errc::unsupported, "this process can't be forked"};
   }
 
   // Runs `reader`, which only reads statistics. The simulator charges no time for it, so what is

@@ -61,7 +61,7 @@ cxxopts::Options declare_options() {
   options.set_width(kHelpColumns);
   options.custom_help(usage_text());
   options.add_options("General")("h,help", "Shows this text")("v,version", "Shows the version")(
-      "include", "Reads this file as well, behind the config file", cxxopts::value<std::string>(),
+      "include", "Reads this file as well, after the config file", cxxopts::value<std::string>(),
       "value");
   for (const SettingRow& row : setting_rows()) {
     auto add = options.add_options(std::string(group_title(row.group)));
@@ -121,7 +121,8 @@ Result<Folded> fold(std::span<const std::string> arguments) {
     if (is_flag(argument)) {
       fold_flag(argument, folded);
     } else if (argument == "--") {
-      return Error{Errc::invalid_argument, "--: a name must follow at once, as in --port 7001"};
+      return Error{Errc::invalid_argument,
+                   "--: a setting name must follow the dashes, as in --port 7001"};
     } else if (!folded.words.empty()) {
       folded.words.back().push_back(argument);
     } else if (is_short_flag(argument)) {
@@ -151,7 +152,7 @@ Status take_leading(const std::vector<std::string>& leading, CommandLine& line) 
     } else if (page == "man") {
       line.action = CommandLine::Action::docs_man;
     } else {
-      return Error{Errc::invalid_argument, "docs: say which page, 'commands', 'settings' or 'man'"};
+      return Error{Errc::invalid_argument, "docs: name a page: 'commands', 'settings' or 'man'"};
     }
     taken = 2;
   } else if (leading[0] == "-") {
@@ -243,7 +244,7 @@ Result<CommandLine> parse_check_config(std::span<const std::string> arguments) {
   if (!line) return line;
   if (arguments.empty() || line->action != CommandLine::Action::run) {
     return Error{Errc::invalid_argument,
-                 fmt::format("check-config: say which file\n{}", kCheckConfigUsage)};
+                 fmt::format("check-config: name a config file\n{}", kCheckConfigUsage)};
   }
   line->action = CommandLine::Action::check_config;
   return line;
@@ -273,14 +274,14 @@ Result<CommandLine> parse_check(std::span<const std::string> arguments) {
     }
   }
   if (!line.data_dir.empty()) return line;
-  return Error{Errc::invalid_argument, fmt::format("check: say which directory\n{}", kCheckUsage)};
+  return Error{Errc::invalid_argument, fmt::format("check: name a directory\n{}", kCheckUsage)};
 }
 
 constexpr std::string_view kRecoverUsage =
     "usage: quoris recover --new-cluster DIR\n"
-    "It makes a cluster of its own of one node, when most of its cluster's voters are gone for "
-    "good.\n"
-    "What only the others knew is lost; the others can come back with empty directories only.";
+    "Turns one surviving node into a new cluster, after a majority of the voters is permanently "
+    "lost.\n"
+    "Data that only other nodes had is lost, and they can rejoin only with empty directories.";
 
 Result<CommandLine> parse_recover(std::span<const std::string> arguments) {
   CommandLine line;
@@ -302,11 +303,11 @@ Result<CommandLine> parse_recover(std::span<const std::string> arguments) {
   }
   if (line.data_dir.empty()) {
     return Error{Errc::invalid_argument,
-                 fmt::format("recover: say which directory\n{}", kRecoverUsage)};
+                 fmt::format("recover: name a data directory\n{}", kRecoverUsage)};
   }
   if (!is_meant) {
     return Error{Errc::invalid_argument,
-                 fmt::format("recover: say --new-cluster if that is meant\n{}", kRecoverUsage)};
+                 fmt::format("recover: confirm with --new-cluster\n{}", kRecoverUsage)};
   }
   return line;
 }
@@ -410,29 +411,30 @@ std::vector<Assignment> parse_environment(std::span<const std::string> environme
 std::string check_help_text() {
   return fmt::format(
       "{}\n\n"
-      "Says the state of each file of a data directory and changes nothing. Exit status: 0 sound,\n"
-      "1 damaged, 2 it could not be found out. A cluster's files are looked at, too.\n"
+      "Verifies each file of a data directory, including the cluster files, and changes nothing.\n"
+      "Exit status: 0 intact, 1 damaged, 2 the check could not run.\n"
       "DIR may also be a backup from `quoris backup`: its directory, its file, or - for a pipe.\n\n"
       "  --dump    prints the log, one JSON object per mutation\n"
-      "  --repair  keeps originals in DIR/damaged-<n> and leaves out what is damaged;\n"
-      "            never touches a cluster's files\n",
+      "  --repair  drops the damaged parts, and keeps the originals in DIR/damaged-<n>;\n"
+      "            never changes the cluster files\n",
       kCheckUsage);
 }
 
 std::string check_config_help_text() {
   return fmt::format(
       "{}\n\n"
-      "Reads the settings as a start with these words would, from this environment too, and\n"
-      "starts nothing. Prints those that differ from the defaults. Exit status: 0 the settings\n"
-      "are fine, 1 a start would refuse them.\n",
+      "Validates the settings from the file, the flags and the environment, without starting a\n"
+      "server. Prints those that differ from the defaults. Exit status: 0 the settings are\n"
+      "valid, 1 startup would fail.\n",
       kCheckConfigUsage);
 }
 
 std::string_view help_notes() {
-  return "\nThe environment holds settings too (QUORIS_PORT=7001), and the config file, which is "
-         "read\n"
-         "as redis.conf (`port 7001`); `-` reads it from standard input. A flag wins over the\n"
-         "environment, the environment over the file. All settings: docs/settings.md, or\n"
+  return "\nSettings can also come from the environment (QUORIS_PORT=7001) and from a config file "
+         "in\n"
+         "redis.conf syntax (`port 7001`); `-` reads the file from standard input. Flags override "
+         "the\n"
+         "environment, which overrides the file. All settings: docs/settings.md, or\n"
          "`quoris docs settings`.\n";
 }
 

@@ -51,7 +51,7 @@ class Parser {
     if (depth >= kIncludeDepthMax) {
       is_endless_ = true;
       return complain(place,
-                      fmt::format("more than {} files within each other; does one include itself?",
+                      fmt::format("more than {} nested includes; does a file include itself?",
                                   kIncludeDepthMax));
     }
     if (words[0].find_first_of("*?[") == std::string::npos) {

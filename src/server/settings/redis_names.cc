@@ -200,10 +200,10 @@ struct Instead {
   std::string_view use;
 };
 
-constexpr std::string_view kJoin = "a cluster is founded with cluster-port, joined with seed";
+constexpr std::string_view kJoin = "use cluster-port to create a cluster, and seed to join one";
 
 constexpr Instead kInstead[] = {
-    {"cluster-announce-bus-port", "the port of the others is cluster-port"},
+    {"cluster-announce-bus-port", "other nodes connect to cluster-port"},
     {"cluster-announce-hostname", "see announce-host"},
     {"cluster-announce-ip", "see announce-host"},
     {"cluster-enabled", kJoin},

@@ -164,7 +164,7 @@ Status Settings::apply_all(std::span<const Assignment> assignments) {
     }
   }
   if (!without_effect.empty()) {
-    warnings_.push_back(fmt::format("settings of Redis that change nothing here: {}",
+    warnings_.push_back(fmt::format("ignoring Redis settings that have no effect in Quoris: {}",
                                     fmt::join(without_effect, ", ")));
   }
   const auto asks_for_threads = [](const Assignment& each) {

@@ -317,8 +317,8 @@ std::vector<std::string> event_lines(const SettingValues& values) {
 Outcome parse_daemonize(SettingValues& /*values*/, const Custom::Input& input) {
   if (equals_ignoring_case(input.words[0], "no")) return Done{};
   return std::string(
-      "only 'no' is possible: this server doesn't go to the background by itself; start it as a "
-      "service (systemd, Type=exec), or in a shell with '&'");
+      "only 'no' is supported: start the server as a service (systemd, Type=exec), or in a shell "
+      "with '&'");
 }
 
 std::string format_no(const SettingValues& /*values*/) { return "no"; }

@@ -125,8 +125,8 @@ void add_events(std::string& out, const DoctorFindings& findings) {
 void add_loop(std::string& out, const Histogram& turns) {
   if (turns.count() == 0) return;
   append_format(out,
-                "The loop made {} turns; CPU time of a turn: p50 {} us, p99 {} us, p99.9 {} us, "
-                "longest {} us.\n",
+                "The event loop ran {} iterations; CPU time per iteration: p50 {} us, p99 {} us, "
+                "p99.9 {} us, longest {} us.\n",
                 turns.count(), turns.percentile(50) / kNsPerUs, turns.percentile(99) / kNsPerUs,
                 turns.percentile(99.9) / kNsPerUs, turns.max() / kNsPerUs);
 }
@@ -157,29 +157,28 @@ void add_advice(std::string& out, const DoctorFindings& findings) {
   for (const CommandTimes& times : findings.slowest) {
     if (!times.walks_keyspace || times.max_ns < kLongNs) continue;
     append_format(advice,
-                  "- {} walks all keys while everybody waits. SCAN goes step by step, UNLINK and "
-                  "FLUSHALL ASYNC free memory in the background.\n",
+                  "- {} visits all keys and blocks other clients. SCAN is incremental, and UNLINK "
+                  "and FLUSHALL ASYNC free memory in the background.\n",
                   times.name);
   }
   if (events.contains("fast-command")) {
     append_format(advice,
-                  "- Commands that are done in constant time took long: the machine has too "
-                  "little CPU for this process, or swaps it out.\n");
+                  "- Constant-time commands were slow: the machine has too little CPU for this "
+                  "process, or is swapping.\n");
   }
   if (events.contains("expire-cycle") || findings.expired_backlog > 0) {
-    append_format(advice,
-                  "- Many keys reach the end of their time at once ({} wait to be removed): "
-                  "spread their TTLs.\n",
-                  findings.expired_backlog);
+    append_format(
+        advice, "- Many keys expire at the same time ({} wait to be removed): spread their TTLs.\n",
+        findings.expired_backlog);
   }
   if (findings.turns.max() >= kLongNs) {
     append_format(advice,
-                  "- The longest turn of the loop took {} ms of CPU: one long command, or many "
-                  "clients' commands at once. LATENCY HISTOGRAM tells which commands are long.\n",
+                  "- The longest event loop iteration took {} ms of CPU: one slow command, or many "
+                  "clients' commands at once. LATENCY HISTOGRAM shows which commands are slow.\n",
                   findings.turns.max() / kNsPerMs);
   }
   if (advice.empty()) {
-    out += "Nothing calls for a change.\n";
+    out += "No action is needed.\n";
   } else {
     out += "What to do:\n";
     out += advice;

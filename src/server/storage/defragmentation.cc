@@ -41,7 +41,7 @@ void Defragmentation::begin_if_due() {
   running_ = true;
   spent_before_ns_ = spent_ns_;
   begin_pass(waste);
-  runtime_.log().write(LogLevel::verbose, "active defragmentation begins");
+  runtime_.log().write(LogLevel::verbose, "active defragmentation started");
   schedule(0);
 }
 
@@ -80,7 +80,7 @@ void Defragmentation::end_of_pass() {
   if (waste != 0 && moved_now > seen / kWorthOneIn) return;
   running_ = false;
   rests_until_us_ = runtime_.now_us() + kRestUs;
-  runtime_.log().write(LogLevel::verbose, "active defragmentation has ended");
+  runtime_.log().write(LogLevel::verbose, "active defragmentation finished");
 }
 
 // So that slices take their share of the time.

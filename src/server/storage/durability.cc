@@ -97,8 +97,8 @@ void Durability::load_slice() {
 void Durability::fail_start(const Error& error) {
   runtime_.log().write(LogLevel::warning, "{}: {}",
                        error.code == Errc::no_space
-                           ? "the data is sound, but the disk is too full for the node to start"
-                           : "the data cannot be read, and nothing was changed",
+                           ? "cannot start: the data is intact, but the disk is too full"
+                           : "cannot start: the data cannot be read, and no file was changed",
                        error.message);
   runtime_.stop_now(EXIT_FAILURE);
   // The loop still finishes its turn, in which a write would be answered without a log or replicas.
@@ -107,16 +107,15 @@ void Durability::fail_start(const Error& error) {
 
 void Durability::report_torn_tail(const Recovery::Report& report) {
   runtime_.log().write(LogLevel::warning,
-                       "the log had a torn tail of {} bytes, which was cut: writes that were under "
-                       "way when the machine stopped{}{}",
+                       "the append-only log had a torn tail: truncated {} bytes of writes that "
+                       "were in progress when the machine stopped{}{}",
                        report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
                        report.kept_tail);
   if (!report.log.torn_has_good) return;
-  runtime_.log().write(
-      LogLevel::warning,
-      "{} holds whole writes behind damaged ones: unless the machine was restarted, "
-      "something else has damaged the log",
-      report.kept_tail);
+  runtime_.log().write(LogLevel::warning,
+                       "{} contains valid writes after damaged ones: unless the machine crashed or "
+                       "lost power, the log was corrupted; check the disk",
+                       report.kept_tail);
 }
 
 void Durability::end_loading() {
@@ -124,14 +123,13 @@ void Durability::end_loading() {
   recovery_.reset();
   const Recovery::Report& report = *report_;
   for (const std::string& dropped : report.dropped) {
-    runtime_.log().write(LogLevel::warning, "a snapshot is damaged and was left aside: {}",
-                         dropped);
+    runtime_.log().write(LogLevel::warning, "skipping a damaged snapshot: {}", dropped);
   }
   if (report.log.torn_bytes > 0) report_torn_tail(report);
   if (report.log.unused_bytes > 0) {
     runtime_.log().write(LogLevel::notice,
-                         "{} bytes of the log were left out: they were written beside a snapshot, "
-                         "and what came before them was not",
+                         "ignoring the last {} bytes of the append-only log: they belong to a "
+                         "snapshot that is incomplete or damaged",
                          report.log.unused_bytes);
   }
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - load_began_ns_;
@@ -259,10 +257,9 @@ Status Durability::end_log() {
   }
   if (Status begun = saving_.begin_anew(end); !begun) return begun;
   log_start_ = {.end = end, .segments = {}};
-  runtime_.log().write(
-      LogLevel::notice,
-      "the log can't be written, and all keys were deleted: the data directory's log "
-      "and snapshots are removed");
+  runtime_.log().write(LogLevel::notice,
+                       "the append-only log can't be written, and all keys were deleted: the log "
+                       "and snapshots are removed to free disk space");
   return ok();
 }
 
@@ -271,7 +268,8 @@ void Durability::end_closing() {
   // On a disk that is full of data that was flushed it would never become idle.
   if (!log_->is_idle() && (!log_->is_stuck() || !is_empty())) return;
   if (const Status ended = end_log(); !ended) {
-    runtime_.log().write(LogLevel::warning, "cannot save the position at which the log ends: {}",
+    runtime_.log().write(LogLevel::warning,
+                         "cannot record the end position of the append-only log: {}",
                          ended.error().message);
     return;  // until the next tick
   }
@@ -388,10 +386,10 @@ void Durability::look_after_waiting() {
   if (!waits_on || gives_up_ || !log_) return;
   if (ticks_waited_ < (log_->has_failed() ? kTicksFailing : kTicksSilent)) return;
   gives_up_ = true;
-  runtime_.log().write(
-      LogLevel::warning,
-      "clients that wait for the log are told that what they wrote may be lost: {}",
-      disk_problem());
+  runtime_.log().write(LogLevel::warning,
+                       "replying -UNCERTAIN to clients that wait for the append-only log, because "
+                       "their writes may be lost: {}",
+                       disk_problem());
   storage_.owner().release_replies();
 }
 
@@ -416,20 +414,22 @@ void Durability::on_log_failed(const Error& error) {
   if (error.code == Errc::no_space && retention_.give_way()) {
     ticks_making_room_ = kTicksMakingRoom;
     runtime_.log().write(LogLevel::warning,
-                         "the log cannot be written: {}; removing the files kept for restores",
+                         "the append-only log cannot be written: {}; removing the old files kept "
+                         "by restore-retention",
                          error.message);
     return;
   }
-  runtime_.log().write(LogLevel::warning,
-                       "the log cannot be written: {}; writes are refused until it can",
-                       error.message);
+  runtime_.log().write(
+      LogLevel::warning,
+      "the append-only log cannot be written: {}; writes are refused until the disk recovers",
+      error.message);
 }
 
 void Durability::on_log_recovered() {
   ticks_making_room_ = 0;
   saving_.log_recovered();
   const bool refuses = !saving_.refusal().empty();
-  runtime_.log().write(LogLevel::notice, "the log can be written again; {}",
+  runtime_.log().write(LogLevel::notice, "the append-only log can be written again; {}",
                        refuses
                            ? "writes are refused until a snapshot succeeds, which is tried at once"
                            : "writes are accepted");

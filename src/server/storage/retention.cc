@@ -111,8 +111,8 @@ void Retention::trim(uint64_t bytes_to_free) {
   if (removal.empty()) return;
   if (removal.pins > 0) {
     runtime_.log().write(
-        LogLevel::warning, "an earlier flush can no longer be undone: {}",
-        bytes_to_free > 0 ? "the disk is almost full" : "its files exceed restore-retention-size");
+        LogLevel::warning, "removed the files needed to undo an earlier FLUSHALL or FLUSHDB: {}",
+        bytes_to_free > 0 ? "the disk is almost full" : "they exceed restore-retention-size");
   }
   removing_.insert(removal.snapshots.begin(), removal.snapshots.end());
   ++removals_;

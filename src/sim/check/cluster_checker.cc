@@ -251,7 +251,7 @@ void ClusterChecker::check_proposals() {
 
 void ClusterChecker::on_rest() {
   for (std::string& wrong : unrest()) {
-    complain(fmt::format("{} us, all is at rest: {}", world().now_us(), wrong));
+    complain(fmt::format("{} us, after settling: {}", world().now_us(), wrong));
   }
 }
 
@@ -269,7 +269,7 @@ std::vector<std::string> ClusterChecker::unrest() {
     if (!machine.is_deployed()) continue;
     ++deployed;
     if (machine.is_leaving()) {
-      wrong.push_back(fmt::format("{} was let go, and is there", machine.name()));
+      wrong.push_back(fmt::format("{} was removed, but is still a member", machine.name()));
       continue;
     }
     check_member(machine, map, wrong);
@@ -323,7 +323,7 @@ void ClusterChecker::check_gossip(Machine& machine, const topology::ClusterMap& 
     const bool is_same = seen != nullptr && seen->standing.health == membership::Health::alive &&
                          seen->standing.boot == member.boot;
     if (is_same || member.state != MemberState::up) continue;
-    wrong.push_back(fmt::format("the gossip of {} doesn't take {} for alive in its present life",
+    wrong.push_back(fmt::format("the gossip of {} doesn't consider the current boot of {} alive",
                                 machine.name(), member.name));
   }
 }

@@ -93,10 +93,11 @@ void CopiesChecker::look_at(Machine& machine, PartitionIndex partition,
   Seen& before = positions.emplace(replica_state.position, now).first->second;
   const bool have_entries = before.entries && now.entries;
   if (before.digest != now.digest || (have_entries && before.entries != now.entries)) {
-    complain(fmt::format(
-        "{} us: {} has other entries of partition {} at place ({}, {}) than node {} had at {} us",
-        now.at_us, machine.name(), raw(partition), raw(replica_state.position.synced),
-        replica_state.position.count, before.node + 1, before.at_us));
+    complain(
+        fmt::format("{} us: {} has other entries of partition {} at position ({}, {}) than node {} "
+                    "had at {} us",
+                    now.at_us, machine.name(), raw(partition), raw(replica_state.position.synced),
+                    replica_state.position.count, before.node + 1, before.at_us));
   }
   if (now.entries || before.digest != now.digest) before = now;
   if (positions.size() > kPlacesMax) positions.erase(positions.begin());

@@ -66,7 +66,7 @@ std::string SpreadChecker::violation() {
 
 void SpreadChecker::on_rest() {
   const std::string wrong = violation();
-  if (!wrong.empty()) complain(fmt::format("{} us, at rest: {}", world().now_us(), wrong));
+  if (!wrong.empty()) complain(fmt::format("{} us, after settling: {}", world().now_us(), wrong));
 }
 
 }  // namespace quoris::sim

@@ -188,7 +188,7 @@ bool StampsChecker::is_excused(const Write& write) {
 
 void StampsChecker::on_rest() {
   const std::string debts = debts_left(world());
-  if (!debts.empty()) complain(fmt::format("{} us, all is at rest: {}", world().now_us(), debts));
+  if (!debts.empty()) complain(fmt::format("{} us, after settling: {}", world().now_us(), debts));
   uint64_t unseen = unseen_conflicts_;
   for (const auto& [name, writes] : writes_) judge(name, writes, unseen);
 }
@@ -219,7 +219,7 @@ void StampsChecker::judge(const Name& name, const Writes& writes, uint64_t& unse
     if (losses_.excuses(partition, is_hint ? std::nullopt : std::optional(write.at_us))) continue;
     const std::string shown = shown_write(stamp, write.is_removal, write.value);
     if (stamp > has) {
-      complain(fmt::format("{} us, all is at rest: {} has {}, and {} was answered at {} us",
+      complain(fmt::format("{} us, after settling: {} has {}, and {} was answered at {} us",
                            world().now_us(), key, entry == nullptr ? "gone" : std::to_string(has),
                            shown, write.at_us));
     }

@@ -64,13 +64,14 @@ Result<std::vector<Act>> parse_acts(std::string_view text) {
   for (const std::string_view word : words_of_faults(text)) {
     const std::optional<Act> act = parse_act(word);
     if (!act) {
-      return Error{Errc::invalid_argument,
-                   fmt::format("'{}' is not allowed; an act is written as kill:2@12.5: {}, a node, "
-                               "and seconds",
-                               word, fmt::join(kNames, ", "))};
+      return Error{
+          Errc::invalid_argument,
+          fmt::format(
+              "'{}' is not allowed; an action is written as kill:2@12.5: {}, a node, and seconds",
+              word, fmt::join(kNames, ", "))};
     }
     if (acts.size() == kActsMax) {
-      return Error{Errc::invalid_argument, fmt::format("{} acts are the most", kActsMax)};
+      return Error{Errc::invalid_argument, fmt::format("at most {} actions are allowed", kActsMax)};
     }
     add_act(acts, *act);
   }

@@ -12,11 +12,10 @@ void FaultDriver::add_act(const Act& act) {
 
 std::string_view FaultDriver::hindrance(const Act& act) {
   if (act.at_us >= until_us_) {
-    return "nothing goes wrong any more in this part of a run: begin another one, or give it a "
-           "longer --time";
+    return "faults have ended in this run: start another run, or use a longer --time";
   }
   const Machine& machine = world_.machine(act.node);
-  if (!machine.is_deployed()) return "the node is in store";
+  if (!machine.is_deployed()) return "the node is a spare that has not been started";
   const bool has_process =
       machine.state() == Machine::State::running || machine.state() == Machine::State::paused;
   switch (act.kind) {

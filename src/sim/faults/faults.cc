@@ -104,19 +104,22 @@ struct Profile {
 constexpr std::string_view kNone = "none";
 
 constexpr std::array kProfiles = {
-    Profile{.shown = {kNone, "nothing goes wrong"}, .kinds = {}},
-    Profile{.shown = {"calm", "a slow link, a pause, an end, members that come and go"},
+    Profile{.shown = {kNone, "no faults"}, .kinds = {}},
+    Profile{.shown = {"calm", "a slow link, a pause, a shutdown, members that join and leave"},
             .kinds = kCalm},
-    Profile{.shown = {"network", "cuts, flickers, delays, losses, resets"}, .kinds = kNetwork},
+    Profile{.shown = {"network", "network partitions, flapping, delays, losses, resets"},
+            .kinds = kNetwork},
     Profile{.shown = {"disk", "slow, failing and full disks"}, .kinds = kDisk},
     Profile{.shown = {"clock", "clocks that jump and drift"}, .kinds = kClock},
-    Profile{.shown = {"crash", "killed processes and power cuts, random and aimed"},
+    Profile{.shown = {"crash", "killed processes and power cuts, random and targeted"},
             .kinds = kCrash},
-    Profile{.shown = {"leader", "what is worst for a leader, at the worst moment"},
+    Profile{.shown = {"leader", "faults that target the Raft leader at critical moments"},
             .kinds = kLeader},
-    Profile{.shown = {"members", "members that come, go, and lose their disk"}, .kinds = kMembers},
-    Profile{.shown = {"copies", "deaths and cuts at the moments that matter to shared data"},
-            .kinds = kCopies},
+    Profile{.shown = {"members", "members that join, leave, and lose their disk"},
+            .kinds = kMembers},
+    Profile{
+        .shown = {"copies", "crashes and network partitions at critical moments of replication"},
+        .kinds = kCopies},
     Profile{.shown = {"operator", "a careless operator: any command that the server accepts"},
             .kinds = kOperator},
 };

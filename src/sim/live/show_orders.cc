@@ -87,7 +87,7 @@ Status Show::take_order(std::span<const std::string_view> words) {
 
 Status Show::check_goes_on() const {
   if (!report_) return ok();
-  return Error{Errc::invalid_argument, "the run is over; AGAIN and SEED begin another one"};
+  return Error{Errc::invalid_argument, "the run is over; AGAIN and SEED start another one"};
 }
 
 Status Show::run_on() {
@@ -113,7 +113,7 @@ Status Show::go_to(std::string_view seconds) {
   const std::optional<uint64_t> ms = thousandths(seconds, 0, SimOptions::kTimeMaxUs / kUsPerMs);
   if (!ms) return refusal(seconds, "a time is a number of seconds");
   if (*ms * kUsPerMs < pace_.time_us()) {
-    return refusal(seconds, "that is past; AGAIN begins the run once more");
+    return refusal(seconds, "that time has passed; AGAIN restarts the run");
   }
   pace_.go_to(*ms * kUsPerMs);
   return ok();
@@ -145,7 +145,7 @@ Status Show::do_by_hand(ActKind kind, std::string_view node) {
   const std::string_view hindrance = faults_->hindrance(act);
   if (!hindrance.empty()) return Error{Errc::invalid_argument, std::string(hindrance)};
   if (options_.acts.size() == kActsMax) {
-    return Error{Errc::limit_exceeded, fmt::format("{} acts are the most", kActsMax)};
+    return Error{Errc::limit_exceeded, fmt::format("at most {} actions are allowed", kActsMax)};
   }
   add_act(options_.acts, act);
   faults_->add_act(act);

@@ -67,7 +67,7 @@ class Stranger final : public Scenario,
 
   void on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) override {
     if (machine.is_second_founder()) return;
-    if (line.find("has founded a second cluster") == std::string_view::npos) return;
+    if (line.find("has created a second cluster") == std::string_view::npos) return;
     complain(fmt::format("{} us: {} has the right directory, and a stranger stops it",
                          world().now_us(), machine.name()));
   }

@@ -162,7 +162,8 @@ TEST_CASE("bus: a client that went astray gets a civil answer", "[bus]") {
   Stranger client(world.network, "client", address_of(1));
   world.settle();
   const std::string error =
-      "-ERR this is the cluster port, where only nodes talk; clients use the node's own port\r\n";
+      "-ERR this is the cluster port, which is only for other nodes; connect to the client "
+      "port\r\n";
   const std::vector<std::pair<std::string, std::string>> exchanges{
       {"PING\r\n", "+PONG\r\n"},
       {"*1\r\n$4\r\nping\r\n", "+PONG\r\n"},
@@ -496,7 +497,7 @@ TEST_CASE("bus: a message larger than a frame is not taken", "[bus]") {
   world.settle();
   CHECK(world[2].records == std::vector<uint64_t>{2});
   CHECK(world[1].counters(2, LinkKind::data).too_large == 1);
-  CHECK(world[1].sink.count("exceeds a frame") == 1);
+  CHECK(world[1].sink.count("exceeds the maximum frame size") == 1);
 }
 
 }  // namespace quoris::bus

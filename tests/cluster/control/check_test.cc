@@ -123,7 +123,7 @@ TEST_CASE("check: a newcomer's files are sound, and where no cluster is nothing 
   std::string said;
   const auto sink = [&](std::string_view line) { said.append(line).append("\n"); };
   CHECK(check_cluster_files(world.node(1).disk(), kDirectory, sink).value().empty());
-  CHECK(said.find("n2, not let into a cluster yet") != std::string::npos);
+  CHECK(said.find("n2, has not joined a cluster yet") != std::string::npos);
   said.clear();
   REQUIRE(world.node(0).disk().make_directory(kDirectory));
   CHECK(check_cluster_files(world.node(0).disk(), kDirectory, sink).value().empty());
@@ -137,7 +137,7 @@ TEST_CASE("check: a member's identity is the one that the map knows", "[control]
   other.node_id[0] = other.node_id[0] == 'a' ? 'b' : 'a';
   bench.keep(other);
   CHECK_FALSE(bench.check().empty());
-  CHECK(bench.has_said("quoris.identity: DAMAGED: it is missing or another one's"));
+  CHECK(bench.has_said("quoris.identity: DAMAGED: the file is missing or belongs to another node"));
   REQUIRE(bench.disk().remove(path_in_directory("quoris.identity")));
   CHECK_FALSE(bench.check().empty());
 }
@@ -148,7 +148,7 @@ TEST_CASE("check: a recovery that was not ended is found", "[control]") {
   file.cluster_id[0] = file.cluster_id[0] == 'a' ? 'b' : 'a';
   REQUIRE(write_node_file(bench.disk(), kDirectory, file));
   CHECK_FALSE(bench.check().empty());
-  CHECK(bench.has_said("a recovery was not ended"));
+  CHECK(bench.has_said("a recovery was interrupted"));
 }
 
 TEST_CASE("check: --repair says what is wrong with a cluster's files and leaves them alone",
@@ -167,8 +167,8 @@ TEST_CASE("check: --repair says what is wrong with a cluster's files and leaves 
   REQUIRE(repaired);
   INFO(bench.said);
   CHECK_FALSE(*repaired);
-  CHECK(bench.has_said("\nDAMAGED: the cluster's files, which --repair leaves as they are"));
-  CHECK_FALSE(bench.has_said("keeps the originals"));
+  CHECK(bench.has_said("\nDAMAGED: cluster files, which --repair does not change"));
+  CHECK_FALSE(bench.has_said("keeps the original files"));
   CheckedFiles after = bench.files();
   for (const std::string& name : kNames) CHECK(after[name] == before.at(name));
 }

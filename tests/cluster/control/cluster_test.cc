@@ -215,7 +215,7 @@ TEST_CASE("control: flags that contradict the directory are refused", "[control]
   SECTION("partitions") { config.partitions = 64; }
   const Status started = world.node(0).start();
   REQUIRE_FALSE(started);
-  CHECK(started.error().message.find("the data directory says") != std::string::npos);
+  CHECK(started.error().message.find("the data directory has") != std::string::npos);
 }
 
 TEST_CASE("control: of rack, weight and replication factor the map knows better than a start",
@@ -349,10 +349,10 @@ TEST_CASE("control: who is alone and looks for another cluster is told that it h
   REQUIRE(world.node(1).start());
   world.until([&] { return !world.node(1).fatal.empty(); }, 5'000, "it ends");
   INFO(world.node(1).fatal);
-  CHECK(world.node(1).fatal.find("belongs to another cluster, and the data directory holds one of "
-                                 "its own") != std::string::npos);
+  CHECK(world.node(1).fatal.find("belongs to another cluster than this data directory") !=
+        std::string::npos);
   CHECK(world.node(0).is_up());
-  CHECK(world.node(0).has_logged("another's data"));
+  CHECK(world.node(0).has_logged("wrong data directory"));
   // A member of a cluster of several is not asked to justify itself.
   world.node(1).kill();
   world.node(1).wipe();
@@ -466,7 +466,7 @@ TEST_CASE("control: a map that is larger than a frame reaches a newcomer", "[con
   world.start_all();
   settle(world, 2);
   CHECK(world.control(1).map().settings.size() == kSettings);
-  CHECK_FALSE(world.node(0).has_logged("exceeds a frame"));
+  CHECK_FALSE(world.node(0).has_logged("exceeds the maximum frame size"));
 }
 
 TEST_CASE("control: who is not let in says why, and so do the others", "[control]") {
@@ -478,7 +478,7 @@ TEST_CASE("control: who is not let in says why, and so do the others", "[control
   std::string others;  // what one of them says
   SECTION("the id of a node that is up") {
     newcomer.config.name = "n2";
-    expected = others = "n2 is the id of another node";
+    expected = others = "node-id n2 is already used";
   }
   SECTION("a clock that is off") {
     newcomer.clock().jump_wall_us(800'000);
@@ -487,12 +487,12 @@ TEST_CASE("control: who is not let in says why, and so do the others", "[control
   SECTION("another number of partitions") {
     newcomer.config.partitions = 64;
     expected = "512 partitions, not 64";
-    others = "not letting in \"n4\"";
+    others = "refused the join request of \"n4\"";
   }
   SECTION("another cluster's name") {
     newcomer.config.cluster_name = "other";
     expected = "other";
-    others = "another cluster";
+    others = "different cluster";
   }
   SECTION("another secret") {
     newcomer.config.secret = "guessed";
@@ -514,7 +514,7 @@ TEST_CASE("control: who is not let in says why, and so do the others", "[control
   };
   // Once per member that was asked, not each time.
   CHECK(lines(others) >= 1);
-  if (others.starts_with("not letting in")) CHECK(lines(others) <= 3);
+  if (others.starts_with("refused the join request")) CHECK(lines(others) <= 3);
   CHECK(world.control(0).map().members.size() == 3);
 }
 

@@ -195,7 +195,7 @@ TEST_CASE("recover: a log that lost what was committed is the last resort's, not
   uint64_t torn = 0;
   CHECK_FALSE(raft::read_state(survivor.disk(), kDirectory, torn));
   REQUIRE(survivor.recover());
-  CHECK(survivor.text.find("up to 1000 were made, but the log ends at") != std::string::npos);
+  CHECK(survivor.text.find("up to 1000 were committed, but the log ends at") != std::string::npos);
   check_recovered(survivor);
 }
 
@@ -330,15 +330,15 @@ TEST_CASE("recover: a move that was under way counts as incomplete", "[control]"
   }
   survivor.file.replication_factor = 1;
   REQUIRE(survivor.problem() == "none");
-  const std::string expected = "Of 16 partitions this node holds " + std::to_string(whole) +
-                               ", 1 are incomplete, and of " + std::to_string(15 - whole) +
-                               " it has NO COPY";
+  const std::string expected = "Of 16 partitions, " + std::to_string(whole) +
+                               " are complete on this node, 1 are incomplete, and " +
+                               std::to_string(15 - whole) + " have NO REPLICA";
   INFO(survivor.text);
   CHECK(survivor.text.find(expected) != std::string::npos);
   for (const std::string name : {"node1", "node3", "node4"}) {
-    CHECK(survivor.text.find("Given up: " + name) != std::string::npos);
+    CHECK(survivor.text.find("Removed: " + name) != std::string::npos);
   }
-  CHECK(survivor.text.find("Given up: node2") == std::string::npos);
+  CHECK(survivor.text.find("Removed: node2") == std::string::npos);
 }
 
 TEST_CASE("recover: not while a node runs there", "[control]") {
@@ -409,10 +409,10 @@ TEST_CASE("recover: a second time it is again another cluster", "[control]") {
   Survivor survivor;
   survivor.write();
   REQUIRE(survivor.problem() == "none");
-  CHECK(survivor.text.find("THE ONLY VOTER ALREADY") == std::string::npos);
+  CHECK(survivor.text.find("ALREADY THE ONLY VOTER") == std::string::npos);
   const std::string first = survivor.stored_map().id;
   REQUIRE(survivor.problem() == "none");
-  CHECK(survivor.text.find("THE ONLY VOTER ALREADY") != std::string::npos);
+  CHECK(survivor.text.find("ALREADY THE ONLY VOTER") != std::string::npos);
   CHECK(survivor.stored_map().id != first);
   check_recovered(survivor);
 }

@@ -224,7 +224,7 @@ TEST_CASE("shared data: no node is let in that doesn't know what the others hold
   start_old(shared, 1, bus::kVersionAfterFirstRelease - 1);
   shared.world.advance_ms(3'000);
   CHECK(shared.is_state("n2", MemberState::up) == !is_needed);
-  CHECK(shared.world.node(0).has_logged("which doesn't know novelties") == is_needed);
+  CHECK(shared.world.node(0).has_logged("which doesn't support novelties") == is_needed);
 }
 
 TEST_CASE("shared data: no change is made that a member's program can't read", "[control]") {

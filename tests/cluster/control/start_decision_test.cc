@@ -80,7 +80,7 @@ TEST_CASE_METHOD(StartCase, "start decision: a member resumes if it has Raft sta
 
 TEST_CASE_METHOD(StartCase, "start decision: contradictions are refused", "[start]") {
   config.name = "12";
-  CHECK_THAT(refusal(), Catch::Contains("digits only"));
+  CHECK_THAT(refusal(), Catch::Contains("only digits"));
   store_member(3);
   CHECK_THAT(refusal(), Catch::Contains("node-id first"));
   config.name = "first";

@@ -166,7 +166,7 @@ TEST_CASE("control: a start that is refused changes nothing", "[control]") {
   const StartConfig right = node.config;
   SECTION("node-id") { node.config.name = "other"; }
   SECTION("partitions") { node.config.partitions = 1024; }
-  CHECK(has(refusal(node), "the data directory says"));
+  CHECK(has(refusal(node), "the data directory has"));
   node.config = right;
   REQUIRE(node.start());
   CHECK(node.control().boot() == BootNumber{2});
@@ -187,7 +187,7 @@ TEST_CASE("control: a node is not called by a number", "[control]") {
   TestNode& node = world.node(GENERATE(0, 1));
   REQUIRE(node.disk().make_directory(kDirectory));
   node.config.name = "1";
-  CHECK(has(refusal(node), "digits only"));
+  CHECK(has(refusal(node), "only digits"));
   node.config.name = "1a";
   CHECK(node.start());
 }
@@ -240,7 +240,7 @@ TEST_CASE("control: two nodes are warned that each is needed, three that start t
     world.start_all();
     settle_start(world);
     const bool is_warned = std::ranges::any_of(world.node(0).lines, [](const std::string& line) {
-      return has(line, "it has two nodes and needs both");
+      return has(line, "with only two nodes");
     });
     CHECK(is_warned == (count == 2));
   }

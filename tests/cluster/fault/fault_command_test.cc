@@ -70,25 +70,25 @@ TEST_CASE("fault command: every form, and the form it is written back in", "[fau
 }
 
 TEST_CASE("fault command: what is wrong is said", "[fault]") {
-  CHECK(problem("") == "FAULT needs a word that says what to do");
+  CHECK(problem("") == "FAULT needs a subcommand. Try FAULT HELP.");
   CHECK(problem("DELAYS 1") == "unknown subcommand \"DELAYS\". Try FAULT HELP.");
-  CHECK(problem("DELAY") == "a delay is given in milliseconds, 0 to 60000");
-  CHECK(problem("DELAY 60001") == "a delay is given in milliseconds, 0 to 60000");
-  CHECK(problem("DELAY -1") == "a delay is given in milliseconds, 0 to 60000");
-  CHECK(problem("DELAY 1 x") == "a delay is given in milliseconds, 0 to 60000");
-  CHECK(problem("DELAY 1 1 1") == "nodes follow WITH, TO or FROM");
+  CHECK(problem("DELAY") == "the delay must be 0 to 60000 milliseconds");
+  CHECK(problem("DELAY 60001") == "the delay must be 0 to 60000 milliseconds");
+  CHECK(problem("DELAY -1") == "the delay must be 0 to 60000 milliseconds");
+  CHECK(problem("DELAY 1 x") == "the delay must be 0 to 60000 milliseconds");
+  CHECK(problem("DELAY 1 1 1") == "put WITH, TO or FROM before the nodes");
   for (const std::string share : {"", "-1", "101", "nan", "inf", "x", "%", "10%%", "101%", "5ms"}) {
-    CHECK(problem("DROP '" + share + "'") == "a share is given as 0 to 100 percent");
+    CHECK(problem("DROP '" + share + "'") == "the percentage must be 0 to 100");
   }
-  CHECK(problem("DROP 5 3") == "nodes follow WITH, TO or FROM");
-  CHECK(problem("DROP 5 TO") == "WITH, TO and FROM are followed by nodes or ALL");
-  CHECK(problem("DROP 5 TO 0") == "no node is called \"0\"");
-  CHECK(problem("DROP 5 TO 1024") == "no node is called \"1024\"");
+  CHECK(problem("DROP 5 3") == "put WITH, TO or FROM before the nodes");
+  CHECK(problem("DROP 5 TO") == "WITH, TO and FROM must be followed by nodes or ALL");
+  CHECK(problem("DROP 5 TO 0") == "unknown node \"0\"");
+  CHECK(problem("DROP 5 TO 1024") == "unknown node \"1024\"");
   CHECK(problem("DROP 5 TO ALL 1") == "ALL already means every node: don't name others");
   CHECK(problem("PARTITION 1 all") == "ALL already means every node: don't name others");
   CHECK(problem("DROP 5 ALL 1") == "ALL already means every node: don't name others");
-  CHECK(problem("PARTITION") == "a partition needs nodes to be cut off from");
-  CHECK(problem("PARTITION 1 x") == "no node is called \"x\"");
+  CHECK(problem("PARTITION") == "a network partition needs the nodes to disconnect from");
+  CHECK(problem("PARTITION 1 x") == "unknown node \"x\"");
   CHECK(problem("FAIL 1") == "too many arguments for FAULT");
   CHECK(problem("STATUS now") == "too many arguments for FAULT");
 }
@@ -112,8 +112,7 @@ TEST_CASE("fault command: the node itself is none that a link leads to", "[fault
     const auto command = parse_fault(words, resolve, NodeNumber{3});
     REQUIRE_FALSE(command);
     CHECK(command.error().message.find(
-              "is this node itself, which has no link to itself: name the others") !=
-          std::string::npos);
+              "is this node, which has no link to itself: name other nodes") != std::string::npos);
     CHECK(parse_fault(words, resolve, NodeNumber{2}));
   }
 }

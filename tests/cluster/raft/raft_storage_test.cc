@@ -423,7 +423,7 @@ TEST_CASE("storage: files that are missing or don't go together are refused", "[
     return bench.problem();
   };
   REQUIRE(problem_without(kStatePath) ==
-          kStatePath + ": it is missing, though the log or the snapshot is there");
+          kStatePath + ": the file is missing, although the Raft log or snapshot exists");
   REQUIRE(problem_without(kLogPath) == kLogPath + ": it is missing");
   REQUIRE(problem_without(kSnapshotPath) ==
           kLogPath + ": entries between the snapshot and the log are missing");

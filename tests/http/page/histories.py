@@ -267,8 +267,8 @@ def simulation(second: float) -> Status:
             "story": ["  3.211 s  node 2 is the leader (term 1).",
                       "  9.000 s  node 2 is killed (kill -9). 5210 operations were answered so "
                       "far.",
-                      "  9.000 s  The leader is gone. The others notice that it says nothing any "
-                      "more.",
+                      "  9.000 s  The leader is gone. The other nodes notice that its heartbeats "
+                      "have stopped.",
                       "  9.612 s  node 3 is the leader (term 2), 612 ms after the last one was "
                       "gone.",
                       " 11.020 s  The map, version 44: node2 is DOWN."],

@@ -61,12 +61,12 @@ TEST_CASE("RING and FAULT alone: there is neither a ring nor a link", "[server]"
   TestNode node;
   node.give_flag("enable-fault-command", "local");
   TestClient client = node.connect();
-  CHECK(client.ask({"RING"}).substr(0, 27) == "-ERR this node runs alone o");
-  CHECK(client.ask({"RING", "KEY", "k"}).substr(0, 27) == "-ERR this node runs alone o");
+  CHECK(client.ask({"RING"}).starts_with("-ERR this node is standalone or"));
+  CHECK(client.ask({"RING", "KEY", "k"}).starts_with("-ERR this node is standalone or"));
   CHECK(client.ask({"RING", "KEY"}) == "-ERR syntax error\r\n");
   CHECK(client.ask({"RING", "KEYS", "k"}) == "-ERR syntax error\r\n");
   CHECK(client.ask({"FAULT", "STATUS"}) ==
-        "-ERR this node runs alone: there are no links to disturb\r\n");
+        "-ERR this node is standalone: it has no cluster links to inject faults into\r\n");
   CHECK(client.ask({"FAULT", "HELP"}).substr(0, 1) == "*");
 }
 

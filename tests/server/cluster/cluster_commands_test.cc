@@ -334,9 +334,9 @@ TEST_CASE("CLUSTER LEAVE and JOIN: answered when the map says so, on whichever n
   CHECK(has(cluster.ask(other, {"NODES"}), "LEAVING"));
   CHECK(cluster.wait(other, {"CLUSTER", "JOIN"}) == "+OK\r\n");
   CHECK_FALSE(cluster.member(other).departs);
-  CHECK(has(cluster.ask(other, {"CLUSTER", "JOIN"}), "is a member of cluster '"));
-  CHECK(
-      has(cluster.ask(other, {"CLUSTER", "JOIN", "10.0.0.1:8000"}), "-ERR this node is a member"));
+  CHECK(has(cluster.ask(other, {"CLUSTER", "JOIN"}), "is already a member of cluster '"));
+  CHECK(has(cluster.ask(other, {"CLUSTER", "JOIN", "10.0.0.1:8000"}),
+            "-ERR this node is already a member"));
 }
 
 TEST_CASE("CLUSTER LEAVE: of another node, by name, number or id", "[server]") {
@@ -353,14 +353,14 @@ TEST_CASE("CLUSTER LEAVE: of another node, by name, number or id", "[server]") {
   CHECK(cluster.wait(leader, {"CLUSTER", "LEAVE", others[2]}) == "+OK\r\n");
   // Now it is the last one that stays.
   CHECK(cluster.ask(leader, {"CLUSTER", "LEAVE"}) ==
-        "-ERR the only node that stays can't leave: it holds all data\r\n");
+        "-ERR the last remaining node can't leave: it holds all data\r\n");
   CHECK(cluster.ask(leader, {"CLUSTER", "LEAVE", "nobody"}).substr(0, 21) ==
         "-ERR no node 'nobody'");
 }
 
 TEST_CASE("CLUSTER LEAVE: not of a node alone in its cluster, and not inside MULTI", "[server]") {
   Cluster cluster(1);
-  CHECK(cluster.ask(0, {"CLUSTER", "LEAVE"}).substr(0, 18) == "-ERR the only node");
+  CHECK(cluster.ask(0, {"CLUSTER", "LEAVE"}).starts_with("-ERR the last remaining node"));
   cluster.ask(0, {"MULTI"});
   CHECK(cluster.ask(0, {"CLUSTER", "LEAVE"}) ==
         "-ERR Command not allowed inside a transaction\r\n");
@@ -377,7 +377,8 @@ TEST_CASE("CLUSTER REMOVE: of a node that is down, else LEAVE is the word", "[se
   CHECK(cluster.ask(leader, {"CLUSTER", "LEAVE", name}) ==
         "-ERR node '" + name + "' is down: use CLUSTER REMOVE if it won't come back\r\n");
   // These nodes keep their own keys.
-  CHECK(has(cluster.ask(leader, {"CLUSTER", "REMOVE", name}), "has not handed over are lost"));
+  CHECK(has(cluster.ask(leader, {"CLUSTER", "REMOVE", name}),
+            "has not yet merged into the cluster are lost"));
   CHECK(cluster.wait(leader, {"CLUSTER", "REMOVE", name, "FORCE"}) == "+OK\r\n");
 }
 
@@ -387,13 +388,12 @@ TEST_CASE("CLUSTER LEAVE: without a majority the answer says whether anybody was
   cluster.world().isolate(0);
   CHECK(cluster.wait(0, {"CLUSTER", "LEAVE"}).substr(0, 11) == "-UNCERTAIN ");
   CHECK(cluster.wait(0, {"CLUSTER", "LEAVE"}) ==
-        "-UNAVAILABLE nothing was changed: this node hears no leader of its cluster\r\n");
+        "-UNAVAILABLE nothing was changed: this node cannot reach a Raft leader\r\n");
   const std::string name = cluster.control(1).name();
-  CHECK(
-      cluster.ask(0, {"CLUSTER", "REMOVE", name}) ==
-      "-ERR node '" + name +
-          "' can't be given up now: this node hears no leader, who would have to declare it down. "
-          "If a majority is gone for good, stop this node and run `quoris recover`\r\n");
+  CHECK(cluster.ask(0, {"CLUSTER", "REMOVE", name}) ==
+        "-ERR node '" + name +
+            "' can't be removed now: this node cannot reach a Raft leader to mark it down. If a "
+            "majority is permanently lost, stop this node and run `quoris recover`\r\n");
 }
 
 TEST_CASE("CLUSTER LEAVE: a client that goes or is unblocked is not answered later", "[server]") {
@@ -436,12 +436,16 @@ TEST_CASE("CLUSTER FAILOVER: the leader hands over, others say who leads", "[ser
   const size_t leader = cluster.world().leader();
   const size_t other = cluster.follower();
   const std::string refusal = cluster.ask(other, {"CLUSTER", "FAILOVER"});
-  CHECK(refusal == fmt::format("-ERR this node does not lead: ask 'n{}' at 10.0.0.{}:7000\r\n",
-                               leader + 1, leader + 1));
+  CHECK(
+      refusal ==
+      fmt::format(
+          "-ERR this node is not the Raft leader: send the command to 'n{}' at 10.0.0.{}:7000\r\n",
+          leader + 1, leader + 1));
   CHECK(has(cluster.ask(leader, {"CLUSTER", "FAILOVER", "FORCE"}), "CLUSTER FAILOVER [node]"));
   CHECK(has(cluster.ask(leader, {"CLUSTER", "FAILOVER", "nobody"}), "no node 'nobody'"));
   const std::string own = cluster.control(leader).name();
-  CHECK(cluster.ask(leader, {"CLUSTER", "FAILOVER", own}) == "-ERR this node leads already\r\n");
+  CHECK(cluster.ask(leader, {"CLUSTER", "FAILOVER", own}) ==
+        "-ERR this node is already the Raft leader\r\n");
   CHECK(cluster.ask(leader, {"CLUSTER", "FAILOVER", cluster.control(other).name()}) == "+OK\r\n");
   cluster.world().until([&] { return cluster.world().leader() == other; }, 1'000, "handed over");
 }
@@ -465,11 +469,11 @@ TEST_CASE("CLUSTER JOIN: a node that nobody has let in yet is told whom to ask",
   CHECK(has(client.ask({"RING"}), "there is no ring"));
   CHECK(client.ask({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"}) == "*-1\r\n");
   CHECK(client.ask({"SENTINEL", "MASTERS"}) == "*0\r\n");
-  CHECK(has(client.ask({"CLUSTER", "LEAVE"}), "is in no cluster yet"));
+  CHECK(has(client.ask({"CLUSTER", "LEAVE"}), "has not joined a cluster yet"));
   CHECK(has(client.ask({"CLUSTER", "JOIN"}), "CLUSTER JOIN needs"));
   CHECK(has(client.ask({"CLUSTER", "JOIN", "10.0.0.1"}), "-ERR "));
   CHECK(client.ask({"CLUSTER", "JOIN", "10.0.0.1", "70000"}) ==
-        "-ERR a port is a number from 1 to 65535\r\n");
+        "-ERR the port must be a number from 1 to 65535\r\n");
   CHECK(client.ask({"CLUSTER", "JOIN", "a", "1", "2"}) == "-ERR syntax error\r\n");
   CHECK(client.ask({"CLUSTER", "JOIN", "10.0.0.1", "8000"}) == "+OK\r\n");
   world.until([&] { return world.is_settled() && world.control(1).is_member(); }, 5'000, "in");
@@ -496,16 +500,15 @@ TEST_CASE("SENTINEL: without shared data each node is the master, by two names",
 TEST_CASE("CLUSTER: what does not apply names what does", "[server]") {
   Cluster cluster(1);
   const std::string id(40, '0');
-  CHECK(
-      cluster.ask(0, {"CLUSTER", "MEET", "127.0.0.1", "1"}) ==
-      "-ERR CLUSTER MEET does not apply here: use CLUSTER JOIN on the node that is to come in\r\n");
+  CHECK(cluster.ask(0, {"CLUSTER", "MEET", "127.0.0.1", "1"}) ==
+        "-ERR CLUSTER MEET does not apply here: use CLUSTER JOIN on the node that should join\r\n");
   CHECK(has(cluster.ask(0, {"CLUSTER", "FORGET", id}), "use CLUSTER LEAVE"));
   CHECK(has(cluster.ask(0, {"CLUSTER", "ADDSLOTS", "1"}), "RING, CLUSTER JOIN and CLUSTER LEAVE"));
   CHECK(has(cluster.ask(0, {"CLUSTER", "slaves", id}), "CLUSTER SLAVES does not apply here"));
   size_t refused = 0;
   const command::Command* container = cluster.node(0).node().runtime().commands().find("CLUSTER");
   for (const command::Command* row : container->subcommands) {
-    if (row->spec->summary != "Does not apply here: the error says what does.") continue;
+    if (row->spec->summary != "Not supported: the error names the alternative.") continue;
     CAPTURE(row->full_name);
     const int words = std::abs(row->spec->arity);
     std::string request = fmt::format("*{}\r\n$7\r\nCLUSTER\r\n${}\r\n{}\r\n", words,

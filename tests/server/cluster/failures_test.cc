@@ -48,7 +48,7 @@ TEST_CASE("failures: keys stop where two of three copies are gone", "[server]") 
 }
 
 TEST_CASE("failures: without a majority all waits for those that are gone", "[server]") {
-  const std::string_view waits = "all stands still until it is back";
+  const std::string_view waits = "cluster unavailable until it is back";
   Voters two(2);
   two.lose(2);
   CHECK(two.effects() == Effects{"-", waits});
@@ -61,7 +61,7 @@ TEST_CASE("failures: without a majority all waits for those that are gone", "[se
   five.lose(4);
   five.lose(5);
   const std::string_view stops = "the cluster stops";
-  const std::string_view lacks = "some keys stand still until it is back";
+  const std::string_view lacks = "some keys unavailable until it is back";
   CHECK(five.effects() == Effects{stops, stops, stops, lacks, lacks});
 }
 

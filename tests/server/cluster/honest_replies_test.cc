@@ -48,9 +48,9 @@ TEST_CASE("honest replies: a split write is refused only if all parts are", "[se
   CHECK(of_write({refused, refused}) == refused.reply);
   CHECK(of_write({refused, uncertain}) == uncertain.reply);
   CHECK(of_write({done, refused, uncertain}) ==
-        "-UNCERTAIN it was done for some of the keys only: UNCERTAIN lost\r\n");
+        "-UNCERTAIN the command was applied to only some of the keys: UNCERTAIN lost\r\n");
   CHECK(of_write({refused, done}) ==
-        "-UNCERTAIN it was done for some of the keys only: NOPRIMARY why\r\n");
+        "-UNCERTAIN the command was applied to only some of the keys: NOPRIMARY why\r\n");
 }
 
 TEST_CASE_METHOD(IsolatedClient, "honest replies: a write without effect needs the write level",

@@ -15,7 +15,7 @@ TEST_CASE("log-debug replication: tells a write's way", "[server]") {
   };
   REQUIRE(members.ask(0, {"SET", "foo", "v"}) == "+OK\r\n");
   for (const size_t index : {0, 1, 2}) {
-    CHECK_FALSE(tells(index, "was made, "));
+    CHECK_FALSE(tells(index, "wrote change "));
     members.machine(index).set("log-debug", "replication,repair");
   }
   REQUIRE(members.ask(0, {"SET", "foo", "v"}) == "+OK\r\n");
@@ -23,9 +23,9 @@ TEST_CASE("log-debug replication: tells a write's way", "[server]") {
   int made = 0;
   int came = 0;
   for (const size_t index : {0, 1, 2}) {
-    made += tells(index, "was made, ") ? 1 : 0;
+    made += tells(index, "wrote change ") ? 1 : 0;
     came += tells(index, "received, ") ? 1 : 0;
-    CHECK(tells(index, "the log here has all up to change"));
+    CHECK(tells(index, "this replica has logged all changes up to"));
   }
   CHECK(made == 1);
   CHECK(came == 2);

@@ -49,7 +49,7 @@ TEST_CASE("CONFIG SET of what the map has: all nodes follow, and a start is told
   static_cast<void>(members.begin_life(2));
   REQUIRE(members.run_until([&] { return members.is_settled(); }, 60'000));
   CHECK(value_at(members, 2, "repair-interval") == "7");
-  CHECK(has_warned(members, 2, "The start says repair-interval 99, but the cluster has 7"));
+  CHECK(has_warned(members, 2, "configured repair-interval 99: the cluster map has 7"));
 }
 
 TEST_CASE("CONFIG SET of what the map has: one at a time, and nothing of what is refused",
@@ -115,8 +115,8 @@ TEST_CASE("CLUSTER PLAN: a node that joins, takes another one's place, or is giv
   const std::string heavier = plan({"CLUSTER", "PLAN", "WEIGHT", "n3", "16"});
   CHECK(has(heavier, "to-move\r\n:0\r\n"));
   CHECK_FALSE(has(heavier, "to-hand-over\r\n:0\r\n"));
-  CHECK(has(plan({"CLUSTER", "PLAN", "JOIN", "n3"}), "-ERR n3 is another node"));
-  CHECK(has(plan({"CLUSTER", "PLAN", "JOIN", "4"}), "-ERR a node is named by"));
+  CHECK(has(plan({"CLUSTER", "PLAN", "JOIN", "n3"}), "-ERR the node-id n3 is already used"));
+  CHECK(has(plan({"CLUSTER", "PLAN", "JOIN", "4"}), "-ERR a node name may contain only"));
   members.kill(2);
   members.run(5'000);
   const std::string replaced = plan({"CLUSTER", "PLAN", "JOIN", "n3"});
@@ -135,13 +135,13 @@ TEST_CASE("CLUSTER PLAN: wishes that make no sense are refused, HELP names those
   CHECK(has(help, "\r\n+CLUSTER PLAN <subcommand> [<arg>"));
   CHECK(has(help, "\r\n+RACK <node> <rack>\r\n"));
   CHECK(has(plan({"CLUSTER", "PLAN", "LEAVE"}), "-ERR syntax"));
-  CHECK(has(plan({"CLUSTER", "PLAN", "STAY", "n1"}), "'STAY': there are JOIN, LEAVE, REMOVE,"));
+  CHECK(has(plan({"CLUSTER", "PLAN", "STAY", "n1"}), "'STAY': use JOIN, LEAVE, REMOVE,"));
   CHECK(has(plan({"CLUSTER", "PLAN", "STAY"}), "Try CLUSTER PLAN HELP."));
   CHECK(has(plan({"CLUSTER", "PLAN", "LEAVE", "nobody"}), "-ERR no node"));
   CHECK(has(plan({"CLUSTER", "PLAN", "WEIGHT", "n1", "17"}), "-ERR value is out of range"));
   CHECK(has(plan({"CLUSTER", "PLAN", "RACK", "n1", "a b"}), "-ERR a rack"));
   CHECK(has(plan({"CLUSTER", "PLAN", "LEAVE", "n1", "LEAVE", "n2", "LEAVE", "n3"}),
-            "-ERR no other member stays"));
+            "-ERR no other member would remain"));
   CHECK(has(plan({"CLUSTER", "MOVES", "STOP"}), "-ERR syntax"));
 }
 

@@ -48,7 +48,7 @@ TEST_CASE("users of a cluster: rates and levels are on every node", "[server][ri
   CHECK(members.ask(2, {"ACL", "SETUSER", "bob", "rate=0"}) == "+OK\r\n");
   members.run(1'000);
   CHECK(has(members.ask(0, {"ACL", "LIST"}), "user bob on nopass consistency=one "));
-  CHECK(has(members.ask(0, {"ACL", "SETUSER", "bob", "rate=x"}), "A rate is a number of requests"));
+  CHECK(has(members.ask(0, {"ACL", "SETUSER", "bob", "rate=x"}), "The rate must be 0"));
 }
 
 TEST_CASE(
@@ -72,7 +72,7 @@ TEST_CASE(
 TEST_CASE("users of a cluster: a refused change doesn't begin them", "[server][rights]") {
   ThreeMembers members;
   const std::string keys = "~" + std::string(topology::kSettingValueMax, 'k');
-  CHECK(has(members.ask(0, {"ACL", "SETUSER", "bob", keys}), "4 KiB of rules for each"));
+  CHECK(has(members.ask(0, {"ACL", "SETUSER", "bob", keys}), "4 KiB of rules each"));
   CHECK(members.world.node(0).member().map().find_setting(topology::kUsersSetting) == nullptr);
   CHECK(members.ask(0, {"ACL", "SETUSER", "bob", "~k"}) == "+OK\r\n");
   CHECK(members.world.node(0).member().map().find_setting(topology::kUsersSetting) != nullptr);
@@ -86,7 +86,7 @@ TEST_CASE("users of a cluster: all together fit into what a newcomer is told", "
     return members.ask(0, {"ACL", "SETUSER", "u" + std::to_string(number), keys});
   };
   for (size_t i = 0; i < kMost; ++i) REQUIRE(add(i) == "+OK\r\n");
-  CHECK(has(add(kMost), "256 KiB of rules for all users"));
+  CHECK(has(add(kMost), "256 KiB of ACL rules in total"));
   CHECK(members.ask(0, {"ACL", "DELUSER", "u0"}) == ":1\r\n");
   CHECK(add(kMost) == "+OK\r\n");
 }
@@ -98,7 +98,7 @@ TEST_CASE("the default user of a cluster: requirepass counts until the map has h
   CHECK(members.ask(0, {"ACL", "SETUSER", "default", "-debug"}) == "+OK\r\n");
   members.run(1'000);
   CHECK(has(members.ask(1, {"CONFIG", "SET", "requirepass", "x"}),
-            "the cluster's map has the default user"));
+            "the default user is stored in the cluster map"));
 }
 
 TEST_CASE("a script runs with the rights of who sent it, at whatever node", "[server][rights]") {

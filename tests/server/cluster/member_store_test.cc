@@ -12,7 +12,7 @@ namespace {
 
 using control::testing::ControlWorld;
 
-constexpr std::string_view kLoading = "-LOADING this node waits to be let into its cluster";
+constexpr std::string_view kLoading = "-LOADING this node is waiting to join its cluster";
 
 bool has(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;

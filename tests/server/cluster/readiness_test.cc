@@ -82,7 +82,7 @@ TEST_CASE("readiness: a node that is cut off is not ready until it is back in sy
   members.world.isolate(2);
   members.run(3'000);
   CHECK(why_not_ready(members.machine(2).node().modules()) ==
-        "this node hears no majority of its cluster");
+        "this node cannot reach a majority of the cluster");
   members.world.mend();
   CHECK(members.run_until([&] { return is_node_ready(members, 2); }));
 }

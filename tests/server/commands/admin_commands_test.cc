@@ -97,10 +97,10 @@ TEST_CASE("MEMORY DOCTOR: near the limit it says what will happen to writes", "[
   };
   CHECK(says("Writes that need memory will be refused"));
   REQUIRE(node.set("maxmemory-policy", "allkeys-lru"));
-  CHECK(says("Keys are evicted for new ones"));
+  CHECK(says("Keys are evicted to make room"));
   CHECK_FALSE(says("refused"));
   REQUIRE(node.set("maxmemory-policy", "volatile-ttl"));
-  CHECK(says("Keys with an expiry are evicted for new ones"));
+  CHECK(says("Keys with a TTL are evicted to make room"));
 }
 
 TEST_CASE("MEMORY DOCTOR: what waits for the disk is no memory of the keys", "[server]") {

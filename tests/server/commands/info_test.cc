@@ -286,7 +286,7 @@ TEST_CASE("MEMORY PURGE and DOCTOR: the allocator is told, the report is about t
   CHECK(node.host().purges == 1);
   CHECK(client.ask({"MEMORY", "DOCTOR"}).find("nothing to examine") != std::string::npos);
   node.host().heap_bytes = 100'000'000;
-  CHECK(client.ask({"MEMORY", "DOCTOR"}).find("In use 95.37M") != std::string::npos);
+  CHECK(client.ask({"MEMORY", "DOCTOR"}).find("Used memory 95.37M") != std::string::npos);
   REQUIRE(node.set("maxmemory", "104857600"));
   CHECK(client.ask({"MEMORY", "DOCTOR"}).find("- Near the limit: 95.37M of maxmemory 100.00M") !=
         std::string::npos);

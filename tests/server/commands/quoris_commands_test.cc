@@ -77,7 +77,7 @@ TEST_CASE("CONSISTENCY: what is not about keys is not run at a level", "[server]
   TestClient client = node.connect();
   for (const std::string_view word : {"MULTI", "EXEC", "PING", "QUIT", "CONSISTENCY", "WATCH"}) {
     CHECK(client.ask({"CONSISTENCY", "ALL", word, "x"}) ==
-          fmt::format("-ERR CONSISTENCY runs one command on keys at a level, '{}' is none\r\n",
+          fmt::format("-ERR CONSISTENCY needs a command that accesses keys, but '{}' does not\r\n",
                       word));
   }
   CHECK_FALSE(client.session().in_multi());

@@ -103,8 +103,7 @@ TEST_CASE("latency doctor: says what was measured, and what to do about it", "[s
   CHECK(latency_doctor(findings).find("latency-monitor-threshold is 0") != std::string::npos);
 
   findings.threshold_ms = 10;
-  CHECK(latency_doctor(findings) ==
-        "No spike of 10 ms or more was seen.\nNothing calls for a change.\n");
+  CHECK(latency_doctor(findings) == "No spike of 10 ms or more was seen.\nNo action is needed.\n");
 
   monitor.note("command", 20, 10, 100);
   monitor.note("command", 40, 10, 110);
@@ -123,7 +122,7 @@ TEST_CASE("latency doctor: says what was measured, and what to do about it", "[s
   CHECK(report.find("longest 25000 us") != std::string::npos);
   CHECK(report.find("Command keys: 2 calls, p99 20000 us, longest 40000 us.") != std::string::npos);
   CHECK(report.find("the slow log, which would name them, is off") != std::string::npos);
-  CHECK(report.find("SCAN goes step by step") != std::string::npos);
+  CHECK(report.find("SCAN is incremental") != std::string::npos);
 }
 
 TEST_CASE("LATENCY: spikes of commands are recorded by the dispatcher", "[server]") {

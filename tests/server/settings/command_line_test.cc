@@ -111,7 +111,8 @@ TEST_CASE("command line: a cluster of one survivor is made when that is said in 
     CHECK(parse({"recover", help})->action == CommandLine::Action::recover_help);
   }
   CHECK(recover_help_text().starts_with("usage: quoris recover --new-cluster DIR\n"));
-  CHECK(parse({"recover", "data"}).error().message.find("say --new-cluster") != std::string::npos);
+  CHECK(parse({"recover", "data"}).error().message.find("confirm with --new-cluster") !=
+        std::string::npos);
   for (const std::vector<std::string>& wrong : {std::vector<std::string>{"recover"},
                                                 {"recover", "--new-cluster"},
                                                 {"recover", "--new-cluster", ""},
@@ -140,7 +141,7 @@ TEST_CASE("command line: the first word is a config file, unless it is a subcomm
   CHECK(parse({"docs", "man"})->action == CommandLine::Action::docs_man);
   CHECK(parse({"docs", "commands"})->action == CommandLine::Action::docs_commands);
   CHECK(parse({"./docs"})->config_file == "./docs");
-  CHECK(error_of({"docs"}) == "docs: say which page, 'commands', 'settings' or 'man'");
+  CHECK(error_of({"docs"}) == "docs: name a page: 'commands', 'settings' or 'man'");
   CHECK(error_of({"docs", "commands", "x"}).find("not expected here") != std::string::npos);
   CHECK(error_of({"a.conf", "b.conf"}).find("\"b.conf\": not expected here") == 0);
   CHECK(error_of({""}) == "the name of the config file is empty");
@@ -169,8 +170,8 @@ TEST_CASE("command line: what is unknown is named, with the nearest flag", "[com
   CHECK(refusal_of({"--Loadmodule", "x"}) ==
         "--loadmodule: Redis has this setting, Quoris doesn't");
   CHECK(refusal_of({"--cluster-enabled", "yes"}) ==
-        "--cluster-enabled: Redis has this setting, Quoris doesn't: a cluster is founded with "
-        "cluster-port, joined with seed");
+        "--cluster-enabled: Redis has this setting, Quoris doesn't: use cluster-port to create a "
+        "cluster, and seed to join one");
   CHECK(refusal_of({"--IO-threads", "4"}) == "none");
   CHECK(error_of({"--\x1b[2J"}) == R"("--\x1b[2j": there is no such flag)");
   CHECK(parse({"--nosuch", "1", "--port", "2", "--neither"})->assignments.size() == 3);
@@ -211,8 +212,9 @@ TEST_CASE("command line: a check of the settings reads what a start would", "[co
   CHECK(parse({"check-config", "-"})->config_from_stdin);
   CHECK(parse({"check-config", "--help"})->action == Action::check_config_help);
   CHECK(check_config_help_text().starts_with("usage: quoris check-config"));
-  CHECK(error_of({"check-config"}).find("check-config: say which file") == 0);
-  CHECK(error_of({"check-config", "docs", "settings"}).find("check-config: say which file") == 0);
+  CHECK(error_of({"check-config"}).find("check-config: name a config file") == 0);
+  CHECK(error_of({"check-config", "docs", "settings"}).find("check-config: name a config file") ==
+        0);
   CHECK_FALSE(asks_for_check(Words{"check-config"}));
 }
 

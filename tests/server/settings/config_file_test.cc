@@ -133,7 +133,7 @@ TEST_CASE("config file: include reads another file in its place", "[config]") {
             "bad.conf:2: a quote is not closed", "q.conf:4: include takes one path"});
   const std::vector<std::string> endless = parsed("include self.conf\nport 1", files);
   REQUIRE(endless.size() == 1);
-  CHECK(endless[0].find("does one include itself?") != std::string::npos);
+  CHECK(endless[0].find("does a file include itself?") != std::string::npos);
 }
 
 TEST_CASE("config file: include takes all files that match a pattern, and none", "[config]") {
@@ -173,8 +173,8 @@ TEST_CASE("config file: what changes nothing here is one warning, what it relies
       settings.apply_all(parse("rdbcompression yes\nsocket-mark-id 0\nio-threads 1\n"
                                "rdbcompression no\ncluster-enabled no\ntimeout 5\n")));
   CHECK(settings.warnings() ==
-        std::vector<std::string>{"settings of Redis that change nothing here: rdbcompression, "
-                                 "socket-mark-id, io-threads, cluster-enabled"});
+        std::vector<std::string>{"ignoring Redis settings that have no effect in Quoris: "
+                                 "rdbcompression, socket-mark-id, io-threads, cluster-enabled"});
   CHECK(settings.values().timeout_s == 5);
   for (const char* line : {"user x +nosuch", "rename-command NOSUCH \"\"", "replicaof h",
                            "socket-mark-id 1", "cluster-enabled yes"}) {

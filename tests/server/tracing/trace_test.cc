@@ -99,10 +99,10 @@ TEST_CASE("TRACE: runs nothing that isn't on keys, may wait, or is queued", "[se
   TestClient client = node.connect();
   for (const std::string_view word : {"PING", "MULTI", "TRACE", "CONSISTENCY", "QUIT"}) {
     CHECK(client.ask({"TRACE", word, "x"}) ==
-          "-ERR TRACE runs one command on keys, '" + std::string(word) + "' is none\r\n");
+          "-ERR TRACE needs a command that accesses keys, but '" + std::string(word) +
+              "' does not\r\n");
   }
-  CHECK(client.ask({"TRACE", "BLPOP", "k", "0"}) ==
-        "-ERR TRACE runs no command that may wait for keys\r\n");
+  CHECK(client.ask({"TRACE", "BLPOP", "k", "0"}) == "-ERR TRACE can't run blocking commands\r\n");
   CHECK(client.ask({"EVAL", "return redis.call('TRACE', 'GET', 'k')", "0"}).starts_with("-ERR "));
   CHECK(client.ask({"MULTI"}) == "+OK\r\n");
   CHECK(client.ask({"TRACE", "GET", "k"}) == "-ERR Command not allowed inside a transaction\r\n");

@@ -201,7 +201,7 @@ TEST_CASE("show: another seed begins another run, and once more the same", "[sim
       CHECK(self.order("SEED 8").empty());
       CHECK(self.order("SPEED MAX").empty());
     } else if (self.is_over()) {
-      CHECK(self.order("RUN") == "the run is over; AGAIN and SEED begin another one");
+      CHECK(self.order("RUN") == "the run is over; AGAIN and SEED start another one");
       if (run == "4") return self.leave();
       CHECK(self.order("AGAIN").empty());
     }

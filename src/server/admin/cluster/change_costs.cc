@@ -69,8 +69,9 @@ void warn_of_departures(const ClusterMap& map, const std::vector<member::MemberD
           "node '{0}' went down while leaving: start it again, or use CLUSTER REMOVE {0}",
           member.name));
     } else if (const auto cost = removal_cost(map, details, member.number)) {
-      warnings.push_back(fmt::format("without node '{0}' {1}: this takes CLUSTER REMOVE {0} FORCE",
-                                     member.name, *cost));
+      warnings.push_back(
+          fmt::format("without node '{0}' {1}: to accept this, use CLUSTER REMOVE {0} FORCE",
+                      member.name, *cost));
     }
   }
 }
@@ -106,7 +107,8 @@ std::optional<std::string> removal_cost(const ClusterMap& map,
                                         NodeNumber node) {
   const topology::Member* member = map.find(node);
   if (member == nullptr || is_given_up(map, *member)) return std::nullopt;
-  if (has_unreplicated_keys(map, node)) return "the keys that it has not handed over are lost";
+  if (has_unreplicated_keys(map, node))
+    return "the keys that it has not yet merged into the cluster are lost";
   const PartitionsAtRisk risk = partitions_at_risk(map, details, node);
   std::vector<std::string> parts;
   if (risk.emptied > 0) {

@@ -96,26 +96,26 @@ struct NotOurs {
 };
 
 constexpr std::string_view kPlacedByPlan =
-    "slots are placed by the cluster itself: see RING, CLUSTER JOIN and CLUSTER LEAVE";
+    "the cluster assigns slots automatically: see RING, CLUSTER JOIN and CLUSTER LEAVE";
 constexpr std::string_view kNoReplicaNodes =
-    "no node is a replica of another, partitions have replicas: see RING and RING KEY";
+    "replication is per partition, not per node: see RING and RING KEY";
 constexpr std::string_view kEpochsOfPartitions =
-    "epochs belong to partitions and are given by the cluster map: see RING KEY";
+    "epochs are per partition, and are assigned automatically: see RING KEY";
 
 constexpr auto kNotOurs = std::to_array<NotOurs>({
     {"ADDSLOTS", kPlacedByPlan},
     {"ADDSLOTSRANGE", kPlacedByPlan},
     {"BUMPEPOCH", kEpochsOfPartitions},
-    {"COUNT-FAILURE-REPORTS", "who suspects whom is gossip's: see NODES and INFO gossip"},
+    {"COUNT-FAILURE-REPORTS", "failures are detected by gossip: see NODES and INFO gossip"},
     {"DELSLOTS", kPlacedByPlan},
     {"DELSLOTSRANGE", kPlacedByPlan},
     {"FLUSHSLOTS", kPlacedByPlan},
     {"FORGET", "use CLUSTER LEAVE, or CLUSTER REMOVE for a node that is down"},
-    {"MEET", "use CLUSTER JOIN on the node that is to come in"},
+    {"MEET", "use CLUSTER JOIN on the node that should join"},
     {"REPLICAS", kNoReplicaNodes},
     {"REPLICATE", kNoReplicaNodes},
     {"RESET", "use CLUSTER LEAVE"},
-    {"SAVECONFIG", "the cluster map is on disk before it counts: see INFO cluster"},
+    {"SAVECONFIG", "the cluster map is saved automatically on every change: see INFO cluster"},
     {"SET-CONFIG-EPOCH", kEpochsOfPartitions},
     {"SETSLOT", kPlacedByPlan},
     {"SLAVES", kNoReplicaNodes},
@@ -295,30 +295,30 @@ void handle_cluster_help(NodeContext& context) {
       "JOIN [<host>:<port>|<host> <port>]",
       "    Joins a cluster through a member's cluster port, or cancels this node's LEAVE.",
       "KEYSLOT <key>",
-      "    The slot of a key.",
+      "    Returns the hash slot of a key.",
       "LEAVE [<node>]",
       "    Decommissions this node or another: it leaves once its replicas have moved.",
       "LINKS",
-      "    The open connections from and to other nodes.",
+      "    Lists the open connections to and from other nodes.",
       "MYID",
       "    This node's id.",
       "MYSHARDID",
       "    The id of this node's shard.",
       "NODES",
-      "    A line per node: id, address, flags, epoch, link, slots. Command NODES reads better.",
+      "    One line per node: id, address, flags, epoch, link, slots. NODES is easier to read.",
       "PLAN [JOIN|LEAVE|REMOVE <node>] [WEIGHT <node> <weight>] [RACK <node> <rack>]",
       "     [REPLICATION-FACTOR <n>]",
-      "    What the cluster moves and how long that takes, or what it would move.",
+      "    Shows current or proposed rebalancing and its estimated duration.",
       "REBALANCE PAUSE|RESUME",
       "    Pauses or resumes the rebalancing of partitions. MOVES is a deprecated alias.",
       "REMOVE <node> [FORCE]",
-      "    A node that is down won't come back. If that may lose data, it needs FORCE.",
+      "    Permanently removes a node that is down. If that may lose data, it needs FORCE.",
       "REPLICAS <id>",
       "    The lines of NODES for the master's replicas, where cluster-client-mode is any.",
       "SHARDS",
       "    The shards with their slots and nodes; one shard where cluster-client-mode is any.",
       "SLOT-STATS SLOTSRANGE <start> <end>|ORDERBY key-count [LIMIT <n>] [ASC|DESC]",
-      "    How many keys the slots have that this node is primary of. Looks at every key.",
+      "    Counts the keys in each slot that this node is primary of. Scans every key.",
       "SLOTS",
       "    The slots with their primaries, and replicas where cluster-client-mode is any.",
   });

@@ -14,9 +14,9 @@ struct Effect {
 };
 
 constexpr Effect kOfKeys = {.once_gone = "some keys stop",
-                            .gone = "some keys stand still until it is back"};
+                            .gone = "some keys unavailable until it is back"};
 constexpr Effect kOfAll = {.once_gone = "the cluster stops",
-                           .gone = "all stands still until it is back"};
+                           .gone = "cluster unavailable until it is back"};
 
 bool is_majority(size_t some, size_t all) { return 2 * some > all; }
 

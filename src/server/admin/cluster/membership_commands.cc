@@ -72,8 +72,8 @@ void join_by(NodeContext& context, member::Member& cluster) {
 
 std::string removal_needs_force(std::string_view node, std::string_view cost) {
   return fmt::format(
-      "ERR nothing was given up: without node '{0}' {1}. Start it again, or accept the loss with "
-      "CLUSTER REMOVE {0} FORCE",
+      "ERR the node was not removed: without node '{0}' {1}. Start it again, or accept the loss "
+      "with CLUSTER REMOVE {0} FORCE",
       node, cost);
 }
 

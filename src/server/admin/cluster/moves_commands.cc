@@ -35,16 +35,17 @@ using topology::MemberState;
 using topology::PlacementSetting;
 
 constexpr std::string_view kNothingToCancel =
-    "ERR there is nothing to cancel: no node is to leave, and no change of a weight, a rack or the "
-    "replication factor is under way";
-constexpr std::string_view kBadRack = "ERR a rack is named by letters, digits, '.', '_' and '-'";
+    "ERR there is nothing to cancel: no node is leaving, and no change of a weight, a rack or the "
+    "replication factor is pending";
+constexpr std::string_view kBadRack =
+    "ERR a rack name may contain only letters, digits, '.', '_' and '-'";
 constexpr std::string_view kBadName =
-    "ERR a node is named by letters, digits, '.', '_' and '-', and not by digits alone";
+    "ERR a node name may contain only letters, digits, '.', '_' and '-', and can't be only digits";
 
 std::string not_planned(std::string_view word) {
   return fmt::format(
-      "ERR no change is called '{}': there are JOIN, LEAVE, REMOVE, WEIGHT, RACK and "
-      "REPLICATION-FACTOR. Try CLUSTER PLAN HELP.",
+      "ERR unknown change '{}': use JOIN, LEAVE, REMOVE, WEIGHT, RACK or REPLICATION-FACTOR. Try "
+      "CLUSTER PLAN HELP.",
       word.substr(0, 128));
 }
 

@@ -142,7 +142,7 @@ std::vector<std::string> ring_table(const ClusterView& view,
                                     const std::vector<std::optional<uint64_t>>& keys) {
   const ClusterMap& map = view.map();
   std::vector<std::vector<std::string>> rows{
-      {"NODE ID", "ADDRESS", "PRIMARY", "COPIES", "COMING", "SHARE", "KEYS"}};
+      {"NODE ID", "ADDRESS", "PRIMARY", "REPLICAS", "INCOMING", "SHARE", "KEYS"}};
   size_t replicas = 0;
   for (const topology::Partition& partition : map.partitions) replicas += partition.replicas.size();
   const std::vector<Holding> holdings = topology::holdings(map);

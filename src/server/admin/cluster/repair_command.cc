@@ -18,12 +18,13 @@
 namespace quoris::server {
 namespace {
 
-constexpr std::string_view kNotReplicated = "ERR this node keeps no data for a cluster";
+constexpr std::string_view kNotReplicated = "ERR this node holds no replicas to repair";
 constexpr std::string_view kNoSuchPartition = "ERR there is no such partition";
 
 std::string led_elsewhere(const topology::ClusterMap& map, PartitionIndex partition) {
-  return fmt::format("ERR nothing is compared: the primary of partition {} is {}, ask there",
-                     raw(partition), name_and_address(map, map.find(partition)->primary.node));
+  return fmt::format(
+      "ERR no repair was started: the primary of partition {} is {}; send the command to that node",
+      raw(partition), name_and_address(map, map.find(partition)->primary.node));
 }
 
 // Writes an error and returns null if this node does not replicate data yet.

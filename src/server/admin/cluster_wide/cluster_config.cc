@@ -34,7 +34,7 @@ constexpr auto kPerNodeSettings =
     std::to_array<std::string_view>({"bind", "port", "http-port", "rack", "weight"});
 
 constexpr std::string_view kConfigTooLarge =
-    "ERR nothing was changed: the settings of CLUSTER CONFIG may take 4 KiB together";
+    "ERR nothing was changed: the settings of CLUSTER CONFIG are limited to 4 KiB in total";
 static_assert(topology::kSettingValueMax == 4096);
 
 // Returns why the setting can't be set for all nodes, or an empty string if it can.
@@ -47,7 +47,7 @@ std::string_view why_not_cluster_wide(const SettingRow& row) {
     return "it is specific to a node: use CONFIG SET on that node";
   }
   if (row.name == "appendonly") {
-    return "a node needs it at its start, before it has the map: use CONFIG SET on each node";
+    return "a node needs it at startup, before it has the cluster map: use CONFIG SET on each node";
   }
   if (row.is_fixed() && !row.has(in_map)) return "can't set immutable config";
   return {};
@@ -72,10 +72,9 @@ bool may_use_config(NodeContext& context, std::string_view subcommand) {
 }
 
 void await_settings(Modules& node, std::vector<std::string> names, const ChangeDone& done) {
-  await_barrier(node,
-                {.settings = std::move(names), .done = [done](const std::string& problem) {
-                   done(problem.empty() ? "" : "ERR the cluster has the change, but " + problem);
-                 }});
+  await_barrier(node, {.settings = std::move(names), .done = [done](const std::string& problem) {
+                         done(problem.empty() ? "" : "ERR the change is committed, but " + problem);
+                       }});
 }
 
 // Returns the step that removes the entries of `names` from the map and adds `added`.

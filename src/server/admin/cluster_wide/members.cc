@@ -24,7 +24,7 @@ bool may_query_members(NodeContext& context) {
         fmt::format("ERR this command needs release 0.2.0 on all nodes: upgrade {}",
                     member_names(context.node(), older)));
   } else if (!cluster->map().shares_data()) {
-    context.reply().error("ERR this command needs a cluster whose nodes share their keys");
+    context.reply().error("ERR this command needs a cluster with replication enabled");
   } else if (context.node().shared_data == nullptr) {
     context.reply().error(command::errors::kLoading);
   } else {

@@ -57,7 +57,8 @@ void act_on_client(NodeContext& context, SessionId id, ClientAction action) {
     return context.reply().integer(act_on_own_client(node, query) ? 1 : 0);
   }
   if (!may_await_members(context)) {
-    return context.reply().error("ERR that client is connected to another node: not inside MULTI");
+    return context.reply().error(
+        "ERR that client is connected to another node, which can't be reached inside MULTI");
   }
   const NodeNumber owner = Clients::node_of(id);
   const auto ended = [&node, owner, later = LaterReply::holding(context)](

@@ -186,7 +186,7 @@ void handle_shutdown(NodeContext& context) {
   if (node.exec.scripts().is_running()) {
     if (!options->nosave) return context.reply().error(node.exec.scripts().busy_error());
     node.runtime.log().write(LogLevel::warning,
-                             "SHUTDOWN NOSAVE ends the process while a script runs");
+                             "SHUTDOWN NOSAVE: exiting while a script is still running");
     return node.runtime.edge().end_at_once();
   }
   if (options->save && node.storage.durability().directory() == nullptr) {

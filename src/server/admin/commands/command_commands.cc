@@ -49,17 +49,17 @@ void handle_command_help(NodeContext& context) {
       "(no subcommand)",
       "    All commands with their arity, flags, keys and categories.",
       "COUNT",
-      "    How many commands there are.",
+      "    The number of commands.",
       "LIST",
-      "    Their names; FILTERBY MODULE, ACLCAT or PATTERN picks some.",
+      "    The command names, optionally filtered by MODULE, ACLCAT or PATTERN.",
       "INFO [<command-name> ...]",
-      "    What the list without subcommand says, of these commands.",
+      "    The same details as COMMAND, for the given commands.",
       "DOCS [<command-name> ...]",
-      "    What these commands do, since when, and with which arguments; no name: all.",
+      "    The summary, version and arguments of the given commands, or of all.",
       "GETKEYS <full-command>",
-      "    The keys in a command with its arguments.",
+      "    The keys that a complete command accesses.",
       "GETKEYSANDFLAGS <full-command>",
-      "    The same, each with what the command does to it.",
+      "    The same keys, each with its access flags.",
   });
   command::reply_help(context.reply(), "COMMAND", kLines);
 }

@@ -24,11 +24,10 @@ void warn_of_low_maxmemory(Modules& node) {
   if (limit == 0) return;
   const uint64_t used = node.storage.counted_memory();
   if (used <= limit) return;
-  node.runtime.log().write(
-      LogLevel::warning,
-      "maxmemory is now {} bytes, but {} are in use: writes that can need memory are "
-      "refused until enough is deleted",
-      limit, used);
+  node.runtime.log().write(LogLevel::warning,
+                           "maxmemory is now {} bytes, but {} are in use: writes that need memory "
+                           "are refused until enough keys are deleted",
+                           limit, used);
 }
 
 // A person who wonders later where the data went finds the reason in the log.
@@ -36,10 +35,11 @@ void log_change(NodeContext& context, const SettingRow& row) {
   if (!row.has(protects)) return;
   Modules& node = context.node();
   const std::string value = format_setting(row, node.runtime.values());
-  node.runtime.log().write(
-      LogLevel::warning, "CONFIG SET by client {}: {} is now {}",
-      context.session().stream().peer_address(), row.name,
-      row.has(sensitive) ? (value.empty() ? "empty" : "another one") : shown_word(value));
+  node.runtime.log().write(LogLevel::warning, "CONFIG SET by client {}: {} is now {}",
+                           context.session().stream().peer_address(), row.name,
+                           row.has(sensitive)
+                               ? (value.empty() ? "empty" : "a new value (not logged)")
+                               : shown_word(value));
 }
 
 // Clients ask for it to detect a cluster. It is no setting here: it mirrors INFO's cluster_enabled.
@@ -111,9 +111,9 @@ void handle_config_set(NodeContext& context) {
   const Status status = node.runtime.settings().change(changes, [&](const SettingRow& row) {
     changed.push_back(&row);
     if (row.name == "requirepass" && has_default_user_in_map(node)) {
-      return Status(
-          Error{Errc::invalid_argument,
-                "the cluster's map has the default user: ACL SETUSER default changes it"});
+      return Status(Error{
+          Errc::invalid_argument,
+          "the default user is stored in the cluster map: change it with ACL SETUSER default"});
     }
     return apply_on_edge(node, row);
   });
@@ -141,7 +141,7 @@ void handle_config_rewrite(NodeContext& context) {
     return;
   }
   const auto failed = [&](const Error& error) {
-    node.runtime.log().write(LogLevel::warning, "CONFIG REWRITE: {}", error.message);
+    node.runtime.log().write(LogLevel::warning, "CONFIG REWRITE failed: {}", error.message);
     context.reply().error("ERR Rewriting config file: " + error.message);
   };
   // A file that is gone is written anew, as Redis does.
@@ -160,7 +160,8 @@ void handle_config_rewrite(NodeContext& context) {
     failed(status.error());
     return;
   }
-  node.runtime.log().write(LogLevel::notice, "wrote the settings in force to {}", path);
+  node.runtime.log().write(LogLevel::notice, "CONFIG REWRITE saved the current settings to {}",
+                           path);
   context.reply().ok();
 }
 

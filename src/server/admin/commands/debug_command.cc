@@ -136,17 +136,17 @@ void debug_help(resp::ReplyWriter& reply) {
       "ERROR <text>",
       "    An error reply with this text, for tests of clients.",
       "OBJECT <key>",
-      "    How the value of a key is held.",
+      "    Internal details of a key's value, such as its encoding.",
       "PROTOCOL <type>",
       "    A sample of a type of reply: string, integer, double, bignum, null, array, set, map,",
       "    attrib, push, verbatim, true, false.",
       "SET-ACTIVE-EXPIRE <0|1>",
-      "    Whether keys past their time are removed in the background; they are hidden all the",
-      "    same.",
+      "    Whether expired keys are removed in the background. Reads never return them",
+      "    either way.",
       "SET-DISABLE-DENY-SCRIPTS <0|1>",
       "    Whether scripts may call DEBUG.",
       "SLEEP <seconds>",
-      "    Do nothing at all for this long; decimals are fine.",
+      "    Block the server for this many seconds; decimals are allowed.",
   });
   command::reply_help(reply, "DEBUG", kLines);
 }

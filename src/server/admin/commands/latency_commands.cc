@@ -202,20 +202,20 @@ void handle_latency_loop(NodeContext& context) {
 void handle_latency_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "DOCTOR",
-      "    What was measured and what to do about it, in plain words.",
+      "    A readable latency report, with advice.",
       "GRAPH <event>",
-      "    The spikes of an event as a drawing of characters.",
+      "    An ASCII graph of an event's latency spikes.",
       "HISTORY <event>",
       "    The spikes of an event with their times.",
       "LATEST",
-      "    Of every event the last spike and the worst.",
+      "    The latest and the worst spike of each event.",
       "RESET [<event> ...]",
-      "    Forget the spikes of these events, or of all.",
+      "    Clear the spikes of these events, or of all.",
       "HISTOGRAM [COMMAND ...]",
-      "    How the run times of commands are distributed: microseconds, and how many calls took",
-      "    no longer. All commands that have run, or the ones named.",
+      "    Cumulative latency histograms in microseconds, for the given commands or for",
+      "    all commands that have run.",
       "LOOP [RESET]",
-      "    CPU time of the event loop's turns in microseconds; RESET begins anew.",
+      "    CPU time per event loop iteration in microseconds; RESET clears it.",
   });
   command::reply_help(context.reply(), "LATENCY", kLines);
 }

@@ -99,15 +99,15 @@ bool is_high(double factor, double limit, uint64_t a, uint64_t b) {
 std::string_view at_the_limit(EvictionPolicy policy) {
   switch (policy) {
     case EvictionPolicy::noeviction:
-      return "Writes that need memory will be refused: raise maxmemory, or let keys go.";
+      return "Writes that need memory will be refused: raise maxmemory, or delete keys.";
     case EvictionPolicy::volatile_lru:
     case EvictionPolicy::volatile_lfu:
     case EvictionPolicy::volatile_random:
     case EvictionPolicy::volatile_ttl:
-      return "Keys with an expiry are evicted for new ones; when none is left, writes that need "
-             "memory will be refused.";
+      return "Keys with a TTL are evicted to make room; when none is left, writes that need memory "
+             "will be refused.";
     default:
-      return "Keys are evicted for new ones, as maxmemory-policy says.";
+      return "Keys are evicted to make room, according to maxmemory-policy.";
   }
 }
 
@@ -123,25 +123,25 @@ std::string diagnosis(const MemoryFigures& figures, const SettingValues& values)
   }
   if (is_high(ratio(figures.peak, figures.used), kPeakFactor, figures.peak, figures.used)) {
     append_format(found,
-                  "- The peak was {}, now {} are in use: the process may hold pages of that time. "
-                  "MEMORY PURGE gives them back.\n",
+                  "- The peak was {}, but only {} are in use now: the process may still hold the "
+                  "freed pages. MEMORY PURGE releases them.\n",
                   human_bytes(figures.peak), human_bytes(figures.used));
   }
   if (is_high(figures.allocator_fragmentation(), kFragmentationFactor, allocator.active,
               allocator.allocated)) {
     append_format(found,
-                  "- Fragmentation: pages of {} hold {}. It comes from values that changed their "
-                  "size, and goes as the pages are filled again.\n",
+                  "- Fragmentation: {} of allocator pages hold only {} of data. This happens when "
+                  "values change size, and decreases as the pages are reused.\n",
                   human_bytes(allocator.active), human_bytes(allocator.allocated));
   }
   if (is_high(figures.allocator_rss(), kResidentFactor, allocator.resident, allocator.active)) {
     append_format(found,
-                  "- The allocator keeps {} of which {} are in use. MEMORY PURGE gives the rest "
-                  "back at once, else it goes within seconds.\n",
+                  "- The allocator holds {}, of which {} are in use. It releases the rest within "
+                  "seconds, or at once with MEMORY PURGE.\n",
                   human_bytes(allocator.resident), human_bytes(allocator.active));
   }
   if (is_high(figures.rss_overhead(), kProcessFactor, figures.resident, allocator.resident)) {
-    append_format(found, "- The process has {} beside what the allocator knows of.\n",
+    append_format(found, "- The process uses {} outside the allocator.\n",
                   human_bytes(figures.resident - allocator.resident));
   }
   if (figures.clients_count > 0 && figures.clients / figures.clients_count > kClientBytes) {
@@ -206,9 +206,10 @@ void handle_memory_doctor(NodeContext& context) {
                          human_bytes(figures.used));
   } else {
     const std::string found = diagnosis(figures, context.node().runtime.values());
-    report = fmt::format("In use {}, of it data {}; resident {}; {} keys of {} bytes each.\n",
-                         human_bytes(figures.used), human_bytes(figures.dataset),
-                         human_bytes(figures.resident), figures.keys, figures.bytes_per_key());
+    report =
+        fmt::format("Used memory {}, of which data {}; resident {}; {} keys of {} bytes each.\n",
+                    human_bytes(figures.used), human_bytes(figures.dataset),
+                    human_bytes(figures.resident), figures.keys, figures.bytes_per_key());
     report += found.empty() ? "No problem was found.\n" : found;
   }
   context.reply().verbatim("txt", report);
@@ -232,16 +233,16 @@ void handle_memory_malloc_stats(NodeContext& context) {
 void handle_memory_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "DOCTOR",
-      "    What looks wrong about the memory in use, in plain words.",
+      "    A readable report of memory problems, with advice.",
       "MALLOC-STATS",
       "    The allocator's own statistics.",
       "PURGE",
-      "    Give memory that was freed back to the system.",
+      "    Release freed memory to the operating system.",
       "STATS",
-      "    Where the memory goes, in figures.",
+      "    A breakdown of memory usage.",
       "USAGE <key> [SAMPLES <count>]",
-      "    Bytes that a key takes with its value. SAMPLES is accepted and changes nothing:",
-      "    the figure is exact.",
+      "    Bytes used by a key and its value. SAMPLES is accepted and ignored, because",
+      "    the result is exact.",
   });
   command::reply_help(context.reply(), "MEMORY", kLines);
 }

@@ -269,7 +269,7 @@ void handle_pubsub_help(NodeContext& context) {
       "CHANNELS [<pattern>]",
       "    The channels that have subscribers, or those of them that match.",
       "NUMPAT",
-      "    How many patterns somebody is subscribed to.",
+      "    The number of patterns that have subscribers.",
       "NUMSUB [<channel> ...]",
       "    How many connections are subscribed to each of these channels by name.",
       "SHARDCHANNELS [<pattern>]",

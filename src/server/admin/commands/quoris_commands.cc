@@ -14,11 +14,11 @@ namespace errors = command::errors;
 using InnerError = std::string (*)(std::string_view command);
 
 std::string no_trace_of(std::string_view command) {
-  return "ERR TRACE runs one command on keys, '" + std::string(command.substr(0, 128)) +
-         "' is none";
+  return "ERR TRACE needs a command that accesses keys, but '" +
+         std::string(command.substr(0, 128)) + "' does not";
 }
 
-constexpr std::string_view kNoTraceOfWaiting = "ERR TRACE runs no command that may wait for keys";
+constexpr std::string_view kNoTraceOfWaiting = "ERR TRACE can't run blocking commands";
 
 void reply_levels(resp::ReplyWriter& reply, const Consistency& levels) {
   reply.map(2);

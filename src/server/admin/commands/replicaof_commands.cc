@@ -44,8 +44,8 @@ void handle_replicaof(NodeContext& context) {
   if (is_followed && node.runtime.cluster() == nullptr) {
     return context.reply().raw(kAlreadyConnectedReply);
   }
-  node.runtime.log().write(LogLevel::warning, "REPLICAOF {} by client {}", ends ? "NO ONE" : source,
-                           context.session().stream().peer_address());
+  node.runtime.log().write(LogLevel::warning, "REPLICAOF {} requested by client {}",
+                           ends ? "NO ONE" : source, context.session().stream().peer_address());
   if (node.runtime.cluster() != nullptr) {
     return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof));
   }

@@ -49,7 +49,8 @@ void MapConfig::apply(const std::string& name, const std::string& value) {
   failures_.erase(name);
   if (!status) {
     failures_[name] = status.error().message;
-    log.write(LogLevel::warning, "CLUSTER CONFIG: {} keeps its value on this node: {}", name,
+    log.write(LogLevel::warning,
+              "CLUSTER CONFIG: cannot apply {} on this node, which keeps its old value: {}", name,
               status.error().message);
   } else if (changed != nullptr) {
     log.write(changed->has(protects) ? LogLevel::warning : LogLevel::notice,

@@ -78,7 +78,8 @@ void MapFunctions::refresh() {
     const auto added = node_.exec.functions().add(next, text, false);
     if (added) continue;
     node_.runtime.log().write(LogLevel::warning,
-                              "cluster: a library of functions can't be loaded: {}", added.error());
+                              "cluster: cannot load a function library from the cluster map: {}",
+                              added.error());
   }
   node_.exec.functions().libraries().adopt(std::move(next));
 }

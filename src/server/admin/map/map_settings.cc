@@ -86,14 +86,13 @@ void MapSettings::refresh() {
     if (!value || *value == own || !node_.runtime.settings().take_over(row, *value)) continue;
     has_changed = true;
     if (!is_first) {
-      node_.runtime.log().write(LogLevel::notice, "cluster: {} is {} from now on", row.name,
+      node_.runtime.log().write(LogLevel::notice, "cluster: the setting {} is now {}", row.name,
                                 shown_word(*value));
     } else if (node_.runtime.settings().is_given(row.name) && says_something(row, own)) {
-      node_.runtime.log().write(
-          LogLevel::warning,
-          "The start says {} {}, but the cluster has {}, which counts; CONFIG SET "
-          "changes it",
-          row.name, shown_word(own), shown_word(*value));
+      node_.runtime.log().write(LogLevel::warning,
+                                "Ignoring the configured {} {}: the cluster map has {}, which "
+                                "takes precedence. Use CONFIG SET to change it",
+                                row.name, shown_word(own), shown_word(*value));
     }
   }
   if (has_changed) node_.control.settings_changed();
@@ -123,8 +122,9 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
   const auto refuse = [&](std::string_view reason) {
     context.reply().error(config_set_failed(wanted.name, reason).message);
   };
-  if (!is_alone) return refuse("the cluster's map has it: set it in a command of its own");
-  if (!context.may_block()) return refuse("the cluster's map has it: not inside MULTI");
+  if (!is_alone) return refuse("it is stored in the cluster map: set it in a separate command");
+  if (!context.may_block())
+    return refuse("it is stored in the cluster map, and can't be changed inside MULTI");
   const Result<std::string> value = node.runtime.settings().parsed(wanted);
   if (!value) return context.reply().error(value.error().message);
   const SettingRow& row = *find_setting(wanted.name);

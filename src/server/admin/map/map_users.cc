@@ -33,7 +33,7 @@ using topology::Setting;
 constexpr std::string_view kUserSetting = "acl-user-";
 
 constexpr std::string_view kUsersTakeTooMuch =
-    "ERR nothing was changed: a cluster takes 256 KiB of rules for all users together";
+    "ERR nothing was changed: a cluster is limited to 256 KiB of ACL rules in total";
 static_assert(MapUsers::kBytesMax == size_t{256} << 10);
 
 // Hashes the user name, because user names may contain characters that setting names may not.
@@ -91,18 +91,20 @@ void MapUsers::refresh() {
   lines_ = std::move(lines);
   access::RuleContext context = node_.exec.rights().rule_context();
   context.skips_unknown = true;
-  auto users = access::read_users(lines_, "the cluster's map", context);
+  auto users = access::read_users(lines_, "the cluster map", context);
   if (!users) {
     // Keep the current users, so that an unreadable line cannot grant any permission.
-    return node_.runtime.log().write(LogLevel::warning, "cluster: the users stay as they were: {}",
-                                     users.error());
+    return node_.runtime.log().write(
+        LogLevel::warning,
+        "cluster: cannot load the updated ACL users, keeping the current ones: {}", users.error());
   }
   const auto is_missing = [this](const std::string& line) {
     return lines_.find('\n' + line + '\n') == std::string::npos;
   };
   if (before == LogIndex{0} && std::ranges::any_of(node_.runtime.values().users, is_missing)) {
     node_.runtime.log().write(LogLevel::notice,
-                              "the cluster has its users; those that this start names don't count");
+                              "Ignoring locally configured ACL users: the cluster's users apply. "
+                              "Use ACL SETUSER to change them");
   }
   // This node missed changes while it was down: close connections authenticated by outdated users.
   if (cluster_.is_from_before(before))

@@ -19,7 +19,8 @@ std::string_view why_not_ready(Modules& node) {
   if (node.runtime.cluster() == nullptr) return {};
   SharedData* const shared = node.shared_data;
   if (shared != nullptr && shared->replication().is_ready()) return {};
-  if (!node.runtime.cluster()->has_lease()) return "this node hears no majority of its cluster";
+  if (!node.runtime.cluster()->has_lease())
+    return "this node cannot reach a majority of the cluster";
   return shared == nullptr ? "" : "the replicas of this node are not in sync yet";
 }
 

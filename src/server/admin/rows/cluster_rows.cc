@@ -212,7 +212,7 @@ constexpr CommandSpec not_ours(std::string_view name, int16_t arity,
   row.group = CommandGroup::cluster;
   row.since = since;
   row.complexity = "O(1)";
-  row.summary = "Does not apply here: the error says what does.";
+  row.summary = "Not supported: the error names the alternative.";
   row.arguments = arguments;
   row.node_handler = &handle_cluster_not_ours;
   return row;
@@ -275,7 +275,7 @@ constexpr CommandSpec report(std::string_view name, std::string_view summary,
 }
 
 constexpr CommandSpec slots() {
-  CommandSpec row = report("SLOTS", "Lists runs of slots with their primaries and replicas.",
+  CommandSpec row = report("SLOTS", "Lists slot ranges with their primaries and replicas.",
                            &handle_cluster_slots);
   row.complexity = "O(N), N being the partitions; kept until the map changes";
   row.deprecated_since = "7.0.0";
@@ -290,7 +290,7 @@ constexpr CommandSpec rebalance() {
           .flags = kChanges | noscript | no_multi,
           .group = CommandGroup::cluster,
           .since = "0.2.0",
-          .complexity = "O(1); the answer comes once the map says so",
+          .complexity = "O(1); replies once the change is committed",
           .summary = "Pauses or resumes the rebalancing of partitions.",
           .arguments = kMovesArguments,
           .node_handler = &handle_cluster_moves};
@@ -307,7 +307,7 @@ constexpr CommandSpec moves_alias() {
 
 constexpr CommandSpec plan() {
   CommandSpec row =
-      report("PLAN", "Tells what the cluster moves, or would move, and how long that takes.",
+      report("PLAN", "Shows current or proposed rebalancing and its estimated duration.",
              &handle_cluster_plan);
   row.arity = -2;
   row.arguments = kPlanArguments;
@@ -330,7 +330,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .flags = kChanges | noscript | no_multi,
      .group = CommandGroup::cluster,
      .since = "0.1.0",
-     .complexity = "O(N), N being the partitions; the answer comes once the map says so",
+     .complexity = "O(N), N being the partitions; replies once the change is committed",
      .summary = "Cancels pending topology changes: LEAVE, weights, racks, replication factor.",
      .node_handler = &handle_cluster_cancel},
     {.name = "CONFIG",
@@ -338,7 +338,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .flags = kChanges | noscript | no_multi,
      .group = CommandGroup::cluster,
      .since = "0.2.0",
-     .complexity = "O(N), N being the nodes; the answer comes once all that are up have the change",
+     .complexity = "O(N), N being the nodes; replies once all live nodes have the change",
      .summary = "Changes settings on all nodes, present and future, or lists such settings.",
      .arguments = kClusterConfigArguments,
      .node_handler = &handle_cluster_config},
@@ -372,7 +372,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(N), N being the keys of this node",
-     .summary = "Lists up to so many of this node's own keys in a slot.",
+     .summary = "Lists a limited number of this node's own keys in a slot.",
      .arguments = kSlotAndCount,
      .node_handler = &handle_cluster_getkeysinslot},
     {.name = "HELP",
@@ -383,13 +383,13 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .complexity = "O(1)",
      .summary = "Explains the subcommands.",
      .node_handler = &handle_cluster_help},
-    report("INFO", "Tells how the cluster fares, as this node sees it.", &handle_cluster_info),
+    report("INFO", "Shows the cluster's state, as this node sees it.", &handle_cluster_info),
     {.name = "JOIN",
      .arity = -2,
      .flags = kChanges | noscript | no_multi,
      .group = CommandGroup::cluster,
      .since = "0.1.0",
-     .complexity = "O(1); the answer of a member that stays comes once the map says so",
+     .complexity = "O(1); cancelling LEAVE replies once the change is committed",
      .summary = "Joins a cluster through one of its members, or cancels LEAVE.",
      .arguments = kJoinArguments,
      .node_handler = &handle_cluster_join},
@@ -399,7 +399,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(N), N being the bytes of the key",
-     .summary = "Tells the slot of a key.",
+     .summary = "Returns the slot of a key.",
      .arguments = kKeyText,
      .node_handler = &handle_cluster_keyslot},
     {.name = "LEAVE",
@@ -407,7 +407,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .flags = kChanges | noscript | no_multi,
      .group = CommandGroup::cluster,
      .since = "0.1.0",
-     .complexity = "O(1); the answer comes once the map says so",
+     .complexity = "O(1); replies once the change is committed",
      .summary = "Decommissions this node or another, after moving its replicas.",
      .arguments = kOptionalNode,
      .node_handler = &handle_cluster_leave},
@@ -420,7 +420,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(1)",
-     .summary = "Tells this node's id.",
+     .summary = "Returns this node's id.",
      .node_handler = &handle_cluster_myid},
     {.name = "MYSHARDID",
      .arity = 2,
@@ -439,7 +439,7 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .flags = kChanges | noscript | no_multi,
      .group = CommandGroup::cluster,
      .since = "0.1.0",
-     .complexity = "O(1); the answer comes once the map says so",
+     .complexity = "O(1); replies once the change is committed",
      .summary = "Removes a node that is down. If that may lose data, it needs FORCE.",
      .arguments = kRemoveArguments,
      .node_handler = &handle_cluster_remove},
@@ -470,7 +470,7 @@ constexpr auto kClusterRows = std::to_array<CommandSpec>({
      .arity = -2,
      .group = CommandGroup::cluster,
      .since = "3.0.0",
-     .complexity = "That of the subcommand",
+     .complexity = "Depends on the subcommand",
      .summary = "Shows the cluster's state and changes its membership.",
      .subcommands = kClusterSubcommands},
     {.name = "ASKING",
@@ -480,8 +480,7 @@ constexpr auto kClusterRows = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(1)",
-     .summary = "From now on the connection is served at any node, also with cluster-client-mode "
-                "slots.",
+     .summary = "Lets any node serve this connection, even with cluster-client-mode slots.",
      .node_handler = &handle_asking},
     {.name = "READONLY",
      .arity = 1,

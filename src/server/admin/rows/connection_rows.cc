@@ -88,7 +88,7 @@ constexpr auto kConnectionRows = std::to_array<CommandSpec>({
      .group = CommandGroup::connection,
      .since = "1.0.0",
      .complexity = "O(N), N being the passwords that the user has",
-     .summary = "Proves who the client is, by a password or by a user name and its password.",
+     .summary = "Authenticates with a password, or with a user name and password.",
      .history = kAuthHistory,
      .arguments = kAuthArguments,
      .node_handler = &handle_auth},
@@ -99,8 +99,8 @@ constexpr auto kConnectionRows = std::to_array<CommandSpec>({
      .group = CommandGroup::connection,
      .since = "6.0.0",
      .complexity = "O(1)",
-     .summary = "Chooses the protocol version, can log in and name the connection on the way, and "
-                "tells what the server is.",
+     .summary = "Selects the protocol version, optionally authenticates and names the connection, "
+                "and describes the server.",
      .history = kHelloHistory,
      .arguments = kHelloArguments2,
      .node_handler = &handle_hello},
@@ -132,7 +132,7 @@ constexpr auto kConnectionRows = std::to_array<CommandSpec>({
      .group = CommandGroup::connection,
      .since = "1.0.0",
      .complexity = "O(1)",
-     .summary = "Says goodbye: the server answers OK and closes the connection.",
+     .summary = "Replies OK and closes the connection.",
      .node_handler = &handle_quit},
 });
 

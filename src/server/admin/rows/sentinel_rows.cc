@@ -64,7 +64,7 @@ constexpr CommandSpec sentinel_slaves() {
 }
 
 constexpr auto kSentinelSubcommands = std::to_array<CommandSpec>({
-    about_master("CKQUORUM", "2.8.4", "Tells whether a majority of the nodes lives.",
+    about_master("CKQUORUM", "2.8.4", "Checks whether a majority of the nodes is up.",
                  &unless_standalone<handle_sentinel_ckquorum>),
     sentinel_failover(),
     about_master("GET-MASTER-ADDR-BY-NAME", "2.8.4", "Returns the address of the master.",
@@ -72,13 +72,13 @@ constexpr auto kSentinelSubcommands = std::to_array<CommandSpec>({
     sentinel_help(),
     about_master("MASTER", "2.8.4", "Shows the master.",
                  &unless_standalone<handle_sentinel_master>),
-    sentinel_report("MASTERS", "2.8.4", "Shows it by each name that the cluster answers to.",
+    sentinel_report("MASTERS", "2.8.4", "Shows the master under each of the cluster's names.",
                     &unless_standalone<handle_sentinel_masters>),
-    sentinel_report("MYID", "6.2.0", "Tells this node's id.",
+    sentinel_report("MYID", "6.2.0", "Returns this node's id.",
                     &unless_standalone<handle_sentinel_myid>),
-    about_master("REPLICAS", "5.0.0", "Lists the living nodes but the master as replicas.",
+    about_master("REPLICAS", "5.0.0", "Lists the live nodes other than the master as replicas.",
                  &unless_standalone<handle_sentinel_replicas>),
-    about_master("SENTINELS", "2.8.4", "Lists the other living nodes as sentinels.",
+    about_master("SENTINELS", "2.8.4", "Lists the other live nodes as sentinels.",
                  &unless_standalone<handle_sentinel_sentinels>),
     sentinel_slaves(),
 });
@@ -89,8 +89,8 @@ constexpr auto kSentinelRows = std::to_array<CommandSpec>({
      .flags = admin,
      .group = CommandGroup::sentinel,
      .since = "2.8.4",
-     .complexity = "That of the subcommand",
-     .summary = "Lets clients of Redis Sentinel find a living node. Nodes of a cluster have it.",
+     .complexity = "Depends on the subcommand",
+     .summary = "Lets Redis Sentinel clients find a live node. Available on cluster nodes.",
      .subcommands = kSentinelSubcommands},
 });
 

@@ -27,7 +27,7 @@ constexpr auto kTransactionRows = std::to_array<CommandSpec>({
      .extra_categories = cat_transaction,
      .group = CommandGroup::transactions,
      .since = "1.2.0",
-     .complexity = "That of the queued commands",
+     .complexity = "Depends on the queued commands",
      .summary = "Runs the queued commands as one, unless a watched key has changed.",
      .node_handler = &handle_exec},
     {.name = "DISCARD",
@@ -58,7 +58,7 @@ constexpr auto kTransactionRows = std::to_array<CommandSpec>({
      .group = CommandGroup::transactions,
      .since = "2.2.0",
      .complexity = "O(1)",
-     .summary = "Forgets the keys watched by this connection.",
+     .summary = "Stops watching all keys on this connection.",
      .node_handler = &handle_unwatch},
 });
 

@@ -133,7 +133,7 @@ void handle_sentinel_myid(NodeContext& context) { handle_cluster_myid(context); 
 void handle_sentinel_help(NodeContext& context) {
   static constexpr auto kLines = std::to_array<std::string_view>({
       "CKQUORUM <master-name>",
-      "    Whether a majority of the nodes lives.",
+      "    Whether a majority of the nodes is up.",
       "FAILOVER <master-name>",
       "    Make another node the master, and disconnect the clients of the old one.",
       "GET-MASTER-ADDR-BY-NAME <master-name>",
@@ -141,13 +141,13 @@ void handle_sentinel_help(NodeContext& context) {
       "MASTER <master-name>",
       "    The master. The name is the cluster's, or mymaster.",
       "MASTERS",
-      "    The same for both names.",
+      "    The master, listed under both names.",
       "MYID",
       "    This node's id.",
       "REPLICAS <master-name>",
-      "    The living nodes but the master, as replicas.",
+      "    The live nodes other than the master, as replicas.",
       "SENTINELS <master-name>",
-      "    The other living nodes, as sentinels.",
+      "    The other live nodes, as sentinels.",
   });
   command::reply_help(context.reply(), "SENTINEL", kLines);
 }

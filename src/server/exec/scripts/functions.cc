@@ -85,13 +85,13 @@ void Functions::start() {
   if (runtime_.cluster() != nullptr) {
     if (!file) return;
     return runtime_.log().write(LogLevel::warning,
-                                "the cluster doesn't have the functions that this node had alone: "
-                                "FUNCTION RESTORE takes {} as it is",
+                                "this node's standalone functions are not loaded into the cluster; "
+                                "to load them, pass the content of {} to FUNCTION RESTORE",
                                 path());
   }
   if (!file) {
     if (file.error().code == Errc::not_found) return;
-    return runtime_.log().write(LogLevel::warning, "functions are missing: {}",
+    return runtime_.log().write(LogLevel::warning, "cannot load the saved functions: {}",
                                 file.error().message);
   }
   script::LibrarySet set;
@@ -100,8 +100,8 @@ void Functions::start() {
   // The next FUNCTION LOAD writes the file anew.
   const std::string kept = path() + ".damaged";
   const Status is_kept = runtime_.edge().replace_file(kept, *file);
-  runtime_.log().write(LogLevel::warning, "functions are missing, for {} is damaged ({}){}", path(),
-                       error, is_kept ? "; a copy is kept as " + kept : "");
+  runtime_.log().write(LogLevel::warning, "cannot load the saved functions: {} is damaged ({}){}",
+                       path(), error, is_kept ? "; a copy is kept as " + kept : "");
 }
 
 Status Functions::replace(script::LibrarySet next) {

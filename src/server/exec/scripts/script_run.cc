@@ -301,8 +301,8 @@ void ScriptRun::look_around(uint64_t now_ns) {
   if (is_overdue && !std::exchange(has_warned_, true)) {
     runtime_.log().write(
         LogLevel::warning,
-        "a script has been running for {} ms: others are answered BUSY. SCRIPT KILL "
-        "ends it if it has written nothing, and SCRIPT KILL FORCE also undoes its writes",
+        "a script has been running for {} ms: other clients get -BUSY. SCRIPT KILL stops it if it "
+        "has written nothing, and SCRIPT KILL FORCE also undoes its writes",
         ran_ms);
   }
   if (is_overdue) {
@@ -313,7 +313,7 @@ void ScriptRun::look_around(uint64_t now_ns) {
   // Looking at many clients takes its time, too: the script gets nine tenths.
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - now_ns;
   next_look_ns_ = now_ns + took_ns + std::max(kLookNs, 9 * took_ns);
-  if (is_killed_) runtime_.log().write(LogLevel::notice, "the script was ended by SCRIPT KILL");
+  if (is_killed_) runtime_.log().write(LogLevel::notice, "the script was stopped by SCRIPT KILL");
 }
 
 void ScriptRun::tell_cluster(std::optional<uint64_t> overdue_ms) {
@@ -330,11 +330,10 @@ void ScriptRun::tell_cluster(std::optional<uint64_t> overdue_ms) {
   const auto delay_ms = static_cast<uint64_t>(runtime_.values().busy_failover_delay_ms);
   if (!has_written_ || is_killed_ || delay_ms == 0 || overdue_ms.value_or(0) < delay_ms) return;
   if (!busy.fail_over()) return;
-  runtime_.log().write(
-      LogLevel::warning,
-      "the script has written and does not end: other nodes take over this node's "
-      "partitions. SCRIPT KILL FORCE ends the script, and SHUTDOWN NOSAVE the process. Both "
-      "discard the script's writes");
+  runtime_.log().write(LogLevel::warning,
+                       "a script that has written is still running: failing this node's partitions "
+                       "over to other nodes. SCRIPT KILL FORCE stops the script, and SHUTDOWN "
+                       "NOSAVE the process. Both discard the script's writes");
 }
 
 }  // namespace quoris::server

@@ -52,7 +52,7 @@ void Job::on_reply(resp::Value&& reply) {
   });
 }
 
-void Job::on_gone() { finish("-ERR the connection within the node was closed\r\n"); }
+void Job::on_gone() { finish("-ERR the node's internal connection was closed\r\n"); }
 
 void Job::later(uint64_t delay_us, std::function<void()> what) {
   runtime_.env().timers.cancel(timer_);

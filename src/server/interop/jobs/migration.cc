@@ -71,7 +71,7 @@ void Migration::send(Answers& answers) {
   keys_ = std::move(found);
   if (keys_.empty()) return finish(round_ == 0 ? "+NOKEY\r\n" : "+OK\r\n");
   Transport* const transport = runtime().edge().transport();
-  if (transport == nullptr) return finish("-IOERR there are no connections to other servers\r\n");
+  if (transport == nullptr) return finish("-IOERR outgoing connections are not available\r\n");
   target_ =
       std::make_unique<OuterClient>(*transport, runtime().env().timers,
                                     OuterClient::Request{.to = options_.to,
@@ -129,7 +129,7 @@ void Migration::note_removed(Answers& answers) {
   keys_ = std::move(changed);
   if (keys_.empty() || !error_.empty()) return finish(error_.empty() ? "+OK\r\n" : error_);
   if (++round_ == kRoundsMax) {
-    return finish("-ERR a key changes all the time: it is there, and still here\r\n");
+    return finish("-ERR a key kept changing during MIGRATE: it now exists on both servers\r\n");
   }
   look();
 }

@@ -64,7 +64,8 @@ void SnapshotSender::retry(std::string_view error) {
 }
 
 void SnapshotSender::fail(std::string_view error) {
-  runtime().log().write(LogLevel::warning, "a client's snapshot can't be made: {}", error);
+  runtime().log().write(LogLevel::warning,
+                        "cannot send a snapshot to a client (SYNC, backup or export): {}", error);
   if (!has_begun_) return stop(fmt::format("-{}\r\n", error));
   file_.fail(error);
   flush();
@@ -72,7 +73,7 @@ void SnapshotSender::fail(std::string_view error) {
 }
 
 void SnapshotSender::on_gone() {
-  if (!is_over()) fail("ERR the connection within the node was closed");
+  if (!is_over()) fail("ERR the node's internal connection was closed");
 }
 
 void SnapshotSender::end() {

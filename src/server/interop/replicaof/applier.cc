@@ -106,7 +106,7 @@ void Applier::on_gone() {
   client_.reset();
   if (sequencer_ != nullptr) sequencer_->begin_session(SessionId{0});
   for (; answered_ < sent_; ++answered_) {
-    parcels_[answered_].error = "UNCERTAIN the connection within the node was closed";
+    parcels_[answered_].error = "UNCERTAIN the node's internal connection was closed";
   }
   if (answered_ > 0) problem_ = parcels_.front().error;
   go_on();

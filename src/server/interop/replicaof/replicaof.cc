@@ -67,7 +67,8 @@ void Replicaof::look() {
   is_lost_ = false;
   if (!keeps_link() || source_->is_fenced()) upstream_.is_copying = false;
   if (!source_) {
-    runtime_.log().write(LogLevel::notice, "this is no copy of another server any more");
+    runtime_.log().write(LogLevel::notice,
+                         "REPLICAOF has ended: no longer replicating from another server");
   } else if (source_->is_fenced()) {
     runtime_.cluster()->exclude_first_release("a fenced REPLICAOF link");
   }
@@ -165,10 +166,12 @@ void Replicaof::begin(bool may_resume) {
   is_resuming_ = sequencer_ && may_resume;
   if (is_resuming_) add_probe(LinkMarker());
   if (source_->generation != source_->origin) {
-    return runtime_.log().write(LogLevel::notice, "this node takes over the link to {}", address);
+    return runtime_.log().write(
+        LogLevel::notice, "this node is taking over the REPLICAOF link to {} from another node",
+        address);
   }
   runtime_.log().write(LogLevel::notice,
-                       "this becomes a copy of {}: all that is here is replaced by what that has",
+                       "now replicating from {} (REPLICAOF): its data replaces all existing data",
                        address);
 }
 
@@ -218,7 +221,7 @@ void Replicaof::end() {
 void Replicaof::connect() {
   Transport* const transport = runtime_.edge().transport();
   if (transport == nullptr) {
-    problem_ = "there are no connections to other servers";
+    problem_ = "outgoing connections are not available";
     return;
   }
   SourceLink::Taker& self = *this;
@@ -237,7 +240,7 @@ void Replicaof::on_ended(const std::string& why) {
   pause_ns_ = std::clamp(pause_ns_ * 2, kPauseNs, kPauseMaxNs);
   retry_ns_ = now_ns + pause_ns_;
   if (std::exchange(problem_, why) != why) {
-    runtime_.log().write(LogLevel::warning, "the link to {} is down, and is tried again: {}",
+    runtime_.log().write(LogLevel::warning, "the REPLICAOF link to {} is down, reconnecting: {}",
                          format_host_port(source_->address), why);
   }
 }
@@ -245,16 +248,15 @@ void Replicaof::on_ended(const std::string& why) {
 // Called by the applier, which goes with the next tick.
 void Replicaof::copy_anew(const std::string& why) {
   is_lost_ = true;
-  runtime_.log().write(
-      LogLevel::warning,
-      "all is copied anew from {}: nobody can tell what became of some writes ({})",
-      format_host_port(source_->address), why);
+  runtime_.log().write(LogLevel::warning,
+                       "starting a full sync from {}: the outcome of some writes is unknown ({})",
+                       format_host_port(source_->address), why);
 }
 
 // --- what comes over it --------------------------------------------------------------------------
 
 void Replicaof::begin_snapshot() {
-  runtime_.log().write(LogLevel::notice, "the keys of {} are on their way",
+  runtime_.log().write(LogLevel::notice, "full sync: receiving a snapshot from {}",
                        format_host_port(source_->address));
   ++full_copies_;
   keys_ = 0;
@@ -314,8 +316,9 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
   if (snapshot != nullptr) {
     for (uint64_t i = 0; i < snapshot->notes_of_modules(); ++i) leave_out("a module's data", "");
     runtime_.log().write(
-        LogLevel::notice, "{} of {} were read{}: its changes follow", counted(keys_, "key"),
-        address, left_out_.empty() ? "" : fmt::format(", NOT TAKEN: {}", left_out_.counts()));
+        LogLevel::notice, "full sync: received {} from {}{}; now streaming its changes",
+        counted(keys_, "key"), address,
+        left_out_.empty() ? "" : fmt::format(", NOT TAKEN: {}", left_out_.counts()));
     applier_->note_offset(place.offset);
     feed_->select_database(snapshot->stream_database());
     upstream_.is_copying = false;
@@ -327,7 +330,8 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
       return copy_anew("the source has a new replication id");
     }
     feed_->begin(false);
-    runtime_.log().write(LogLevel::notice, "the link to {} goes on where it was", address);
+    runtime_.log().write(LogLevel::notice, "resumed replication from {} without a full sync",
+                         address);
   }
   place_ = place;
   pause_ns_ = 0;
@@ -356,7 +360,8 @@ void Replicaof::note_offset(uint64_t offset) {
 void Replicaof::leave_out(const std::string& kind, std::string_view name) {
   if (!left_out_.add(kind, name)) return;
   constexpr size_t kNameShown = 80;
-  runtime_.log().write(LogLevel::warning, "NOT TAKEN from {}: {}{}",
+  runtime_.log().write(LogLevel::warning,
+                       "REPLICAOF skipped data that it cannot apply. NOT TAKEN from {}: {}{}",
                        format_host_port(source_->address), kind,
                        name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
 }

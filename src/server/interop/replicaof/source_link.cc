@@ -110,7 +110,8 @@ void SourceLink::on_read(size_t count) {
   while (!bytes.empty() && state_ < State::snapshot) {
     const size_t end = bytes.find('\n');
     line_ += bytes.substr(0, end);
-    if (line_.size() > kLineMax) return fail("it speaks another protocol: " + shown_line(line_));
+    if (line_.size() > kLineMax)
+      return fail("the server does not use the Redis protocol: " + shown_line(line_));
     if (end == std::string_view::npos) return;
     bytes.remove_prefix(end + 1);
     std::string line = std::exchange(line_, {});
@@ -139,7 +140,7 @@ void SourceLink::tick() {
   // What we don't read can't be heard.
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (has_stopped_) heard_ns_ = now_ns;
-  if (now_ns > heard_ns_ + kSilenceNs) return fail("nothing was heard for a minute");
+  if (now_ns > heard_ns_ + kSilenceNs) return fail("no data received for a minute");
   if (state_ == State::stream) return acknowledge();
   if (state_ != State::snapshot && state_ != State::settling) return;
   ByteChain sign_of_life;
@@ -159,17 +160,18 @@ void SourceLink::take_answer(std::string_view line) {
   const bool asks_for_cluster = greetings_.front().front() == "CLUSTER";
   if (asks_for_cluster && line.front() == ':') {
     return fail(
-        "it is a node of a Redis Cluster and has only one shard: run `quoris import` with the "
-        "files of each shard");
+        "the source is a Redis Cluster node, which holds only one shard: run `quoris import` with "
+        "the files of each shard");
   }
   const bool is_needed = greetings_.front().front() != "REPLCONF" && !asks_for_cluster;
   if (line.front() == '-' && is_needed) {
     const bool wants_password = line.starts_with("-NOAUTH");
-    return fail(fmt::format("it answers {} with {}{}", greetings_.front().front(), shown_line(line),
-                            wants_password ? ": `masterauth` is to be its password" : ""));
+    return fail(fmt::format("the source answered {} with {}{}", greetings_.front().front(),
+                            shown_line(line),
+                            wants_password ? ": set `masterauth` to its password" : ""));
   }
   if (line.front() != '-' && line.front() != '+') {
-    return fail("it speaks another protocol: " + shown_line(line));
+    return fail("the server does not use the Redis protocol: " + shown_line(line));
   }
   greetings_.pop_front();
   say_next();
@@ -179,7 +181,7 @@ void SourceLink::take_psync_answer(std::string_view line) {
   const auto words = split_arguments(line);
   if (words && words->size() == 3 && words->front() == "+FULLRESYNC") {
     const auto offset = parse_uint64((*words)[2]);
-    if (!offset) return fail("it answers PSYNC with " + shown_line(line));
+    if (!offset) return fail("unexpected reply to PSYNC: " + shown_line(line));
     place_ = {.id = (*words)[1], .offset = *offset};
     state_ = State::waiting;
     return;
@@ -189,7 +191,7 @@ void SourceLink::take_psync_answer(std::string_view line) {
     if (words->size() > 1) place_.id = (*words)[1];
     return begin_stream();
   }
-  fail("it answers PSYNC with " + shown_line(line));
+  fail("unexpected reply to PSYNC: " + shown_line(line));
 }
 
 // --- the snapshot --------------------------------------------------------------------------------
@@ -201,7 +203,7 @@ void SourceLink::take_header(std::string_view line) {
     mark_ = line.substr(kMarked.size());
   } else {
     const auto size = line.front() == '$' ? parse_uint64(line.substr(1)) : std::nullopt;
-    if (!size || *size == 0) return fail("it announces a snapshot with " + shown_line(line));
+    if (!size || *size == 0) return fail("unexpected snapshot header: " + shown_line(line));
     progress_.total = *size;
   }
   file_ = std::make_unique<rdb::FileStream>(runtime_.values().client_query_buffer_limit);
@@ -242,7 +244,7 @@ void SourceLink::read_keys() {
 }
 
 void SourceLink::end_snapshot() {
-  if (file_->rest() != mark_) return fail("its snapshot goes on behind its end");
+  if (file_->rest() != mark_) return fail("its snapshot has extra data after the end marker");
   state_ = State::settling;
 }
 
@@ -280,7 +282,7 @@ void SourceLink::read_commands() {
   }
   taker_.end_share();
   if (reader_.commands().empty() && !reader_.error().empty()) {
-    return fail(fmt::format("its stream is damaged: {}", reader_.error()));
+    return fail(fmt::format("its replication stream is damaged: {}", reader_.error()));
   }
   if (asked_at_ && taker_.applied_offset() >= *asked_at_) acknowledge();
 }

@@ -64,7 +64,7 @@ class LeftoverCheck final : public Scenario {
       }
       --open_nodes_;
       if (leftover.empty()) return;
-      complain(fmt::format("{} us, all is at rest: INFO transactions of {} gives {}",
+      complain(fmt::format("{} us, after settling: INFO transactions of {} gives {}",
                            world().now_us(), machine.name(), leftover));
     });
   }
