@@ -134,6 +134,55 @@ def check_comments(path, lines):
             yield number, "say of what or whom: no comment begins with 'Who' or '...'"
 
 
+# Private wording that messages once used, and the field's term for it.
+PRIVATE_WORDING = {
+    r"(?:in|out of) line(?! [{\d])": "in sync, out of sync",
+    r"copies (?:are|of (?:a|each|the) (?:key|partition))|every copy": "replica",
+    r"owed writes?|owes": "hint",
+    r"remembered removals?": "tombstone",
+    r"(?:not )?let(?:ting)? in(?:to)?": "join",
+    r"hears no": "cannot reach",
+    r"stands? still": "unavailable, paused",
+    r"runs alone(?=[:,.]| or)": "standalone",
+    r"the start says": "configured",
+    r"the greeting": "handshake",
+    r"keeps? values": "client-side caching",
+    r"by chance": "random",
+    r"anew": "again, recreated",
+    r"say (?:which|where)": "name, give",
+}
+PRIVATE_PATTERNS = [(re.compile(rf"\b(?:{pattern})\b", re.IGNORECASE), term)
+                    for pattern, term in PRIVATE_WORDING.items()]
+# The name of a planted bug or a fault point is an identifier, not a message.
+SWITCH = re.compile(r"\bQUORIS_(?:PLANTED|FAULT_POINT|REACHED)\w*\(\s*$")
+
+
+def joined_strings(text):
+    """Yields (offset, content) of the C++ string literals; adjacent ones count as one."""
+    start, end, content = 0, 0, ""
+    for match in LITERAL.finditer(text):
+        if not match.group(0).endswith('"') or match.group(0).startswith("/"):
+            continue
+        if not content or text[end:match.start()].strip():
+            yield start, content
+            start, content = match.start(), ""
+        end, content = match.end(), content + match.group(0)[1:-1]
+    yield start, content
+
+
+def check_wording(path, lines):
+    """The product's string literals use the field's terms."""
+    if path.startswith(("tests/", "redis-tests/")):
+        return
+    text = "\n".join(lines)
+    for offset, content in joined_strings(text):
+        if " " not in content or SWITCH.search(text[max(offset - 80, 0):offset]):
+            continue
+        for pattern, term in PRIVATE_PATTERNS:
+            if match := pattern.search(content):
+                yield text.count("\n", 0, offset) + 1, f"'{match.group(0)}': write {term}"
+
+
 def check_markers(path, lines):
     """`TODO(why it is not done): the way out` is the only marker. Lists of users grow stale."""
     for number, line in enumerate(lines, 1):

@@ -178,6 +178,15 @@ class Text(unittest.TestCase):
         for line in ("// --- sessions -------", "// Whoever is slow is closed.", 'x("// ...");'):
             self.assertEqual(found(rules.check_comments, "src/a.h", line), [], line)
 
+    def test_private_wording_in_a_message_is_found(self):
+        for text in ('log("{} is not in line");', 'log("this node hears "\n    "no majority");',
+                     'auto help = R"(Picks a key by chance.)";'):
+            self.assertEqual(found(rules.check_wording, "src/a.cc", text), [1], text)
+            self.assertEqual(found(rules.check_wording, "tests/a.cc", text), [], text)
+        for text in ('log("{} is in sync");', '// it says "in line"', 'log("an error in line {}");',
+                     'QUORIS_PLANTED("data: a copy out of line answers");', 'f("a in", " line");'):
+            self.assertEqual(found(rules.check_wording, "src/a.cc", text), [], text)
+
     def test_long_file_is_found_and_the_list_shrinks(self):
         check = rules.check_file_length
         text = "\n".join(["x"] * 900)
