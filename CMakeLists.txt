@@ -91,7 +91,7 @@ target_link_libraries(quoris_net PUBLIC PkgConfig::libuv spdlog::spdlog PRIVATE 
 
 add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster_edge.cc
                       src/program/encryption.cc src/program/http_edge.cc src/program/ports.cc
-                      src/program/server.cc src/program/tcp_port.cc)
+                      src/program/server.cc src/program/slots_listener.cc src/program/tcp_port.cc)
 target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_restore
                                      quoris_importing quoris_tools quoris_net quoris_tls
                                      quoris_options quoris_allocator)

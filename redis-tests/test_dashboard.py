@@ -130,6 +130,13 @@ class MadeUp(BrowserTest):
         self.wait_for(page, "#verdict", "8 is degraded: it answers slowly.")
         self.assertIn("degraded: slow", page.text("#node-rows"))
 
+    def test_a_node_shows_its_slots_port(self):
+        page = self.open("healthy")
+        self.wait_for(page, "#headline", "All 3 nodes are up.")
+        rows = page.run("known.status.nodes[0].slots_address = '[::1]:7101'; hear(known.status);"
+                        "$('node-rows').innerText")
+        self.assertEqual((rows.count("slots port"), "slots port 7101" in rows), (1, True))
+
     def test_nodes_have_the_numbers_that_commands_take(self):
         page = self.open("healthy")
         self.wait_for(page, "#headline", "All 3 nodes are up.")

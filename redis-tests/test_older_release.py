@@ -17,6 +17,7 @@ from stored_data import fill_with_types
 from test_cluster_ends import Ends
 from test_redis_8 import STREAM_WRITES
 from test_restart import contents
+from test_slots_port import add_with_slots_ports, check_direct_routing, listed_ports, wait_listed
 
 OLDER = os.environ.get("QUORIS_OLDER")
 KEYS = 240
@@ -71,6 +72,24 @@ class TwoReleases(Ends):
         old.seeds = []
         old.begin()
         cluster.wait_agreed(2, 2 * JOIN_S)
+
+    def test_an_older_member_is_reached_through_the_slots_ports_of_others(self):
+        only_before(0, 3)
+        cluster = self.older_cluster(1)
+        new = [add_with_slots_ports(cluster) for _ in range(2)]
+        for node in new:
+            node.begin()
+        self.wait_in_service(cluster, new[0])
+        wait_listed(cluster, new)
+        check_direct_routing(self, new)
+        downgraded = new.pop()
+        downgraded.terminate()
+        downgraded.binary, downgraded.arguments = OLDER, []
+        downgraded.begin()
+        self.wait_in_service(cluster, downgraded)
+        cluster.wait(lambda: listed_ports(new[0].slots_port) == ({new[0].slots_port}, set()),
+                     "the downgraded member is no longer listed", JOIN_S)
+        check_direct_routing(self, new)
 
     def test_an_upgrade_node_by_node_loses_no_request(self):
         cluster = self.older_cluster(3)

@@ -12,6 +12,7 @@ import urllib.request
 import harness
 from cluster import steady_port
 from resp import Client
+from test_slots_port import listed_ports
 
 SAID_S = 30
 
@@ -31,10 +32,10 @@ class ClusterScript(unittest.TestCase):
         # The nodes' own ports lie up to 2000 higher: below those that the system gives to callers.
         self.port = str(next(port for port in iter(steady_port, None) if port < 31_000))
 
-    def start(self, count):
+    def start(self, count, *options):
         script = subprocess.Popen(
             [os.path.join(self.folder, "scripts/cluster"), str(count), "--base-port", self.port,
-             "--dir", os.path.join(self.folder, "data")],
+             "--dir", os.path.join(self.folder, "data"), *options],
             env=harness.clean_environment(), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True)
         self.addCleanup(self.end, script)
@@ -68,6 +69,12 @@ class ClusterScript(unittest.TestCase):
                 return client.ask(*words).value
         except ConnectionError:
             return None
+
+    def test_slots_ports_are_numbered_like_the_others(self):
+        first = int(self.port) + 100
+        self.hear(self.start(2, "--slots-port", str(first)), f"redis-cli -c -p {first}")
+        wanted = {first, first + 1}, {first + 1000, first + 1001}
+        harness.wait_until(lambda: listed_ports(first) == wanted, "the ports are listed")
 
     def test_a_start_without_a_majority_says_whom_it_waits_for(self):
         script = self.start(3)

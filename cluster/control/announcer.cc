@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/tls_ports.h"
 
 namespace quoris::control {
@@ -48,6 +49,9 @@ void Announcer::announce_self() {
         .addresses = wanted};
   } else if (topology::tls_port_of(context_.map, self_.number) != tls_port_) {
     change = topology::tls_port_is(self_.number, tls_port_);
+  } else if (topology::supports(*self, topology::Feature::slots_ports) &&
+             topology::slots_ports_of(context_.map, *self) != slots_ports_) {
+    change = topology::announce_slots_ports(self_.number, slots_ports_);
   }
   if (!change) return;
   is_announcing_ = true;

@@ -216,6 +216,8 @@ class Control final : private raft::StorageOwner {
   // Sets the TLS client port that the map advertises. 0 means none.
   void set_tls_port(uint16_t port) { announcer_.set_tls_port(port); }
 
+  void set_slots_ports(const topology::SlotsPorts& ports) { announcer_.set_slots_ports(ports); }
+
   // Announces whether this node holds hints. It is not removed before it has delivered them.
   void set_has_hints(bool owes);
 

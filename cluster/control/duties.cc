@@ -14,6 +14,7 @@
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
+#include "cluster/topology/slots_ports.h"
 #include "cluster/topology/stranded_moves.h"
 #include "cluster/topology/tls_ports.h"
 
@@ -157,6 +158,7 @@ class Decider {
     std::ranges::move(topology::obsolete_placement_settings(map_),
                       std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
+    std::ranges::move(topology::forget_slots_ports(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_departures(map_), std::back_inserter(orders_.changes));
   }
 

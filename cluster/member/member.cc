@@ -188,6 +188,11 @@ void Member::set_has_hints(bool owes) { control_->set_has_hints(owes); }
 
 void Member::set_tls_port(uint16_t port) { control_->set_tls_port(port); }
 
+void Member::set_slots_ports(const topology::SlotsPorts& ports) {
+  slots_ports_ = ports;
+  control_->set_slots_ports(ports);
+}
+
 void Member::set_keys(uint64_t keys) { control_->set_keys(keys); }
 
 void Member::set_load(const NodeLoad& load) {

@@ -203,6 +203,11 @@ class Member final : public TurnHandler {
   // Sets the TLS client port that the map advertises. 0 means none.
   void set_tls_port(uint16_t port);
 
+  // Sets the slots ports that the map advertises.
+  void set_slots_ports(const topology::SlotsPorts& ports);
+
+  [[nodiscard]] const topology::SlotsPorts& slots_ports() const { return slots_ports_; }
+
   // Announces whether this node is loading its data from disk; first call it before start(). With
   // shared data, a loading node gets no lease, and its partitions fail over after a while. Call
   // set_keys() before set_loading(false), or the cluster treats this node as empty.
@@ -242,6 +247,7 @@ class Member final : public TurnHandler {
   NewData databases_;
   NewData producers_;
   NewData renames_;
+  topology::SlotsPorts slots_ports_;
 
   Clock& clock_;
   MoveReports moves_;

@@ -15,6 +15,7 @@
 #include "cluster/bus/link_counters.h"
 #include "cluster/member/contract/stats.h"
 #include "cluster/topology/cluster_map.h"
+#include "cluster/topology/slots_ports.h"
 
 namespace quoris::member {
 
@@ -41,6 +42,8 @@ struct ClusterView {
   NodeNumber leader = topology::kNoNode;  // kNoNode if none is known
   std::vector<MemberStatus> statuses;     // one per entry of map().members, in order
   bool is_for_tls = false;                // the client uses TLS, so it is shown the TLS ports
+  // This node's slots ports, if the client is on one of them. It is then shown only slots ports.
+  std::optional<topology::SlotsPorts> slots_ports = {};
   // If set, the client sees one shard with this master, and all other members as its replicas.
   NodeNumber master = topology::kNoNode;
 

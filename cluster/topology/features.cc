@@ -31,6 +31,7 @@ Release parse_release(std::string_view text) {
 Release first_release_with(Feature feature) {
   switch (feature) {
     case Feature::node_health:
+    case Feature::slots_ports:
     case Feature::host_domains:
     case Feature::partition_pins:
     case Feature::grant_metadata:

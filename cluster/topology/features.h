@@ -17,6 +17,7 @@ struct Member;
 // Not persisted and not sent.
 enum class Feature : uint8_t {
   node_health,         // reports about the data path, and degraded members in the map
+  slots_ports,         // a member announces and withdraws its slots ports
   host_domains,        // placement keeps the replicas of a partition on different hosts
   partition_pins,      // partitions pinned to the replicas of the sequencer's partition
   grant_metadata,      // lock grants that describe keys without their values

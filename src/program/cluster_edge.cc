@@ -16,6 +16,7 @@
 #include "persistence/identity.h"
 #include "persistence/other_databases.h"
 #include "persistence/paths.h"
+#include "program/slots_listener.h"
 #include "server/admin/map/map_functions.h"
 #include "server/admin/map/map_settings.h"
 #include "server/settings/client_port.h"
@@ -60,8 +61,10 @@ Status check_databases(const ClusterEdge::Context& context) {
 // What is said of a cluster where there is none would pass in silence.
 void warn_of_no_cluster(const server::Settings& settings, LogSink& sink) {
   std::string said;
-  for (const char* name : {"cluster-name", "cluster-secret", "cluster-secret-alternate",
-                           "announce-host", "weight", "replication-factor", "partitions"}) {
+  for (const char* name :
+       {"cluster-name", "cluster-secret", "cluster-secret-alternate", "announce-host", "weight",
+        "replication-factor", "partitions", "slots-port", "slots-replica-port", "tls-slots-port",
+        "tls-slots-replica-port"}) {
     if (settings.is_given(name)) said += (said.empty() ? "" : ", ") + std::string(name);
   }
   if (said.empty()) return;
@@ -174,6 +177,7 @@ Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, O
   if (has_own_data) {
     if (const Status fit = check_databases(context); !fit) return fit.error();
   }
+  if (const Status fit = check_slots_ports(values); !fit) return fit.error();
   const Result<NodePorts> ports = find_ports(context.settings, *kept);
   if (!ports) return ports.error();
   context.settings.enter_cluster(ports->client, ports->cluster);
@@ -338,6 +342,7 @@ void ClusterEdge::settings_changed() {
   log_.set_topics(values.log_topics);
   if (acceptor_) acceptor_->set_terms(context_.encryption.node_terms());
   if (member_) member_->set_tls_port(announced_tls_port(values));
+  if (member_) member_->set_slots_ports(announced_slots_ports(values));
 }
 
 }  // namespace quoris::program

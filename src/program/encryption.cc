@@ -28,23 +28,28 @@ tls::TlsOptions options_of(const SettingValues& values) {
           .session_timeout_s = values.tls_session_cache_timeout_s};
 }
 
+bool has_tls_client_port(const SettingValues& values) {
+  return values.tls_port != 0 || values.tls_slots_port != 0;
+}
+
 // The setting that wants TLS; empty: none does.
 std::string_view user_of(const SettingValues& values) {
   if (values.tls_port != 0) return "tls-port";
+  if (values.tls_slots_port != 0) return "tls-slots-port";
   if (values.tls_cluster) return "tls-cluster";
   if (values.tls_http) return "tls-http";
   return values.tls_replication ? "tls-replication" : "";
 }
 
 Status check_whole(const SettingValues& values) {
-  const bool serves = values.tls_port != 0 || values.tls_cluster || values.tls_http;
+  const bool serves = has_tls_client_port(values) || values.tls_cluster || values.tls_http;
   if (serves && values.tls_cert_file.empty()) {
     return Error{
         Errc::invalid_argument,
         fmt::format("{} needs a certificate: set tls-cert-file and tls-key-file", user_of(values))};
   }
-  const bool looks_at_clients =
-      (values.tls_port != 0 || values.tls_http) && values.tls_auth_clients != ClientCertificate::no;
+  const bool looks_at_clients = (has_tls_client_port(values) || values.tls_http) &&
+                                values.tls_auth_clients != ClientCertificate::no;
   const bool looks_at_nodes = values.tls_cluster || values.tls_replication;
   const bool has_authority = !values.tls_ca_cert_file.empty() || !values.tls_ca_cert_dir.empty();
   if ((looks_at_clients || looks_at_nodes) && !has_authority) {

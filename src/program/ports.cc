@@ -6,6 +6,8 @@
 #include <deque>
 #include <utility>
 
+#include "server/settings/special_settings.h"
+
 namespace quoris::program {
 
 namespace {
@@ -49,9 +51,25 @@ void Ports::tell_http() const {
   context_.node.runtime().log().write(LogLevel::notice, "HTTP on {}", fmt::join(addresses, ", "));
 }
 
+Status Ports::open_slots_ports(const SettingValues& values) {
+  if (context_.node.runtime().cluster() == nullptr) return ok();
+  const SlotsListener::Context context{.loop = context_.loop,
+                                       .timers = context_.timers,
+                                       .encryption = context_.encryption,
+                                       .clients = context_.node.connections().clients(),
+                                       .log = context_.node.runtime().log()};
+  for (const SlotsListener::Kind& kind : SlotsListener::configured(values)) {
+    slots_.emplace_back(context, kind, context_.encryption.client_terms(kAnswerToPlain));
+    if (Status opened = slots_.back().port().open(place_of(kind.number, values)); !opened)
+      return opened;
+  }
+  return ok();
+}
+
 Status Ports::open(const SettingValues& values) {
   Status opened = plain_.open(place_of(values.port, values));
   if (opened) opened = tls_.open(place_of(values.tls_port, values));
+  if (opened) opened = open_slots_ports(values);
   if (opened && values.http_port != 0) {
     make_http();
     opened = http_->port().open(place_of(values.http_port, values));
@@ -94,6 +112,7 @@ Status Ports::move(const SettingValues& wished) {
   };
   add(plain_, wished.port);
   add(tls_, wished.tls_port);
+  for (SlotsListener& slots : slots_) add(slots.port(), slots.kind().number);
   if (http_) add(http_->port(), wished.http_port);
   for (size_t i = 0; i < changes.size(); ++i) {
     Status moved = changes[i].port.move(changes[i].to);
@@ -111,6 +130,7 @@ Status Ports::move(const SettingValues& wished) {
 void Ports::close() {
   plain_.close();
   tls_.close();
+  for (SlotsListener& slots : slots_) slots.port().close();
   unix_.reset();
   if (http_) http_->port().close();
 }
@@ -119,6 +139,10 @@ void Ports::accept_ready() {
   plain_.accept_ready();
   tls_.accept_ready();
   tls_acceptor_.read_now();
+  for (SlotsListener& slots : slots_) {
+    slots.port().accept_ready();
+    slots.tls_acceptor().read_now();
+  }
   if (unix_) unix_->accept_ready();
   if (http_) http_->serve_while_busy();
 }
@@ -126,11 +150,17 @@ void Ports::accept_ready() {
 Status Ports::set_keepalive(int64_t keepalive_s) {
   Status set = plain_.set_keepalive(keepalive_s);
   if (set) set = tls_.set_keepalive(keepalive_s);
+  for (SlotsListener& slots : slots_) {
+    if (set) set = slots.port().set_keepalive(keepalive_s);
+  }
   return set && http_ ? http_->port().set_keepalive(keepalive_s) : set;
 }
 
 void Ports::encryption_changed() {
   tls_acceptor_.set_terms(context_.encryption.client_terms(kAnswerToPlain));
+  for (SlotsListener& slots : slots_) {
+    slots.tls_acceptor().set_terms(context_.encryption.client_terms(kAnswerToPlain));
+  }
   if (http_) http_->encryption_changed();
 }
 
@@ -144,12 +174,19 @@ std::string Ports::addresses() const {
   std::vector<std::string> addresses;
   plain_.add_addresses(addresses);
   tls_.add_addresses(addresses);
+  for (const SlotsListener& slots : slots_) slots.port().add_addresses(addresses);
   if (unix_) addresses.push_back(unix_->address());
   return addresses.empty() ? "nothing" : fmt::format("{}", fmt::join(addresses, ", "));
 }
 
 uint64_t Ports::descriptors(const SettingValues& values) {
-  return (values.tls_port != 0 ? tls::kGreetingsMax : 0) +
+  // Each listener has a spare descriptor, and `bind` can be changed to its maximum of addresses.
+  uint64_t slots = 0;
+  for (const SlotsListener::Kind& kind : SlotsListener::configured(values)) {
+    slots +=
+        uint64_t{2} * server::special::kBindAddressesMax + (kind.is_tls ? tls::kGreetingsMax : 0);
+  }
+  return slots + (values.tls_port != 0 ? tls::kGreetingsMax : 0) +
          (values.http_port != 0 ? HttpEdge::kDescriptors : 0);
 }
 

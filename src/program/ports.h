@@ -1,10 +1,11 @@
-// Ports: where clients come in: `port`, `tls-port`, `unixsocket` and `http-port`.
+// Ports: where clients come in: `port`, `tls-port`, the slots ports, `unixsocket` and `http-port`.
 //
 // CONFIG SET moves them all or none. What can't be had is an error in Redis's words, and the reason
 // stands in the log; all listens as before then, as far as the system allows.
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <memory>
 #include <string>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "net/listener.h"
 #include "program/encryption.h"
 #include "program/http_edge.h"
+#include "program/slots_listener.h"
 #include "program/tcp_port.h"
 #include "server/node/node.h"
 
@@ -63,6 +65,7 @@ class Ports {
   [[nodiscard]] static uint64_t descriptors(const server::SettingValues& values);
 
  private:
+  [[nodiscard]] Status open_slots_ports(const server::SettingValues& values);
   void make_http();
   void tell_http() const;
 
@@ -70,6 +73,7 @@ class Ports {
   TcpPort plain_;
   tls::TlsAcceptor tls_acceptor_;
   TcpPort tls_;
+  std::list<SlotsListener> slots_;
   std::unique_ptr<net::Listener> unix_;
   std::unique_ptr<HttpEdge> http_;  // null: `http-port` was never set
 };

@@ -106,7 +106,8 @@ function showNodes({ cluster, nodes }) {
     const meter = row.querySelector("meter");
     meter.hidden = !(node.maxmemory > 0) || !Number.isFinite(node.memory);
     if (!meter.hidden) meter.value = node.memory / node.maxmemory;
-    const where = [node.address, node.rack, node.is_self ? "this page" : ""].filter(Boolean);
+    const slots = node.slots_address ? `slots port ${node.slots_address.split(":").pop()}` : "";
+    const where = [node.address, slots, node.rack, node.is_self ? "this page" : ""].filter(Boolean);
     if (node.degraded) where.push(`degraded: ${node.degraded}`);
     return {
       number: String(node.number),

@@ -44,6 +44,10 @@ uint64_t last_reply_ns(const Runtime& runtime) {
 }  // namespace
 
 StreamHandler* Clients::accept(std::unique_ptr<Stream> stream) {
+  return accept_at(ClientPort::usual, std::move(stream));
+}
+
+StreamHandler* Clients::accept_at(ClientPort port, std::unique_ptr<Stream> stream) {
   const auto refuse = [&](std::string_view why) -> StreamHandler* {
     ++runtime_.stats().connections_rejected;
     ByteChain bytes;
@@ -60,7 +64,9 @@ StreamHandler* Clients::accept(std::unique_ptr<Stream> stream) {
     return refuse(kProtected);
   }
   ++runtime_.stats().connections_received;
-  return &open(std::move(stream));
+  Session& session = open(std::move(stream));
+  session.port = port;
+  return &session;
 }
 
 void Clients::on_unserved() { ++runtime_.stats().connections_unserved; }

@@ -36,6 +36,9 @@ class Clients final : public StreamAcceptor {
   StreamHandler* accept(std::unique_ptr<Stream> stream) override;
   void on_unserved() override;
 
+  // Like accept(), for a connection to any kind of port.
+  StreamHandler* accept_at(ClientPort port, std::unique_ptr<Stream> stream);
+
   // --- sessions ---------------------------------------------------------------------------------
   // Gives later sessions ids from the node's own range, so that ids are unique in a cluster.
   void use_ids_of(NodeNumber node) { next_id_ += raw(node) * kIdsPerNode; }

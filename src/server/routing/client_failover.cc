@@ -8,7 +8,6 @@
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/failover_drill.h"
-#include "cluster/topology/tls_ports.h"
 #include "command/errors.h"
 #include "server/connection/connections.h"
 #include "server/routing/client_address.h"
@@ -68,13 +67,16 @@ void ClientFailover::update(bool is_isolated) {
 bool ClientFailover::must_leave(const Session& session) const {
   if (session.id() > cutoff_) return false;
   if (session.is_inner || session.stream().is_http() || session.is_subscribed()) return false;
+  // The role of master means nothing on a slots port.
+  if (session.is_on_slots_port() && reason_ != Reason::isolated) return false;
   // Redis Sentinel also disconnects all clients of the former master.
   if (reason_ == Reason::drill) return true;
   if (!depends_on_majority(session)) return false;
   if (reason_ == Reason::isolated && runtime_.cluster()->has_lease()) return false;
   // A client without a library name may be unable to reconnect. It is closed only where it gets no
   // service, and where discovery may have sent it.
-  return !session.library_name().empty() || (reason_ == Reason::isolated && was_master_);
+  return !session.library_name().empty() ||
+         (reason_ == Reason::isolated && was_master_ && !session.is_on_slots_port());
 }
 
 bool ClientFailover::disconnect(Session& session, const command::Command& command,
@@ -89,7 +91,7 @@ bool ClientFailover::disconnect(Session& session, const command::Command& comman
   // The cluster client of node-redis reloads the topology after a redirect, but not after a
   // connection loss. Its standalone client fails the command in both cases.
   const bool is_announced = was_master_ || reason_ == Reason::drill ||
-                            runtime_.values().cluster_client_mode == ClusterClientMode::slots;
+                            runtime_.client_mode(session.port) == ClusterClientMode::slots;
   if (is_announced && session.library_name().starts_with("node-redis")) {
     redirect(session, command, arguments, reply);
   }
@@ -103,14 +105,17 @@ void ClientFailover::redirect(const Session& session, const command::Command& co
   const topology::ClusterMap& map = runtime_.cluster()->map();
   const NodeNumber self = runtime_.cluster()->number();
   const NodeNumber master = topology::client_master(map);
+  const topology::ClientDirectory directory = directory_for(*runtime_.cluster(), session);
+  const bool is_any_other = master == self || session.is_on_slots_port();
   const auto target = std::ranges::find_if(map.members, [&](const topology::Member& member) {
-    return master == self ? member.number != self : member.number == master;
+    return (is_any_other ? member.number != self : member.number == master) &&
+           directory.master_port(member) != 0;
   });
   if (target == map.members.end()) return;
   const auto keys = command::find_keys(command, arguments);
   const Slot slot =
       keys && !keys->empty() ? topology::slot_of(arguments[keys->front().position]) : Slot{0};
-  const uint16_t port = topology::client_port(map, *target, session.stream().is_encrypted());
+  const uint16_t port = directory.master_port(*target);
   reply.error(command::errors::moved(raw(slot), client_address(*target, port)));
 }
 

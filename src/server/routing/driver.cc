@@ -11,6 +11,7 @@
 #include "command/errors.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
+#include "server/routing/client_address.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
@@ -83,7 +84,7 @@ member::Ended Driver::track(Session& session, const Request& request, uint64_t b
     shared_.backpressure().close_request(cost);
     if (counted) count(*counted, outcome, runtime_.env().clock.monotonic_ns() - began_ns);
     if (counted) end_request(id, counted->is_write, outcome);
-    if (outcome != Outcome::done) reply = error_reply(outcome);
+    if (outcome != Outcome::done) reply = error_reply(outcome, id);
     callback(outcome, std::move(reply));
   };
 }
@@ -217,10 +218,11 @@ std::function<void(std::string_view)> Driver::defer_reply(Session& session) {
   return [this, slot](std::string_view reply) { connections_.replies().fill(slot, reply); };
 }
 
-std::string_view Driver::error_reply(Outcome outcome) const {
+std::string_view Driver::error_reply(Outcome outcome, SessionId id) const {
   if (outcome == Outcome::uncertain) return errors::kUncertain;
   if (outcome == Outcome::busy) return busy_reply(runtime_.cluster()->busy());
-  if (runtime_.values().cluster_client_mode == ClusterClientMode::slots) {
+  const Session* const session = connections_.clients().find(id);
+  if (session != nullptr && runtime_.client_mode(session->port) == ClusterClientMode::slots) {
     return errors::kClusterDown;
   }
   if (outcome == Outcome::unavailable) return kReplicaMissing;
@@ -244,7 +246,7 @@ void Driver::count_error(std::string_view reply) {
 }
 
 bool Driver::routes_itself(const Session& session) const {
-  return runtime_.values().cluster_client_mode == ClusterClientMode::slots && !session.is_asking;
+  return runtime_.client_mode(session.port) == ClusterClientMode::slots && !session.is_asking;
 }
 
 // --- plans --------------------------------------------------------------------------------------
@@ -297,11 +299,14 @@ void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int
 
 PlanContext Driver::context_of(const Run& run, const Session& session) const {
   const member::Member& cluster = *runtime_.cluster();
+  // A replica port stands for the replicas of several masters, so a SCAN there must miss no key.
+  const bool is_per_node = routes_itself(session) && session.port != ClientPort::slots_replica;
   return {.client = session,
           .levels = run.levels,
           .map = cluster.map(),
           .rng = runtime_.env().rng,
-          .only_primary = routes_itself(session) ? std::optional(cluster.number()) : std::nullopt,
+          .only_primary = is_per_node ? std::optional(cluster.number()) : std::nullopt,
+          .directory = is_per_node ? std::optional(directory_for(cluster, session)) : std::nullopt,
           .newest_committed = requests().newest_committed()};
 }
 
@@ -370,10 +375,10 @@ void Driver::await_writes(const RunPtr& run, Session& session) {
   run->is_message = true;
   ++session.held_messages;
   run->ticket = requests().open(raw(session.id()), ordered_work(session, Work::message),
-                                [this, run](Outcome outcome, std::string&&) {
+                                [this, run, id = session.id()](Outcome outcome, std::string&&) {
                                   if (outcome == Outcome::done) return next_turn_.push_back(run);
                                   run->has_failed = true;
-                                  finish(*run, error_reply(outcome));
+                                  finish(*run, error_reply(outcome, id));
                                 });
 }
 

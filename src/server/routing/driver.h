@@ -78,7 +78,7 @@ class Driver {
   // Adds an error reply that this node has made itself, instead of a primary, to INFO errorstats.
   void count_error(std::string_view reply);
 
-  // Returns true if the client routes commands to primaries itself (cluster-client-mode slots).
+  // Returns true if the client routes commands to primaries itself (client mode `slots`).
   [[nodiscard]] bool routes_itself(const Session& session) const;
 
  private:
@@ -107,7 +107,7 @@ class Driver {
   void end_request(SessionId id, bool is_write, member::Outcome outcome);
   // Sets the ScriptOptions of a request that runs a script, and wraps `ended` as they require.
   void prepare_script(const Session& session, member::Command& command, member::Ended& ended);
-  [[nodiscard]] std::string_view error_reply(member::Outcome outcome) const;
+  [[nodiscard]] std::string_view error_reply(member::Outcome outcome, SessionId id) const;
 
   Runtime& runtime_;
   Connections& connections_;

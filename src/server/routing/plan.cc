@@ -49,8 +49,10 @@ Step send_one(Request request) {
 std::vector<PartitionIndex> PlanContext::scope() const {
   std::vector<PartitionIndex> partitions;
   for (uint32_t i = 0; i < partition_count(); ++i) {
-    if (only_primary && map.partitions[i].primary.node != *only_primary) continue;
-    partitions.push_back(static_cast<PartitionIndex>(i));
+    const auto index = static_cast<PartitionIndex>(i);
+    const NodeNumber master =
+        directory ? directory->master_of(index) : map.partitions[i].primary.node;
+    if (!only_primary || master == *only_primary) partitions.push_back(index);
   }
   return partitions;
 }

@@ -16,6 +16,7 @@
 #include "base/env.h"
 #include "cluster/member/contract/request.h"
 #include "cluster/member/contract/transactions.h"
+#include "cluster/topology/client_directory.h"
 #include "cluster/topology/cluster_map.h"
 #include "command/table.h"
 #include "server/runtime/caller.h"
@@ -130,8 +131,10 @@ struct PlanContext {
   Consistency levels;  // the connection's consistency levels when the command arrived
   const topology::ClusterMap& map;
   Rng& rng;
-  // Set to this node if the client queries each node separately (cluster-client-mode slots).
+  // Set to this node if the client queries each node separately (client mode `slots`).
   std::optional<NodeNumber> only_primary = {};
+  // If set, `only_primary` also answers for the partitions for which it is the proxy.
+  std::optional<topology::ClientDirectory> directory = {};
   member::BatchId newest_committed{0};  // the newest batch of transactions that this node knows of
 
   [[nodiscard]] uint32_t partition_count() const {

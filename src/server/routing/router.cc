@@ -9,7 +9,6 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/tls_ports.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
 #include "server/exec/exec.h"
@@ -41,6 +40,13 @@ constexpr size_t kKeyOverheadMax = 256;
 bool only_replies(const command::Command& command) {
   return !command.may_change_data() && !command.has(command::blocking) &&
          command.spec->group != command::CommandGroup::scripting;
+}
+
+// Returns true for FLUSHALL and the like.
+bool is_keyless_write(const command::Command& command) {
+  const command::Split split = command.spec->split;
+  return split != command::Split::none && split != command::Split::by_key &&
+         command.may_change_data();
 }
 
 bool are_in_one_slot(std::span<const command::FoundKey> keys, Router::Arguments arguments) {
@@ -105,6 +111,10 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   if (session.db != DbIndex{0} && refuse_database(session.db, reply)) [[unlikely]]
     return Routed::away;
   if (spec.has(command::swaps_databases) && refuse_swap(session, spec, reply)) {
+    return Routed::away;
+  }
+  if (session.port == ClientPort::slots_replica && is_keyless_write(command)) [[unlikely]] {
+    reply.error(errors::kReadOnlyReplica);
     return Routed::away;
   }
   if (!driver_.routes_itself(session) && !Scripts::is_debugged(session, command) &&
@@ -316,7 +326,7 @@ uint32_t Router::partitions() const {
 bool Router::has_transactions(const Session& session) const {
   // Every holder of a fenced link must route alike, so this node's settings don't count for it.
   if (session.is_source) return partitions() > 1 && runtime_.upstream().link != nullptr;
-  return partitions() > 1 && runtime_.values().cluster_client_mode != ClusterClientMode::slots &&
+  return partitions() > 1 && runtime_.client_mode(session.port) != ClusterClientMode::slots &&
          runtime_.cluster_databases().support != command::ClusterDatabases::Support::none;
 }
 
@@ -380,21 +390,34 @@ std::optional<PartitionIndex> Router::partition_of(const Session& session,
     }
   }
   const PartitionIndex partition = topology::partition_of(slot, partitions());
-  if (!driver_.routes_itself(session)) return partition;
+  if (!driver_.routes_itself(session) || is_replica_read(session, command, partition)) {
+    return partition;
+  }
   const auto address = remote_primary(session, partition);
   if (!address) return partition;
   reply.error(errors::moved(raw(slot), *address));
   return std::nullopt;
 }
 
+bool Router::is_replica_read(const Session& session, const command::Command& command,
+                             PartitionIndex partition) const {
+  if (!session.is_readonly || command.may_change_data()) return false;
+  // GLIDE assumes that all slots of a master have the same replicas. So a replica port also
+  // serves the partitions that this node lacks.
+  const member::Member& cluster = *runtime_.cluster();
+  return session.port == ClientPort::slots_replica ||
+         topology::contains(cluster.map().partitions[raw(partition)].replicas, cluster.number());
+}
+
 std::optional<std::string> Router::remote_primary(const Session& session,
                                                   PartitionIndex partition) const {
-  const topology::ClusterMap& map = runtime_.cluster()->map();
-  const NodeNumber primary = map.partitions[raw(partition)].primary.node;
-  const topology::Member* const member = map.find(primary);
-  if (primary == runtime_.cluster()->number() || member == nullptr) return std::nullopt;
-  return client_address(*member,
-                        topology::client_port(map, *member, session.stream().is_encrypted()));
+  const member::Member& cluster = *runtime_.cluster();
+  if (cluster.map().partitions[raw(partition)].primary.node == cluster.number())
+    return std::nullopt;
+  const topology::ClientDirectory directory = directory_for(cluster, session);
+  const topology::Member* const master = cluster.map().find(directory.master_of(partition));
+  if (master == nullptr || master->number == cluster.number()) return std::nullopt;
+  return client_address(*master, directory.master_port(*master));
 }
 
 bool Router::lies_apart(const Session& session, const command::Command& command,
@@ -514,7 +537,7 @@ bool Router::allows_replicas(const Session& session, const command::Command& com
   // A client that tracks its reads (CLIENT TRACKING) needs the primary, which sends invalidations.
   if (session.tracking() != nullptr && session.tracking()->keeps_reads()) return false;
   return command.has(command::readonly) && command.has(command::fast) &&
-         !driver_.routes_itself(session);
+         (!driver_.routes_itself(session) || session.is_readonly);
 }
 
 Request Router::request_of(const Session& session, const member::OrderedWork& work,

@@ -118,7 +118,10 @@ class Router final : public CommandRouter {
                                                            const command::Command& command,
                                                            Arguments arguments,
                                                            resp::ReplyWriter& reply) const;
-  // Returns the address for clients of the partition's primary, if that is another node.
+  // Returns true if this node serves the read of a READONLY connection instead of redirecting it.
+  [[nodiscard]] bool is_replica_read(const Session& session, const command::Command& command,
+                                     PartitionIndex partition) const;
+  // Returns the client address of the partition's primary or its proxy, if that is another node.
   [[nodiscard]] std::optional<std::string> remote_primary(const Session& session,
                                                           PartitionIndex partition) const;
   // Runs the command on this node if it can run at once. Otherwise does nothing and returns false.

@@ -24,6 +24,9 @@ namespace quoris::server {
 class ScriptReads;
 class Session;
 
+// The kind of port that a client has connected to. TLS makes no difference here.
+enum class ClientPort : uint8_t { usual, slots, slots_replica };
+
 class Caller {
  public:
   using Position = persistence::LogPosition;
@@ -38,7 +41,10 @@ class Caller {
   // Null: the request was forwarded.
   [[nodiscard]] Session* session() const { return session_; }
 
+  [[nodiscard]] bool is_on_slots_port() const { return port != ClientPort::usual; }
+
   DbIndex db{0};
+  ClientPort port = ClientPort::usual;
   // True: `db` is a keyspace of a partition (store/partition_layout.h). False: it is the number of
   // the database that the client has selected.
   bool is_in_partition = false;

@@ -17,6 +17,7 @@
 #include "cluster/topology/slot.h"
 #include "command/cluster_databases.h"
 #include "command/table.h"
+#include "server/runtime/caller.h"
 #include "server/runtime/command_logs.h"
 #include "server/runtime/drain.h"
 #include "server/runtime/formation_gate.h"
@@ -145,9 +146,14 @@ class Runtime {
   // Null: the node runs alone.
   [[nodiscard]] member::Member* cluster() const { return cluster_; }
 
+  // Returns how the cluster is presented to the clients of this port.
+  [[nodiscard]] ClusterClientMode client_mode(ClientPort port) const {
+    return port == ClientPort::usual ? values().cluster_client_mode : ClusterClientMode::slots;
+  }
+
   // False if clients are told that this is a standalone Redis, as with cluster-client-mode single.
-  [[nodiscard]] bool reports_cluster_mode() const {
-    return cluster_ != nullptr && values().cluster_client_mode != ClusterClientMode::single;
+  [[nodiscard]] bool reports_cluster_mode(ClientPort port) const {
+    return cluster_ != nullptr && client_mode(port) != ClusterClientMode::single;
   }
 
   // Null unless the cluster replicates its data and this node has loaded its part.

@@ -210,6 +210,14 @@ struct SettingValues {
   std::vector<HostPort> seeds;
   int64_t cluster_announce_port = 0;
   int64_t cluster_announce_tls_port = 0;
+  int64_t slots_port = 0;
+  int64_t slots_replica_port = 0;
+  int64_t tls_slots_port = 0;
+  int64_t tls_slots_replica_port = 0;
+  int64_t cluster_announce_slots_port = 0;
+  int64_t cluster_announce_slots_replica_port = 0;
+  int64_t cluster_announce_tls_slots_port = 0;
+  int64_t cluster_announce_tls_slots_replica_port = 0;
   std::string announce_host;
   std::string rack;
   bool spread_replicas = true;

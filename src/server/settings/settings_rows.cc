@@ -617,7 +617,8 @@ constexpr SettingRow kRows[] = {
      .help = "How this node presents the cluster to clients. `any`: it answers for all keys. "
              "`slots`: as in Redis Cluster, clients are redirected with `-MOVED`, commands "
              "without keys cover only this node's share, and the keys of a command must be in one "
-             "slot. `single`: like `any`, but the node describes itself as a standalone Redis."},
+             "slot. `single`: like `any`, but the node describes itself as a standalone Redis. "
+             "Connections to `slots-port` are always in mode `slots`."},
     {.name = "repl-backlog-size",
      .group = SettingGroup::cluster,
      .kind = MemorySize{.field = &V::repl_backlog_size, .low = 1, .high = kUint64Max},

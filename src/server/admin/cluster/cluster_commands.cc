@@ -36,7 +36,7 @@ void reply_kept(NodeContext& context, ClusterReplies::Kind kind) {
   // CLUSTER NODES replies at once, because its flags tell the client that the master is failing.
   if (kind != ClusterReplies::Kind::nodes && refuse_discovery(context)) return;
   if (kind != ClusterReplies::Kind::nodes) return reply_with_living_master(context, write);
-  write(context.reply(), cluster_view_for(node, context.session().stream()));
+  write(context.reply(), cluster_view_for(node, context.session()));
 }
 
 // --- keys of a slot -----------------------------------------------------------------------------
@@ -130,7 +130,8 @@ member::Member* clustered(NodeContext& context) {
 }
 
 member::Member* in_cluster_mode(NodeContext& context) {
-  if (context.node().runtime.reports_cluster_mode()) return context.node().runtime.cluster();
+  if (context.node().runtime.reports_cluster_mode(context.session().port))
+    return context.node().runtime.cluster();
   context.reply().error(errors::kNoCluster);
   return nullptr;
 }
@@ -145,8 +146,7 @@ member::Member* as_member(NodeContext& context) {
 void handle_cluster_info(NodeContext& context) {
   const member::Member* cluster = in_cluster_mode(context);
   if (cluster == nullptr) return;
-  const ClusterStats stats =
-      cluster_stats(cluster_view_for(context.node(), context.session().stream()));
+  const ClusterStats stats = cluster_stats(cluster_view_for(context.node(), context.session()));
   context.reply().verbatim("txt", cluster_info_text(stats, cluster->channel()));
 }
 
@@ -156,6 +156,7 @@ void handle_cluster_nodes(NodeContext& context) {
 
 void handle_cluster_slots(NodeContext& context) {
   const bool with_replicas =
+      context.session().is_on_slots_port() ||
       context.node().runtime.values().cluster_client_mode == ClusterClientMode::any;
   reply_kept(context, with_replicas ? ClusterReplies::Kind::slots
                                     : ClusterReplies::Kind::slots_of_primaries);
@@ -167,7 +168,7 @@ void handle_cluster_shards(NodeContext& context) {
 
 void handle_cluster_replicas(NodeContext& context) {
   if (in_cluster_mode(context) == nullptr) return;
-  const ClusterView view = cluster_view_for(context.node(), context.session().stream());
+  const ClusterView view = cluster_view_for(context.node(), context.session());
   if (view.master == topology::kNoNode) return handle_cluster_not_ours(context);
   const topology::Member* const master = view.map().find_identity(context.argument(2));
   resp::ReplyWriter& reply = context.reply();
@@ -192,7 +193,8 @@ void handle_cluster_myid(NodeContext& context) {
 void handle_cluster_myshardid(NodeContext& context) {
   const member::Member* cluster = in_cluster_mode(context);
   if (cluster == nullptr) return;
-  const bool is_one_shard = sole_master(context.node()) != topology::kNoNode;
+  const bool is_one_shard =
+      !context.session().is_on_slots_port() && sole_master(context.node()) != topology::kNoNode;
   context.reply().bulk(script::sha1_hex(is_one_shard ? cluster->map().id : cluster->identity()));
 }
 
@@ -320,7 +322,7 @@ void handle_cluster_help(NodeContext& context) {
       "SLOT-STATS SLOTSRANGE <start> <end>|ORDERBY key-count [LIMIT <n>] [ASC|DESC]",
       "    How many keys the slots have that this node is primary of. Looks at every key.",
       "SLOTS",
-      "    The slots with their primaries, and replicas where cluster-client-mode is any.",
+      "    The slots with their primaries, and the replicas that clients can read from.",
   });
   command::reply_help(context.reply(), "CLUSTER", kLines);
 }

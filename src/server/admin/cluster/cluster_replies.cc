@@ -8,6 +8,7 @@
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/tls_ports.h"
+#include "script/sha1.h"
 #include "server/admin/cluster/failures.h"
 
 namespace quoris::server {
@@ -47,12 +48,16 @@ std::string_view failure_flag(const Member& member, const member::MemberStatus& 
 
 // --- SLOTS --------------------------------------------------------------------------------------
 
-void write_slots_node(resp::ReplyWriter& reply, const ClusterView& view, const Member& member) {
+void write_slots_node(resp::ReplyWriter& reply, const ClusterView& view, const Member& member,
+                      bool is_replica) {
   const std::string& host = topology::client_host(member);
+  // To clients, a replica port is a node of its own.
+  const bool is_replica_port = is_replica && view.slots_ports;
   reply.array(4);
   reply.bulk(host);
-  reply.integer(told_port(view, member));
-  reply.bulk(member.identity);
+  reply.integer(is_replica_port ? directory_of(view).replica_port(member)
+                                : told_port(view, member));
+  reply.bulk(is_replica_port ? script::sha1_hex("replica " + member.identity) : member.identity);
   // The additional endpoint information: the IP address, if the endpoint is a host name.
   const bool has_address = is_host_name(host) && is_ip_address(member.addresses.host);
   const std::string zone = topology::rack_of(view.map(), member);
@@ -81,8 +86,8 @@ void write_slots_row(resp::ReplyWriter& reply, const ClusterView& view, const Sl
   reply.array(3 + replicas.size());
   reply.integer(raw(slots.first));
   reply.integer(raw(slots.last));
-  write_slots_node(reply, view, primary);
-  for (const Member* replica : replicas) write_slots_node(reply, view, *replica);
+  write_slots_node(reply, view, primary, false);
+  for (const Member* replica : replicas) write_slots_node(reply, view, *replica, true);
 }
 
 void write_primary_slots(resp::ReplyWriter& reply, const ClusterView& view) {
@@ -127,14 +132,25 @@ std::string_view health_of(const Member& member) {
   }
 }
 
+// Returns the member's plain port and TLS port, of the kind that the client uses. 0 means none.
+std::pair<uint16_t, uint16_t> shards_ports(const ClusterView& view, const Member& member) {
+  const auto port = [&](bool is_tls) {
+    return topology::ClientDirectory(view.map(), view.self, is_tls, view.slots_ports)
+        .master_port(member);
+  };
+  if (view.slots_ports) return {port(false), port(true)};
+  const uint16_t tls_port = topology::tls_port_of(view.map(), member.number);
+  return {port(false) != tls_port ? port(false) : uint16_t{0}, tls_port};
+}
+
 // Lists both the plain port and the TLS port, whichever the client uses. Valkey's
 // `availability-zone` is left out, because go-redis rejects a reply with an unknown field.
-void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Member& member,
+void write_shards_node(resp::ReplyWriter& reply, const ClusterView& view, const Member& member,
                        std::string_view role) {
   const std::string& host = topology::client_host(member);
   const bool has_name = is_host_name(host);
-  const uint16_t tls_port = topology::tls_port_of(map, member.number);
-  const bool has_plain_port = member.addresses.client_port != tls_port;
+  const auto [plain_port, tls_port] = shards_ports(view, member);
+  const bool has_plain_port = plain_port != 0;
   const auto field = [&reply](std::string_view name, std::string_view value) {
     reply.bulk(name);
     reply.bulk(value);
@@ -145,7 +161,7 @@ void write_shards_node(resp::ReplyWriter& reply, const ClusterMap& map, const Me
   };
   reply.map(6U + (has_name ? 1U : 0U) + (has_plain_port ? 1U : 0U) + (tls_port != 0 ? 1U : 0U));
   field("id", member.identity);
-  if (has_plain_port) port("port", member.addresses.client_port);
+  if (has_plain_port) port("port", plain_port);
   if (tls_port != 0) port("tls-port", tls_port);
   field("ip", has_name && is_ip_address(member.addresses.host) ? member.addresses.host : host);
   field("endpoint", host);
@@ -168,13 +184,14 @@ void begin_shard(resp::ReplyWriter& reply, const std::vector<SlotRange>& slots) 
   reply.bulk("nodes");
 }
 
-void write_one_shard(resp::ReplyWriter& reply, const ClusterMap& map, const Member& master) {
+void write_one_shard(resp::ReplyWriter& reply, const ClusterView& view, const Member& master) {
+  const ClusterMap& map = view.map();
   reply.array(1);
   begin_shard(reply, {kAllSlots});
   reply.array(map.members.size());
-  write_shards_node(reply, map, master, "master");
+  write_shards_node(reply, view, master, "master");
   for (const Member& member : map.members) {
-    if (&member != &master) write_shards_node(reply, map, member, "replica");
+    if (&member != &master) write_shards_node(reply, view, member, "replica");
   }
 }
 
@@ -232,13 +249,13 @@ void write_cluster_slots(resp::ReplyWriter& reply, const ClusterView& view, bool
 
 void write_cluster_shards(resp::ReplyWriter& reply, const ClusterView& view) {
   const ClusterMap& map = view.map();
-  if (const Member* master = shard_master(view)) return write_one_shard(reply, map, *master);
+  if (const Member* master = shard_master(view)) return write_one_shard(reply, view, *master);
   const std::vector<std::vector<SlotRange>> slots = slots_by_member(map);
   reply.array(map.members.size());
   for (size_t i = 0; i < map.members.size(); ++i) {
     begin_shard(reply, slots[i]);
     reply.array(1);
-    write_shards_node(reply, map, map.members[i], "master");
+    write_shards_node(reply, view, map.members[i], "master");
   }
 }
 
@@ -297,7 +314,8 @@ std::string cluster_info_text(const ClusterStats& stats, const member::BusStats&
 
 void ClusterReplies::write(Kind kind, const ClusterView& view, resp::ReplyWriter& reply) {
   const size_t protocol = reply.protocol() == resp::Protocol::resp2 ? 0 : 1;
-  Kept& kept = kept_[static_cast<size_t>(kind)][protocol][view.is_for_tls ? 1 : 0];
+  const size_t port = (view.slots_ports ? 2U : 0U) + (view.is_for_tls ? 1U : 0U);
+  Kept& kept = kept_[static_cast<size_t>(kind)][protocol][port];
   const std::vector<Member>& members = view.map().members;
   Key key{.version = view.map().version,
           .self = view.self,
@@ -307,18 +325,19 @@ void ClusterReplies::write(Kind kind, const ClusterView& view, resp::ReplyWriter
   if (kept.bytes.empty() || kept.key != key) {
     ByteChain bytes;
     resp::ReplyWriter writer(bytes, reply.protocol());
+    const ClusterView shown = view.slots_ports ? slots_port_view(view) : view;
     switch (kind) {
       case Kind::nodes:
-        writer.verbatim("txt", cluster_nodes_text(view));
+        writer.verbatim("txt", cluster_nodes_text(shown));
         break;
       case Kind::slots:
-        write_cluster_slots(writer, view, true);
+        write_cluster_slots(writer, shown, true);
         break;
       case Kind::slots_of_primaries:
-        write_cluster_slots(writer, view, false);
+        write_cluster_slots(writer, shown, false);
         break;
       case Kind::shards:
-        write_cluster_shards(writer, view);
+        write_cluster_shards(writer, shown);
         break;
     }
     std::vector<std::string_view> pieces;

@@ -6,6 +6,8 @@
 // the partitions of its slots.
 // Ping and pong times are always 0: clients ignore them, and constant replies can be cached.
 // A client gets the TLS port or the plain port, to match its own connection (tls_ports.h).
+// On a slots port it gets slots ports. Only SLOTS lists replicas there: NODES and SHARDS can't
+// express that replicas differ between the slots of a master.
 // A host name fills both the address and the hostname field, because some clients read only one.
 // Pure, over ClusterView. Source: redis.io CLUSTER INFO, NODES, SLOTS, SHARDS;
 // compared with redis-server in redis-tests/test_cluster_commands.py.
@@ -83,8 +85,8 @@ class ClusterReplies {
     std::string bytes;  // the encoded reply; empty until it is first built
   };
 
-  // Indexed by kind, protocol version, and whether the client uses TLS.
-  std::array<std::array<std::array<Kept, 2>, 2>, kKinds> kept_;
+  // Indexed by kind, protocol version, and the client's port: plain or TLS, usual or slots.
+  std::array<std::array<std::array<Kept, 4>, 2>, kKinds> kept_;
   uint64_t made_ = 0;
 };
 

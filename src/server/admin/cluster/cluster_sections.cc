@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -34,6 +36,18 @@ std::string format_routes(const topology::ClusterMap& map,
     text += fmt::format("{}{}={}", text.empty() ? "" : ",", end->name, relay->name);
   }
   return text;
+}
+
+void write_slots_ports(const SettingValues& values, const topology::ClusterMap& map,
+                       InfoWriter& out) {
+  out.add("cluster_slots_port", values.slots_port);
+  out.add("cluster_slots_replica_port", values.slots_replica_port);
+  out.add("cluster_tls_slots_port", values.tls_slots_port);
+  out.add("cluster_tls_slots_replica_port", values.tls_slots_replica_port);
+  out.add("cluster_nodes_with_slots_port",
+          std::ranges::count_if(map.members, [&map](const topology::Member& member) {
+            return !slots_address(map, member).empty();
+          }));
 }
 
 }  // namespace
@@ -79,9 +93,9 @@ member::BusStats channel_of(Modules& node) {
   return node.runtime.cluster() == nullptr ? member::BusStats() : node.runtime.cluster()->channel();
 }
 
-void write_cluster_section(Modules& node, InfoWriter& out) {
+void write_cluster_section(Modules& node, ClientPort port, InfoWriter& out) {
   const member::Member* cluster = node.runtime.cluster();
-  out.add("cluster_enabled", node.runtime.reports_cluster_mode() ? 1 : 0);
+  out.add("cluster_enabled", node.runtime.reports_cluster_mode(port) ? 1 : 0);
   if (cluster == nullptr) return;
   const ClusterView view = cluster->view();
   const topology::ClusterMap& map = view.map();
@@ -95,6 +109,7 @@ void write_cluster_section(Modules& node, InfoWriter& out) {
   out.add("cluster_state", figures.is_ok ? "ok" : "fail");
   out.add("cluster_known_nodes", figures.known_nodes);
   out.add("cluster_size", figures.nodes_with_slots);
+  write_slots_ports(node.runtime.values(), map, out);
   out.add("cluster_map_version", raw(map.version));
   out.add("cluster_map_hash", fmt::format("{:016x}", cluster->map_hash()));
   out.add("cluster_current_epoch", raw(figures.current_epoch));

@@ -8,13 +8,14 @@
 
 #include "base/ids.h"
 #include "cluster/member/status.h"
+#include "server/runtime/caller.h"
 
 namespace quoris::server {
 
 class InfoWriter;
 struct Modules;
 
-void write_cluster_section(Modules& node, InfoWriter& out);
+void write_cluster_section(Modules& node, ClientPort port, InfoWriter& out);
 void write_raft_section(Modules& node, InfoWriter& out);
 void write_gossip_section(Modules& node, InfoWriter& out);
 void write_consistency_section(Modules& node, InfoWriter& out);

@@ -42,15 +42,18 @@ ClusterView cluster_view(Modules& node) {
   return view;
 }
 
-ClusterView cluster_view_for(Modules& node, const Stream& client) {
+ClusterView cluster_view_for(Modules& node, const Session& client) {
   ClusterView view = cluster_view(node);
-  view.is_for_tls = client.is_encrypted();
-  view.master = sole_master(node);
+  view.is_for_tls = client.stream().is_encrypted();
+  if (!client.is_on_slots_port()) view.master = sole_master(node);
+  if (const member::Member* const cluster = node.runtime.cluster()) {
+    view.slots_ports = slots_ports_for(*cluster, client);
+  }
   const std::vector<topology::Member>& members = view.map().members;
   const bool is_guess = members.size() == 1 && topology::client_host(members[0]) == "127.0.0.1" &&
                         node.runtime.values().announce_host.empty();
   if (!is_guess) return view;
-  std::string address = local_host(client);
+  std::string address = local_host(client.stream());
   if (address == "127.0.0.1") return view;
   view.lone = view.map();
   view.shared = nullptr;
@@ -90,12 +93,50 @@ bool has_current_map(const member::Member& cluster) {
          cluster.is_held_back();
 }
 
+topology::ClientDirectory directory_of(const ClusterView& view) {
+  return {view.map(), view.self, view.is_for_tls, view.slots_ports};
+}
+
+ClusterView slots_port_view(const ClusterView& view) {
+  const topology::ClusterMap& map = view.map();
+  const topology::ClientDirectory directory = directory_of(view);
+  ClusterView shown = view;
+  shown.shared = nullptr;
+  shown.lone = map;
+  shown.lone.members.clear();
+  shown.statuses.clear();
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    const topology::Member& member = map.members[i];
+    if (directory.master_port(member) == 0) continue;
+    shown.lone.members.push_back(member);
+    shown.statuses.push_back(view.statuses[i]);
+  }
+  std::vector<NodeNumber> readable;
+  for (const topology::Member& member : shown.lone.members) {
+    if (directory_of(shown).replica_port(member) != 0) readable.push_back(member.number);
+  }
+  for (size_t i = 0; i < map.partitions.size(); ++i) {
+    topology::Partition& partition = shown.lone.partitions[i];
+    partition.primary.node = directory.master_of(static_cast<PartitionIndex>(i));
+    std::erase_if(partition.replicas,
+                  [&](NodeNumber node) { return !topology::contains(readable, node); });
+  }
+  return shown;
+}
+
 uint16_t told_port(const ClusterView& view, const topology::Member& member) {
-  return topology::client_port(view.map(), member, view.is_for_tls);
+  const uint16_t port = directory_of(view).master_port(member);
+  return port != 0 ? port : topology::client_port(view.map(), member, view.is_for_tls);
 }
 
 std::string client_address(const topology::Member& member) {
   return client_address(member, member.addresses.client_port);
+}
+
+std::string slots_address(const topology::ClusterMap& map, const topology::Member& member) {
+  const topology::SlotsPorts ports = topology::slots_ports_of(map, member);
+  const uint16_t port = ports.master != 0 ? ports.master : ports.tls_master;
+  return port != 0 ? client_address(member, port) : std::string();
 }
 
 std::string name_and_address(const topology::ClusterMap& map, NodeNumber node) {

@@ -30,13 +30,13 @@ using member::ClusterView;
 // Returns the view for a reply that tells `client` where to connect. A first node that listens on
 // all interfaces knows only 127.0.0.1 as its address until another node contacts it, so it is shown
 // at the address that the client connected to.
-[[nodiscard]] ClusterView cluster_view_for(Modules& node, const Stream& client);
+[[nodiscard]] ClusterView cluster_view_for(Modules& node, const Session& client);
 
 // If this node has no cluster map, shows it at the address that `client` connected to.
 void fill_own_address(const Stream& client, ClusterView& view);
 
-// Returns the member shown to clients as the master of all slots. If any node answers for all keys
-// there must be only one master, or clients that query every master would count keys repeatedly.
+// Returns the member shown on the usual port as the master of all slots. If any node answers for
+// all keys there must be one master, or clients that query every master would count keys twice.
 // Returns kNoNode if nodes answer only for their own keys; each of them is then a master.
 [[nodiscard]] NodeNumber sole_master(Modules& node);
 
@@ -47,11 +47,22 @@ void fill_own_address(const Stream& client, ClusterView& view);
 [[nodiscard]] std::vector<member::MemberDetails> details_of_members(Modules& node,
                                                                     const ClusterView& view);
 
-// Returns the member's TLS port or plain port, whichever the view's client needs.
+// Returns the directory for the view's client. It refers to the view's map.
+[[nodiscard]] topology::ClientDirectory directory_of(const ClusterView& view);
+
+// Returns the view that a client on a slots port is shown. Members without such a port are left
+// out, proxies replace them as primaries, and partitions have only the replicas offered for reads.
+[[nodiscard]] ClusterView slots_port_view(const ClusterView& view);
+
+// Returns the member's port of the kind that the view's client uses, or else its usual port.
 [[nodiscard]] uint16_t told_port(const ClusterView& view, const topology::Member& member);
 
 // Returns "host:port", or "[host]:port" for IPv6.
 [[nodiscard]] std::string client_address(const topology::Member& member);
+
+// Returns the address of the member's plain slots port, or else of that with TLS, or else "".
+[[nodiscard]] std::string slots_address(const topology::ClusterMap& map,
+                                        const topology::Member& member);
 
 // Returns text such as "node1 10.0.0.1:7001", or only the number if the node is not a member.
 [[nodiscard]] std::string name_and_address(const topology::ClusterMap& map, NodeNumber node);

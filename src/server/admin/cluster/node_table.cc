@@ -135,6 +135,7 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
     fields.number(Aliased{"replicas-moved", "copies-moved"}, moving_replicas_of(moves, i).done);
     fields.number(Aliased{"replicas-to-move", "copies-to-move"}, moving_replicas_of(moves, i).left);
     fields.text("degraded", degraded_text(view.map(), member));
+    fields.text("slots-address", slots_address(view.map(), member));
   }
 }
 

@@ -3,6 +3,7 @@
 
 #include <span>
 
+#include "server/runtime/caller.h"
 #include "server/settings/settings_table.h"
 
 namespace quoris::server {
@@ -13,7 +14,7 @@ struct Modules;
 // Returns the change that a plain CONFIG SET makes on all nodes, or null. Applications turn
 // keyspace events on themselves, and each key's events come from its primary.
 [[nodiscard]] const Settings::Change* find_cluster_wide_change(
-    Modules& node, std::span<const Settings::Change> changes);
+    Modules& node, ClientPort port, std::span<const Settings::Change> changes);
 
 // Makes that change, and replies. Inside MULTI the reply does not wait for it.
 void set_on_all_nodes(NodeContext& context, const Settings::Change& change);

@@ -26,8 +26,8 @@ struct KeyspaceAnswer {
 
 }  // namespace
 
-bool ClusterKeyspace::is_shown() const {
-  return node_.runtime.values().cluster_client_mode == ClusterClientMode::single &&
+bool ClusterKeyspace::is_shown(ClientPort port) const {
+  return node_.runtime.client_mode(port) == ClusterClientMode::single &&
          node_.shared_data != nullptr &&
          node_.shared_data->replication().supports(topology::Feature::client_queries);
 }

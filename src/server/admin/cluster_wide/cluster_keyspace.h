@@ -11,6 +11,7 @@
 
 #include "cluster/member/notification.h"
 #include "server/admin/monitoring/keyspace_figures.h"
+#include "server/runtime/caller.h"
 
 namespace quoris::server {
 
@@ -18,8 +19,8 @@ class ClusterKeyspace {
  public:
   explicit ClusterKeyspace(Modules& node) : node_(node) {}
 
-  // Returns true if INFO shows the keys of the whole cluster.
-  [[nodiscard]] bool is_shown() const;
+  // Returns true if INFO on this port shows the keys of the whole cluster.
+  [[nodiscard]] bool is_shown(ClientPort port) const;
 
   // Asks the primaries. During the call of `done`, databases() uses their answers.
   void refresh(std::function<void()> done);

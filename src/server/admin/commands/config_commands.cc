@@ -52,7 +52,8 @@ void add_cluster_enabled(NodeContext& context, std::vector<Settings::NamedText>&
   std::erase_if(found, [kName](const Settings::NamedText& each) {
     return equals_ignoring_case(each.first, kName);
   });
-  found.emplace_back(kName, context.node().runtime.reports_cluster_mode() ? "yes" : "no");
+  found.emplace_back(
+      kName, context.node().runtime.reports_cluster_mode(context.session().port) ? "yes" : "no");
 }
 
 }  // namespace
@@ -102,7 +103,8 @@ void handle_config_set(NodeContext& context) {
   }
   if (set_in_map(context, changes)) return;
   Modules& node = context.node();
-  const Settings::Change* const cluster_wide = find_cluster_wide_change(node, changes);
+  const Settings::Change* const cluster_wide =
+      find_cluster_wide_change(node, context.session().port, changes);
   if (cluster_wide != nullptr && changes.size() == 1 && context.may_block()) {
     return set_on_all_nodes(context, *cluster_wide);
   }

@@ -72,7 +72,8 @@ void write_hello(NodeContext& context) {
   reply.bulk("id");
   reply.integer(static_cast<int64_t>(raw(context.session().id())));
   reply.bulk("mode");
-  reply.bulk(context.node().runtime.reports_cluster_mode() ? "cluster" : "standalone");
+  reply.bulk(context.node().runtime.reports_cluster_mode(context.session().port) ? "cluster"
+                                                                                 : "standalone");
   reply.bulk("role");
   reply.bulk(context.node().replicaof.is_active() ? "replica" : "master");
   reply.bulk("modules");

@@ -18,16 +18,18 @@ namespace quoris::server {
 void handle_info(NodeContext& context) {
   Modules& node = context.node();
   const auto names = context.arguments().subspan(1);
-  if (!may_await_members(context) || !node.cluster_admin->keyspace().is_shown() ||
+  const ClientPort port = context.session().port;
+  if (!may_await_members(context) || !node.cluster_admin->keyspace().is_shown(port) ||
       !asks_for_keyspace(names)) {
-    return context.reply().verbatim("txt", info_text(node, names));
+    return context.reply().verbatim("txt", info_text(node, port, names));
   }
-  node.cluster_admin->keyspace().refresh([&node, later = LaterReply::holding(context),
-                                          kept = std::vector<std::string>(names.begin(),
-                                                                          names.end())] {
-    const std::vector<std::string_view> views(kept.begin(), kept.end());
-    later.write([&](resp::ReplyWriter& reply) { reply.verbatim("txt", info_text(node, views)); });
-  });
+  node.cluster_admin->keyspace().refresh(
+      [&node, port, later = LaterReply::holding(context),
+       kept = std::vector<std::string>(names.begin(), names.end())] {
+        const std::vector<std::string_view> views(kept.begin(), kept.end());
+        later.write(
+            [&](resp::ReplyWriter& reply) { reply.verbatim("txt", info_text(node, port, views)); });
+      });
 }
 
 void handle_metrics(NodeContext& context) {

@@ -118,7 +118,7 @@ std::string client_host(const Session& session) {
 // cluster client sends no READONLY by default, but opens a second, named connection to each node.
 bool is_replica_connection(Modules& node, const Session& session) {
   const member::Member& cluster = *node.runtime.cluster();
-  if (node.runtime.values().cluster_client_mode != ClusterClientMode::any ||
+  if (node.runtime.client_mode(session.port) != ClusterClientMode::any ||
       topology::client_master(cluster.map()) == cluster.number()) {
     return false;
   }
@@ -182,7 +182,9 @@ void report_subscribers(NodeContext& context, PubSub::Kind kind, PubsubWriter wr
   RemoteSubscribers* const remote = counted_remote_subscribers(context);
   const Subscribed all{.local = &context.node().exec.pubsub(), .remote = remote};
   // A cluster client adds up the replies of all nodes, and that of the master has everything.
-  if (remote != nullptr && is_replica_connection(context.node(), context.session())) {
+  // A node with a replica port is asked twice.
+  if (context.session().port == ClientPort::slots_replica ||
+      (remote != nullptr && is_replica_connection(context.node(), context.session()))) {
     return write(context.reply(), {}, kind, arguments);
   }
   if (remote == nullptr || !may_await_members(context)) {

@@ -24,14 +24,14 @@ constexpr std::string_view kNoReplicationId = "000000000000000000000000000000000
 
 int64_t now_s(const Modules& node) { return node.runtime.now_us() / 1'000'000; }
 
-void write_server(Modules& node, InfoWriter& out) {
+void write_server(Modules& node, ClientPort port, InfoWriter& out) {
   const HostFacts& host = node.runtime.host().facts();
   const int64_t uptime_s = now_s(node) - node.runtime.started_at_s();
   constexpr int64_t kLruClockMask = (1 << 24) - 1;
   out.add("redis_version", kRedisVersion);
   out.add("redis_git_sha1", "00000000");
   out.add_zeros({"redis_git_dirty", "redis_build_id"});
-  out.add("redis_mode", node.runtime.reports_cluster_mode() ? "cluster" : "standalone");
+  out.add("redis_mode", node.runtime.reports_cluster_mode(port) ? "cluster" : "standalone");
   out.add("os", host.os);
   out.add("arch_bits", host.arch_bits);
   out.add("monotonic_clock", host.monotonic_clock);
@@ -391,8 +391,9 @@ void write_latencystats(Modules& node, InfoWriter& out) {
   }
 }
 
-void write_keyspace(Modules& node, InfoWriter& out) {
-  const bool is_whole = node.cluster_admin != nullptr && node.cluster_admin->keyspace().is_shown();
+void write_keyspace(Modules& node, ClientPort port, InfoWriter& out) {
+  const bool is_whole =
+      node.cluster_admin != nullptr && node.cluster_admin->keyspace().is_shown(port);
   for (const ShownDatabase& database :
        is_whole ? node.cluster_admin->keyspace().databases() : shown_databases(node)) {
     out.line("db{}:keys={},expires={},avg_ttl={}", database.number, database.totals.keys,
@@ -401,7 +402,7 @@ void write_keyspace(Modules& node, InfoWriter& out) {
 }
 
 constexpr auto kSections = std::to_array<InfoSection>({
-    {.name = "server", .title = "Server", .write = &write_server},
+    {.name = "server", .title = "Server", .write_for_port = &write_server},
     {.name = "clients", .title = "Clients", .write = &write_clients},
     {.name = "memory", .title = "Memory", .write = &write_memory},
     {.name = "persistence", .title = "Persistence", .write = &write_persistence},
@@ -418,7 +419,7 @@ constexpr auto kSections = std::to_array<InfoSection>({
      .title = "Latencystats",
      .by_default = false,
      .write = &write_latencystats},
-    {.name = "cluster", .title = "Cluster", .write = &write_cluster_section},
+    {.name = "cluster", .title = "Cluster", .write_for_port = &write_cluster_section},
     {.name = "raft", .title = "Raft", .needs_cluster = true, .write = &write_raft_section},
     {.name = "gossip", .title = "Gossip", .needs_cluster = true, .write = &write_gossip_section},
     {.name = "consistency",
@@ -429,7 +430,7 @@ constexpr auto kSections = std::to_array<InfoSection>({
      .title = "Transactions",
      .needs_cluster = true,
      .write = &write_transactions_section},
-    {.name = "keyspace", .title = "Keyspace", .write = &write_keyspace},
+    {.name = "keyspace", .title = "Keyspace", .write_for_port = &write_keyspace},
 });
 
 bool is_asked_for(const InfoSection& section, std::span<const std::string_view> names) {
@@ -447,10 +448,11 @@ bool is_asked_for(const InfoSection& section, std::span<const std::string_view> 
 std::span<const InfoSection> info_sections() { return kSections; }
 
 bool asks_for_keyspace(std::span<const std::string_view> names) {
-  return is_asked_for(*std::ranges::find(kSections, &write_keyspace, &InfoSection::write), names);
+  return is_asked_for(*std::ranges::find(kSections, &write_keyspace, &InfoSection::write_for_port),
+                      names);
 }
 
-std::string info_text(Modules& node, std::span<const std::string_view> names) {
+std::string info_text(Modules& node, ClientPort port, std::span<const std::string_view> names) {
   std::string text;
   InfoWriter out(text);
   for (const InfoSection& section : info_sections()) {
@@ -458,7 +460,11 @@ std::string info_text(Modules& node, std::span<const std::string_view> names) {
     if (section.needs_cluster && node.runtime.cluster() == nullptr) continue;
     if (!text.empty()) text += "\r\n";
     out.title(section.title);
-    section.write(node, out);
+    if (section.write != nullptr) {
+      section.write(node, out);
+    } else {
+      section.write_for_port(node, port, out);
+    }
   }
   return text;
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/runtime/caller.h"
 #include "server/stats/info_writer.h"
 
 namespace quoris::server {
@@ -21,6 +22,8 @@ struct InfoSection {
   bool by_default = true;      // part of INFO without arguments
   bool needs_cluster = false;  // a node that runs alone has no such section
   void (*write)(Modules& node, InfoWriter& out) = nullptr;
+  // Replaces `write` in a section that depends on the client's port.
+  void (*write_for_port)(Modules& node, ClientPort port, InfoWriter& out) = nullptr;
 };
 
 // In the order in which INFO shows them.
@@ -29,6 +32,7 @@ struct InfoSection {
 [[nodiscard]] bool asks_for_keyspace(std::span<const std::string_view> names);
 
 // What INFO with these section names answers, whatever their case and order.
-[[nodiscard]] std::string info_text(Modules& node, std::span<const std::string_view> names);
+[[nodiscard]] std::string info_text(Modules& node, ClientPort port,
+                                    std::span<const std::string_view> names);
 
 }  // namespace quoris::server

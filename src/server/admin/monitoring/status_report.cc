@@ -157,6 +157,7 @@ void write_member(const Look& look, size_t index, const topology::Holding& holdi
   optional_number(out, "maxmemory", load(&member::NodeLoad::maxmemory));
   optional_number(out, "ops_per_s", load(&member::NodeLoad::ops_per_s));
   optional_number(out, "clock_offset_us", details.clock_offset_us);
+  optional_text(out, "slots_address", slots_address(look.map(), member));
   const std::string_view effect = look.effects[index];
   optional_text(out, "if_it_fails", effect == kNothingStops ? std::string_view() : effect);
   out.end_object();

@@ -480,7 +480,7 @@ constexpr auto kClusterRows = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(1)",
-     .summary = "From now on the connection is served at any node, also with cluster-client-mode "
+     .summary = "From now on the connection is served at any node, also in client mode "
                 "slots.",
      .node_handler = &handle_asking},
     {.name = "READONLY",
@@ -490,7 +490,7 @@ constexpr auto kClusterRows = std::to_array<CommandSpec>({
      .group = CommandGroup::cluster,
      .since = "3.0.0",
      .complexity = "O(1)",
-     .summary = "Marks a cluster client's connection to a replica. Only PUBSUB depends on it.",
+     .summary = "Lets a cluster client read from this node's replicas, without a redirect.",
      .node_handler = &handle_cluster_mode},
     {.name = "READWRITE",
      .arity = 1,

@@ -34,7 +34,7 @@ bool refuse_discovery(NodeContext& context) {
 }
 
 void reply_with_living_master(NodeContext& context, ViewReply write) {
-  const ClusterView view = cluster_view_for(context.node(), context.session().stream());
+  const ClusterView view = cluster_view_for(context.node(), context.session());
   SharedData* const shared = context.node().shared_data;
   if (shared != nullptr && context.may_block() &&
       context.node().cluster_admin->master_queries().should_delay(view)) {
@@ -62,7 +62,7 @@ void MasterQueries::delay(NodeContext& context, ViewReply write) {
       session, 0,
       [this, &session, write = std::move(write)](resp::ReplyWriter& reply, UnblockReason) {
         delayed_.erase(session.id());
-        write(reply, cluster_view_for(node_, session.stream()));
+        write(reply, cluster_view_for(node_, session));
       });
   session.blocked().is_for_work = true;
 }

@@ -27,7 +27,7 @@ namespace {
 std::optional<ClusterView> members_view(NodeContext& context) {
   const member::Member* cluster = context.node().runtime.cluster();
   if (cluster == nullptr || !cluster->is_member()) return std::nullopt;
-  return cluster_view_for(context.node(), context.session().stream());
+  return cluster_view_for(context.node(), context.session());
 }
 
 // Like members_view(), but also returns nullopt if argument 2 is not one of the master names.
@@ -67,7 +67,7 @@ NodeNumber next_master(const member::Member& cluster, NodeNumber master) {
 }  // namespace
 
 bool refuse_sentinel_as_standalone(NodeContext& context) {
-  if (context.node().runtime.reports_cluster_mode()) return false;
+  if (context.node().runtime.reports_cluster_mode(context.session().port)) return false;
   context.reply().error(unknown_command_error(context.arguments()));
   return true;
 }

@@ -129,7 +129,7 @@ const script::Script* Scripts::find(command::DataContext& context,
 std::string Scripts::refusal(uint32_t flags, bool is_readonly, DbIndex db) {
   const auto has = [flags](uint32_t flag) { return (flags & flag) != 0; };
   if (!has(script::has_flags)) return {};
-  if (has(script::no_cluster) && runtime_.reports_cluster_mode()) {
+  if (has(script::no_cluster) && runtime_.reports_cluster_mode(ClientPort::usual)) {
     return std::string(errors::kScriptNotInCluster);
   }
   if (has(script::no_writes)) return {};

@@ -1,0 +1,35 @@
+// Slots ports: the ports on which a member behaves like a node of Redis Cluster.
+//
+// Each member announces its ports in one setting of the map, which older releases store and ignore.
+// A member is primary of some partitions and replica of others, but client libraries give each
+// address one role. So it appears as a master at one port, and as a replica at another. Pure.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "cluster/topology/cluster_map.h"
+#include "cluster/topology/map_change.h"
+
+namespace quoris::topology {
+
+// 0 means that the member has no such port.
+struct SlotsPorts {
+  uint16_t master = 0;
+  uint16_t tls_master = 0;
+  uint16_t replica = 0;
+  uint16_t tls_replica = 0;
+
+  bool operator==(const SlotsPorts&) const = default;
+};
+
+// Returns no ports for a member that has been downgraded, and so can't withdraw its announcement.
+[[nodiscard]] SlotsPorts slots_ports_of(const ClusterMap& map, const Member& member);
+
+// Returns the change that announces the ports, or that withdraws them if all are 0.
+[[nodiscard]] SetSetting announce_slots_ports(NodeNumber member, const SlotsPorts& ports);
+
+// Returns the changes that remove the ports of former members.
+[[nodiscard]] std::vector<MapChange> forget_slots_ports(const ClusterMap& map);
+
+}  // namespace quoris::topology

@@ -1,0 +1,61 @@
+#include "program/slots_listener.h"
+
+#include <utility>
+
+namespace quoris::program {
+
+using server::ClientPort;
+using server::SettingValues;
+
+Status check_slots_ports(const SettingValues& values) {
+  if (values.slots_replica_port != 0 && values.slots_port == 0) {
+    return Error{Errc::invalid_argument, "slots-replica-port needs slots-port: set both"};
+  }
+  if (values.tls_slots_replica_port != 0 && values.tls_slots_port == 0) {
+    return Error{Errc::invalid_argument, "tls-slots-replica-port needs tls-slots-port: set both"};
+  }
+  return ok();
+}
+
+topology::SlotsPorts announced_slots_ports(const SettingValues& values) {
+  const auto announced = [](int64_t port, int64_t mapped) {
+    return static_cast<uint16_t>(port != 0 && mapped != 0 ? mapped : port);
+  };
+  return {
+      .master = announced(values.slots_port, values.cluster_announce_slots_port),
+      .tls_master = announced(values.tls_slots_port, values.cluster_announce_tls_slots_port),
+      .replica = announced(values.slots_replica_port, values.cluster_announce_slots_replica_port),
+      .tls_replica =
+          announced(values.tls_slots_replica_port, values.cluster_announce_tls_slots_replica_port)};
+}
+
+std::vector<SlotsListener::Kind> SlotsListener::configured(const SettingValues& values) {
+  std::vector<Kind> kinds = {
+      {.role = ClientPort::slots, .is_tls = false, .number = values.slots_port},
+      {.role = ClientPort::slots, .is_tls = true, .number = values.tls_slots_port},
+      {.role = ClientPort::slots_replica, .is_tls = false, .number = values.slots_replica_port},
+      {.role = ClientPort::slots_replica, .is_tls = true, .number = values.tls_slots_replica_port}};
+  std::erase_if(kinds, [](const Kind& kind) { return kind.number == 0; });
+  return kinds;
+}
+
+SlotsListener::SlotsListener(const Context& context, const Kind& kind,
+                             const tls::ServerTerms& terms)
+    : clients_(context.clients),
+      kind_(kind),
+      tls_acceptor_(context.encryption.around(context.timers), context.encryption.context(), terms,
+                    *this),
+      port_(kind.is_tls ? net::Listener::Context{.loop = context.loop,
+                                                 .acceptor = tls_acceptor_,
+                                                 .log = context.log,
+                                                 .accepts_per_turn = kTlsAcceptsPerTurn}
+                        : net::Listener::Context{
+                              .loop = context.loop, .acceptor = *this, .log = context.log}) {}
+
+StreamHandler* SlotsListener::accept(std::unique_ptr<Stream> stream) {
+  return clients_.accept_at(kind_.role, std::move(stream));
+}
+
+void SlotsListener::on_unserved() { clients_.on_unserved(); }
+
+}  // namespace quoris::program
