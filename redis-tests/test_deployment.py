@@ -14,12 +14,13 @@ import unittest
 
 import kubernetes_example
 from cluster import DOWN_S, JOIN_S, ClusterTest, Node
-from harness import QUORIS, ROOT, clean_environment, quoris_is_oracle
+from harness import PEERS, QUORIS, ROOT, clean_environment, quoris_is_oracle
 from ports import free_port
 from test_cluster_bootstrap import FORM_S
 
 COMPOSE_FILE = os.path.join(ROOT, "docs/compose.yaml")
 SECRET = kubernetes_example.SECRET
+HOSTS = "127.77.0."  # replaces 10.0.0. in the recipe, whose ports stay as they are
 
 
 def read_install_page():
@@ -130,26 +131,66 @@ class Examples(ClusterTest):
         cluster.wait(lambda: founder.ask("GET", "key") == "value", "an empty volume rejoins",
                      DOWN_S + JOIN_S)
 
-    def test_several_nodes_per_host(self):
-        """Runs the recipe up to systemctl, and then the command of the unit `quoris@`."""
-        recipe = re.search(r"^### Several nodes per host$.*?^```text\n(.*?)^chown",
+    def run_recipe(self, host):
+        """Runs the recipe as host 1, 2 or 3. Returns a node for each instance that it enables."""
+        recipe = re.search(r"^### Several nodes per host$.*?^```text\n(.*?)^```",
                            read_install_page(), re.MULTILINE | re.DOTALL)[1]
-        folder = self.temporary_folder()
-        nodes = [Container(f"node{n}", ["quoris", f"{folder}/node{n}.conf"]) for n in range(1, 5)]
-        for path in ("/etc/quoris", "/var/lib/quoris"):
-            recipe = recipe.replace(path, folder)
-        seeds = " ".join(node.cluster_address for node in nodes[:3])
-        recipe = re.sub(r"^seed .*", f"seed {seeds}", recipe, flags=re.MULTILINE)
-        recipe = re.sub(r"^bootstrap-expect .*", "bootstrap-expect 4", recipe, flags=re.MULTILINE)
-        subprocess.run(["bash", "-ec", recipe.replace("10.0.0.1", "127.0.0.1")], check=True)
-        for node in nodes:
+        unit = subprocess.check_output(["sed", "-f", "instance.sed", "quoris.service"], text=True,
+                                       cwd=os.path.join(ROOT, "scripts/package.d"))
+        root = self.temporary_folder()
+        os.makedirs(f"{root}/etc/quoris")
+
+        def relocate(text):
+            text = re.sub(r"/etc/quoris|/var/lib/quoris", rf"{root}\g<0>", text)
+            return text.replace("10.0.0.", HOSTS).replace("/usr/bin/quoris", QUORIS)
+
+        recipe = re.sub(r"^(bind|announce-host) 10.0.0.1", rf"\1 10.0.0.{host}", recipe,
+                        flags=re.MULTILINE)
+        stand_ins = (f'hostname() {{ echo host{host}; }}; chown() {{ ls "${{@:2}}" >&2; }}; '
+                     'systemctl() { echo "$@"; }\n')
+        calls = subprocess.run(["bash", "-ec", stand_ins + relocate(recipe)], check=True,
+                               capture_output=True, text=True).stdout
+        nodes = []
+        for name in re.findall(r"quoris@(\w+)", re.search(r"^enable --now .*", calls, re.M)[0]):
+            fields = dict(re.findall(r"^(\w+)=(.*)", relocate(unit.replace("%i", name)), re.M))
+            os.makedirs(f"{root}/var/lib/{fields['StateDirectory']}")
+            command = ["env", "-C", fields["WorkingDirectory"], *fields["ExecStart"].split()]
+            node = Container(f"host{host}-{name.removeprefix('node')}", command)
+            with open(f"{root}/etc/quoris/{name}.conf", encoding="utf-8") as file:
+                settings = dict(line.split(maxsplit=1) for line in file)
+            node.host, node.port = f"{HOSTS}{host}", int(settings["port"])
+            node.slots_port = int(settings["slots-port"])
             node.login = ("default", re.search(r"^requirepass (.*)", recipe, re.MULTILINE)[1])
-            node.command += ["--port", str(node.port), "--cluster-port", str(node.cluster_port)]
-        self.start(nodes).wait_settled()
-        self.assertEqual([node.ask("GET", "key") for node in nodes], ["value"] * 4)
+            nodes.append(node)
+        return nodes
+
+    def test_several_nodes_per_host(self):
+        hosts = [self.run_recipe(host) for host in (1, 2, 3)]
+        nodes = [node for host in hosts for node in host]
+        cluster = self.start(nodes)
+        cluster.wait_settled(FORM_S)
+        self.assertEqual([node.ask("GET", "key") for node in nodes], ["value"] * 12)
         memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-        limits = [int(node.info("memory")["maxmemory"]) for node in nodes]
+        limits = [int(node.info("memory")["maxmemory"]) for node in hosts[0]]
         self.assertTrue(all(limits) and sum(limits) <= 0.75 * memory, limits)
+        cluster.wait(lambda: nodes[0].ask("CLUSTER", "PLAN")["survives-host-loss"] == "yes",
+                     "replicas and voters are spread over the hosts", FORM_S)
+
+        check = re.search(r"`(redis-cli --cluster check \S+)`", read_install_page())[1].split()
+        check = [os.path.join(PEERS, check[0]), *check[1:-1], check[-1].replace("10.0.0.", HOSTS)]
+        report = subprocess.check_output(
+            check, text=True, env={**os.environ, "REDISCLI_AUTH": nodes[0].login[1]})
+        self.assertIn("1 keys in 12 masters", report)
+        for node in nodes:
+            self.assertIn(f"{node.host}:{node.slots_port}", report)
+
+        keys = [f"key:{number}" for number in range(100)]
+        for key in keys:
+            nodes[0].call("SET", key, key)
+        for node in hosts[0]:
+            node.kill()
+        cluster.wait(lambda: nodes[-1].ask("MGET", *keys) == keys, "the loss of a host is survived",
+                     DOWN_S + JOIN_S)
 
 
 del ClusterTest

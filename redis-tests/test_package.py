@@ -93,14 +93,6 @@ class TestContents(unittest.TestCase):
     def test_lintian_finds_nothing(self):
         run("lintian", "--fail-on", "error,warning", package())
 
-    def test_the_second_instance_of_the_manual_has_its_own_port_and_directory(self):
-        manual = (self.documents / "docs/install.md").read_text(encoding="utf-8")
-        steps = re.search(r"```text\n([^`]*)systemctl enable --now quoris@node2", manual)[1]
-        run("sh", "-ec", steps.replace("/etc/", f"{self.tree}/etc/"))
-        settings = (self.tree / "etc/quoris/node2.conf").read_text(encoding="utf-8")
-        self.assertEqual(re.findall(r"^(?:port|data-dir) (.*)", settings, re.MULTILINE),
-                         ["6380", "/var/lib/quoris/node2"])
-
 
 class PackageTest(unittest.TestCase):
     """Each class has a machine with the package installed."""

@@ -233,6 +233,12 @@ class Settings(unittest.TestCase):
             path = self.file("threads.conf", f"io-threads {threads}")
             status, output = self.run_to_end("check-config", path)
             self.assertEqual((status, "Several nodes per host" in output), (0, threads > 1), output)
+        server = start_quoris("--io-threads", "4")
+        self.addCleanup(server.stop)
+        self.assertIn("Several nodes per host", server.output())
+        with server.client() as client:
+            self.assertRegex(client.raw("CONFIG", "SET", "io-threads", "4"),
+                             b"^-ERR .*can't set immutable config: .*Several nodes per host")
 
     def test_debians_redis_conf_starts_in_the_foreground(self):
         path = os.path.join(PEERS, "../root/etc/redis/redis.conf")

@@ -207,6 +207,9 @@ constexpr Instead kInstead[] = {
     {"cluster-announce-hostname", "see announce-host"},
     {"cluster-announce-ip", "see announce-host"},
     {"cluster-enabled", kJoin},
+    {"io-threads",
+     "a node runs its commands on one thread. To use more cores, run several nodes on this "
+     "machine; see \"Several nodes per host\" in docs/install.md"},
 };
 static_assert(std::ranges::all_of(kInstead, [](const Instead& each) {
   return std::ranges::binary_search(kRedisOnly, each.name);

@@ -62,11 +62,19 @@ bool is_said_anew(const Assignment& assignment, std::span<const Assignment> all)
 // Where Redis hands a client's bytes on as a text of C, which ends at the first zero byte.
 std::string_view up_to_zero_byte(std::string_view text) { return text.substr(0, text.find('\0')); }
 
+bool asks_for_threads(std::string_view name, std::string_view value) {
+  return equals_ignoring_case(name, "io-threads") && parse_int64(value).value_or(0) > 1;
+}
+
 // Whether CONFIG SET takes a setting that only Redis has: it does if `value` changes nothing here.
 Status check_without_effect(std::string_view name, std::string_view value) {
   const std::string word(value);
   const ConfigSet answer =
       is_redis_only_setting(name) ? config_set_in_redis(name) : ConfigSet::does_not_know;
+  if (asks_for_threads(name, value)) {
+    return config_set_failed(
+        name, fmt::format("can't set immutable config: {}", instead_of_redis_setting(name)));
+  }
   if (answer == ConfigSet::refuses_fixed)
     return config_set_failed(name, "can't set immutable config");
   if (answer == ConfigSet::refuses_protected)
@@ -167,14 +175,12 @@ Status Settings::apply_all(std::span<const Assignment> assignments) {
     warnings_.push_back(fmt::format("settings of Redis that change nothing here: {}",
                                     fmt::join(without_effect, ", ")));
   }
-  const auto asks_for_threads = [](const Assignment& each) {
-    return equals_ignoring_case(each.name, "io-threads") && each.words.size() == 1 &&
-           parse_int64(each.words.front()).value_or(0) > 1;
+  const auto is_about_threads = [](const Assignment& each) {
+    return each.words.size() == 1 && asks_for_threads(each.name, each.words.front());
   };
-  if (std::ranges::any_of(assignments, asks_for_threads)) {
-    warnings_.emplace_back(
-        "io-threads is ignored: a node runs its commands on one thread. To use more cores, run "
-        "several nodes on this machine; see \"Several nodes per host\" in docs/install.md");
+  if (std::ranges::any_of(assignments, is_about_threads)) {
+    warnings_.push_back(
+        fmt::format("io-threads is ignored: {}", instead_of_redis_setting("io-threads")));
   }
   if (refused == 0) return ok();
   if (refused > kComplaintsMax) {

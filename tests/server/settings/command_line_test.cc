@@ -240,8 +240,10 @@ TEST_CASE("environment: an unknown name is a warning", "[command_line]") {
   CHECK(environment({"QUORIS_PROT=1"}) ==
         Words{"QUORIS_PROT in the environment: there is no such setting; did you mean "
               "QUORIS_PORT?"});
-  CHECK(environment({"QUORIS_IO_THREADS=4"}) ==
-        Words{"QUORIS_IO_THREADS in the environment: Redis has this setting, Quoris doesn't"});
+  CHECK(
+      environment({"QUORIS_IO_THREADS_DO_READS=yes"}) ==
+      Words{
+          "QUORIS_IO_THREADS_DO_READS in the environment: Redis has this setting, Quoris doesn't"});
   CHECK(environment({"QUORIS_port=1"}).at(0).find("QUORIS_port in the environment") == 0);
   CHECK(environment({"QUORIS_=1"}).at(0).find("QUORIS_ in the environment") == 0);
   CHECK(environment({"QUORIS_FROBNICATE"}).at(0).find("there is no such setting") !=

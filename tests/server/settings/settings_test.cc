@@ -315,8 +315,8 @@ TEST_CASE("settings at the start: messages say where, what and what would be rig
         std::string::npos);
   CHECK(apply(settings, "client-output-buffer-limit", {"normal", "0", "0"})
             .find("buffer limit configuration; allowed: class, hard limit") != std::string::npos);
-  CHECK(apply(settings, "io-threads", {"4"}) ==
-        "--io-threads: Redis has this setting, Quoris doesn't");
+  CHECK(apply(settings, "io-threads", {"4"})
+            .starts_with("--io-threads: Redis has this setting, Quoris doesn't: a node runs"));
   CHECK(apply(settings, "requirepass", {"two", "words"}).find("words:") == std::string::npos);
   CHECK(nearest_setting("maxmemmory") == "maxmemory");
   CHECK(nearest_setting("xyzzy-frobnicate").empty());
@@ -476,7 +476,8 @@ TEST_CASE("CONFIG SET takes settings of Redis that change nothing here, CONFIG G
   CHECK(change(settings, "shutdown-on-sigint", "default") == "OK");
   CHECK(change(settings, "shutdown-on-sigint", "nosave") ==
         "ERR Unknown option or number of arguments for CONFIG SET - 'shutdown-on-sigint'");
-  CHECK(reason("io-threads", "4") == "can't set immutable config");
+  CHECK(reason("io-threads", "1") == "can't set immutable config");
+  CHECK(reason("io-threads", "4").starts_with("can't set immutable config: a node runs"));
   CHECK(reason("dbfilename", "x") == "can't set protected config");
   // As from a file.
   Settings from_file{command_table()};
