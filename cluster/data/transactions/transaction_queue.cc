@@ -9,8 +9,16 @@ namespace quoris::data {
 
 namespace {
 
-// A larger batch shares its round trips among more requests, but holds its locks for longer.
-constexpr size_t kBatchRequestsMax = 256;
+// A larger batch shares its round trips and records among more requests, but holds its locks for
+// longer. A batch exceeds the usual size only up to twice the size of the last one, so requests
+// that are too slow for one run lock no keys in vain. Its locks must then also stay well below the
+// lowest `transaction-size-limit`.
+constexpr size_t kBatchRequests = 256;
+constexpr size_t kLargeBatchRequests = 1024;
+constexpr size_t kLargeBatchWeight = size_t{512} << 10;
+
+// More requests of a connection per round need fewer writes to sockets, but make a round longer.
+constexpr size_t kRequestsPerTurn = 8;
 
 bool has_earlier_round(const Transaction& one, const Transaction& other) {
   return one.round < other.round;
@@ -20,10 +28,14 @@ bool has_earlier_round(const Transaction& one, const Transaction& other) {
 
 void TransactionQueue::add(Transaction&& transaction) {
   bytes_ += transaction.request.content.size();
-  uint64_t& last_round = last_rounds_[transaction.connection()];
-  last_round = std::max(last_round, round_) + 1;
+  Turn& turn = turns_[transaction.connection()];
+  if (turn.round <= round_ ||
+      turn.requests >= QUORIS_LIMIT("overload: tiny batches", kRequestsPerTurn, 1)) {
+    turn = {.round = std::max(turn.round, round_) + 1};
+  }
+  ++turn.requests;
   if (!QUORIS_PLANTED("overload: transactions run in the order of arrival")) {
-    transaction.round = last_round;
+    transaction.round = turn.round;
   }
   arrivals_.push_back(std::move(transaction));
 }
@@ -35,8 +47,9 @@ void TransactionQueue::merge_arrivals() {
 
 void TransactionQueue::note_served(const Transactions& batch) {
   for (const Transaction& one : batch) round_ = std::max(round_, one.round);
-  std::erase_if(last_rounds_,
-                [this](const auto& one) { return one.second <= round_ || size() == 0; });
+  last_batch_size_ = batch.size();
+  std::erase_if(turns_,
+                [this](const auto& one) { return one.second.round <= round_ || size() == 0; });
 }
 
 void TransactionQueue::put_back(Transactions& transactions) {
@@ -53,9 +66,16 @@ void TransactionQueue::put_back(Transactions& transactions) {
   waiting_.swap(transactions);
 }
 
-bool TransactionQueue::has_room_in(const Transactions& batch) {
-  const size_t size_max = QUORIS_LIMIT("overload: tiny batches", kBatchRequestsMax, 8);
-  return batch.empty() || (batch.size() < size_max && !batch.front().runs_alone);
+size_t TransactionQueue::weight_of(const Transaction& transaction) {
+  return transaction.request.content.size() + transaction.needs.keys.size() * sizeof(LockSet::Key);
+}
+
+bool TransactionQueue::has_room_in(const Transactions& batch, size_t weight) const {
+  if (batch.empty()) return true;
+  const size_t large = weight < kLargeBatchWeight ? 2 * last_batch_size_ : 0;
+  const size_t size_max = std::clamp(large, kBatchRequests, kLargeBatchRequests);
+  return batch.size() < QUORIS_LIMIT("overload: tiny batches", size_max, 8) &&
+         !batch.front().runs_alone;
 }
 
 bool TransactionQueue::fits(const Transaction& transaction, const Transactions& batch) {

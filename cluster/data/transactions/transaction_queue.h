@@ -1,7 +1,7 @@
 // TransactionQueue: the requests that wait at the sequencer, and the choice of the next batch.
 //
-// Connections take turns: the queue is sorted by round, and a connection has one request in each.
-// So a new connection's request waits for about two rounds, however deep the other pipelines are.
+// Connections take turns: the queue is sorted by round, and a connection has a few requests in each,
+// whose replies can share a write to its socket. So a new connection's request waits for about two rounds, however deep the other pipelines are.
 //
 // Invariant: the requests of one connection leave the queue in the order of their arrival.
 #pragma once
@@ -81,7 +81,9 @@ class TransactionQueue {
   void fill(Transactions& batch, const Choose& choose) {
     std::set<std::pair<NodeNumber, uint64_t>> held;
     merge_arrivals();
-    for (auto next = waiting_.begin(); next != waiting_.end() && has_room_in(batch);) {
+    size_t weight = 0;
+    for (const Transaction& one : batch) weight += weight_of(one);
+    for (auto next = waiting_.begin(); next != waiting_.end() && has_room_in(batch, weight);) {
       const auto one = next++;
       const bool may_join = !held.contains(one->connection()) && fits(*one, batch);
       const Choice choice = may_join ? choose(*one) : Choice::wait;
@@ -91,12 +93,13 @@ class TransactionQueue {
       }
       bytes_ -= one->request.content.size();
       if (choice == Choice::run) {
+        weight += weight_of(*one);
         batch.splice(batch.end(), waiting_, one);
       } else {
         waiting_.erase(one);
       }
     }
-    if (waiting_.empty() && batch.empty()) last_rounds_.clear();
+    if (waiting_.empty() && batch.empty()) turns_.clear();
   }
 
   // Removes the requests that match, and returns their number.
@@ -119,7 +122,15 @@ class TransactionQueue {
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
-  [[nodiscard]] static bool has_room_in(const Transactions& batch);
+  // The round of a connection's last request, and the number of its requests in that round.
+  struct Turn {
+    uint64_t round = 0;
+    size_t requests = 0;
+  };
+
+  // Returns about the memory that the request's locks take.
+  [[nodiscard]] static size_t weight_of(const Transaction& transaction);
+  [[nodiscard]] bool has_room_in(const Transactions& batch, size_t weight) const;
   [[nodiscard]] static bool fits(const Transaction& transaction, const Transactions& batch);
   [[nodiscard]] static bool keeps_order();
   void merge_arrivals();
@@ -127,8 +138,8 @@ class TransactionQueue {
   Transactions waiting_;
   Transactions arrivals_;  // not yet sorted into `waiting_`
   uint64_t round_ = 0;     // the latest round of which a request was served
-  // The round of each connection's last request, if that is later.
-  std::map<std::pair<NodeNumber, uint64_t>, uint64_t> last_rounds_;
+  std::map<std::pair<NodeNumber, uint64_t>, Turn> turns_;  // those in later rounds
+  size_t last_batch_size_ = 0;
   size_t bytes_ = 0;
 };
 

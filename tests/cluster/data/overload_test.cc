@@ -74,14 +74,36 @@ TEST_CASE("overload: a refusal holds back only its connection's later requests",
 TEST_CASE("overload: connections take turns at the sequencer", "[data]") {
   using Ids = std::vector<uint64_t>;
   TransactionQueue queue;
-  add_transactions(queue, {11, 12, 13, 14, 15, 21, 22});
-  CHECK(commit_transactions(queue, 3) == Ids{11, 21, 12});
-  add_transactions(queue, {16, 31, 32});
-  CHECK(commit_transactions(queue, 3) == Ids{22, 13, 31});
-  // New connections don't starve the pipelines either.
-  add_transactions(queue, {41, 51});
-  CHECK(commit_transactions(queue, 6) == Ids{14, 32, 41, 51, 15, 16});
+  add_transactions(queue, {10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 21, 22});
+  CHECK(commit_transactions(queue, 9) == Ids{10, 11, 12, 13, 14, 15, 16, 17, 21});
+  // New connections join the next round, so they don't starve the pipelines either.
+  add_transactions(queue, {31, 23});
+  CHECK(commit_transactions(queue, 5) == Ids{22, 18, 19, 31, 23});
   CHECK(queue.size() == 0);
+}
+
+TEST_CASE("overload: batches grow while their requests are quick and small", "[data]") {
+  TransactionQueue queue;
+  const auto size_of_batch = [&queue](size_t request_bytes, size_t committed_max) {
+    for (uint64_t id = 0; id < 2'000; ++id) {
+      Transaction one{.from = kOverloader, .request = pipelined_request(id, id)};
+      one.request.content.resize(request_bytes);
+      queue.add(std::move(one));
+    }
+    Transactions batch;
+    queue.fill(batch, [](Transaction&) { return TransactionQueue::Choice::run; });
+    const size_t size = batch.size();
+    batch.resize(std::min(size, committed_max));
+    queue.note_served(batch);
+    queue.drop_if([](const Transaction&) { return true; });
+    return size;
+  };
+  CHECK(size_of_batch(10, 2'000) == 256);
+  CHECK(size_of_batch(10, 2'000) == 512);
+  CHECK(size_of_batch(10, 2'000) == 1'024);
+  CHECK(size_of_batch(1'024, 2'000) == 512);
+  CHECK(size_of_batch(10, 100) == 1'024);
+  CHECK(size_of_batch(10, 100) == 256);
 }
 
 }  // namespace quoris::data
