@@ -80,6 +80,12 @@ void skip_bodies(const char*& at, size_t count) {
   for (; count > 0; --count) at += packed::decode_body(at).size;
 }
 
+// Returns the end of an entry whose fields begin at `at`.
+const char* end_of(const char* at, const StreamEntry& entry) {
+  skip_bodies(at, entry.has_names_of_block() ? entry.fields : 2 * entry.fields);
+  return at;
+}
+
 bool equal(const StringView& a, const StringView& b) {
   return a.is_integer == b.is_integer &&
          (a.is_integer ? a.integer == b.integer : a.bytes == b.bytes);
@@ -211,9 +217,7 @@ void StreamBlock::drop_first(size_t count) {
   StreamEntry entry;
   for (size_t i = 0; i < count; ++i) reader.next(entry);
   if (count == 0) return;
-  const char* end = entry.values_;
-  skip_bodies(end, entry.names_ != nullptr ? entry.fields : 2 * entry.fields);
-  begin_ = static_cast<uint32_t>(end - bytes_);
+  begin_ = static_cast<uint32_t>(end_of(entry.values_, entry) - bytes_);
   before_ = entry.id;
   count_ -= static_cast<uint32_t>(count);
   gone_ += static_cast<uint32_t>(count);
@@ -229,13 +233,22 @@ void StreamBlock::erase(StreamId id) {
 void StreamBlock::retract(StreamId id) {
   Reader reader(*this);
   StreamEntry entry;
-  while (reader.next(entry) && entry.id != id) continue;
+  StreamEntry previous;
+  while (reader.next(entry) && entry.id != id) previous = entry;
   std::vector<StringView> fields;
   collect_fields(entry, fields);
   const size_t bytes = listpack_entry(id, base_, fields, entry.has_names_of_block());
   const size_t left = listpack_bytes_ - std::min<size_t>(bytes, listpack_bytes_);
-  erase(id);
-  --gone_;
+  if (id == last_) {
+    QUORIS_ASSERT(count_ > 1);
+    size_ = static_cast<uint32_t>(end_of(previous.values_, previous) - bytes_);
+    last_ = previous.id;
+    --count_;
+    if (capacity_ / 2 > size_) shrink();
+  } else {
+    erase(id);
+    --gone_;
+  }
   listpack_bytes_ = static_cast<uint32_t>(left);
 }
 

@@ -132,6 +132,23 @@ TEST_CASE("streams: entries that come behind the newest one fill blocks of the u
   CHECK(stream.blocks().size() <= 202 / kLimits.entries + 3);
 }
 
+TEST_CASE("streams: a retracted entry leaves no trace in its block", "[store]") {
+  const std::string large(100'000, 'x');
+  const std::vector<StringView> small_fields = {{.bytes = "name"}, {.bytes = "small"}};
+  const std::vector<StringView> large_fields = {{.bytes = "other"}, {.bytes = large}};
+  StreamBlock block({.ms = 1}, small_fields);
+  block.append({.ms = 2, .seq = 7}, small_fields);
+  block.append({.ms = 900}, large_fields);
+  block.retract({.ms = 900});
+  CHECK(block.written() == 2);
+  CHECK(block.memory() < 1'000);
+  block.append({.ms = 2, .seq = 8}, small_fields);
+  std::vector<StreamId> ids;
+  StreamBlock::Reader reader(block);
+  for (StreamEntry entry; reader.next(entry);) ids.push_back(entry.id);
+  CHECK(ids == std::vector<StreamId>{{.ms = 1}, {.ms = 2, .seq = 7}, {.ms = 2, .seq = 8}});
+}
+
 TEST_CASE("streams: a trim is planned by whole blocks where it may be approximate", "[store]") {
   StreamValue stream;
   for (uint64_t i = 1; i <= 20; ++i) put(stream, {.ms = i}, {"f", "v"});
