@@ -4,21 +4,27 @@ Run by `scripts/bench transactions`; not a test. The setups of a row run at the 
 the load in turn. A figure is the median over the rounds, and a ratio is the median of the rounds'
 ratios. CPU is the sum over all nodes. Servers and load share the processors.
 
-Parts, on three nodes except for the last one:
+Parts, on three nodes unless stated otherwise:
   rates    50 clients, spread over the nodes: MULTI of two random keys, transfers between hot keys
   bullmq   jobs per second at a concurrency of 50, through a node that is not the sequencer
   latency  one client: MULTI of two random keys, beside a forwarded SET
   single   SET and GET while no transaction runs; --beside compares them with another binary
   mixed    the p99 of SET while transactions run on other keys
   queues   five nodes: a queue that the sequencer has no replica of, with few and with many jobs
+  workers  the time from LPUSH to the reply of BRPOP, beside idle workers; also on one node
 """
 
 import argparse
 import collections
+import contextlib
 import functools
 import hashlib
 import itertools
 import os
+import resource
+import selectors
+import socket
+import statistics
 import subprocess
 import sys
 import time
@@ -27,7 +33,7 @@ import unittest
 from load import cpu_ns, in_tens, pipelined, row
 from cost import (Series, add_beside_option, choices_of, in_turn, main, positive, print_head,
                   start_cluster)
-from harness import QUORIS
+from harness import QUORIS, Server
 from replicated import CONNECTIONS, Rounds
 import node_packages
 
@@ -35,6 +41,9 @@ HOT_KEYS = 10
 SHORT_QUEUE = 1000
 STEADY_SETS = 2000  # per second, while their p99 is measured
 STEADY_TRANSACTIONS = 1000  # per second
+WORKER_SHAPES = ((60, 5), (4000, 5), (60, 250), (4000, 250))  # workers, queues
+WORKER_TIMEOUT_S = 2
+JOBS_PER_SECOND = 50
 
 # `replies`: the lines of one round's replies. Connections take the `texts` in turn.
 Load = collections.namedtuple("Load", "replies texts")
@@ -233,7 +242,58 @@ def queues(stack, options):
                 *series.ratio_cells(setups[SHORT_QUEUE]))
 
 
-PARTS = {part.__name__: part for part in (rates, bullmq, latency, single, mixed, queues)}
+def job_waits_ms(nodes, worker_count, queue_count, seconds):
+    """Workers repeat BRPOP on all queues. Each job carries the time at which it was pushed."""
+    names = [f"jobs:{number}" for number in range(queue_count)]
+    pop = lines(f"BRPOP {' '.join(names)} {WORKER_TIMEOUT_S}").encode()
+    waits = []
+    with contextlib.ExitStack() as stack:
+        idle = stack.enter_context(selectors.DefaultSelector())
+
+        def connect(node):
+            return stack.enter_context(socket.create_connection(("127.0.0.1", node.port)))
+
+        def serve_until(end):
+            while (left := end - time.monotonic()) > 0:
+                for worker, _ in idle.select(left):
+                    reply = worker.fileobj.recv(4096)
+                    if reply.startswith(b"*2"):
+                        waits.append((time.monotonic() - float(reply.split()[-1])) * 1000)
+                    worker.fileobj.sendall(pop)
+
+        begin = time.monotonic()
+        for number in range(worker_count):  # their timeouts are spread evenly
+            worker = connect(nodes[number % len(nodes)])
+            worker.sendall(pop)
+            idle.register(worker, selectors.EVENT_READ)
+            serve_until(begin + WORKER_TIMEOUT_S * number / worker_count)
+        producer = connect(nodes[0])
+        producer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        for job in range(seconds * JOBS_PER_SECOND):
+            queue = names[job * 7 % queue_count]
+            producer.sendall(lines(f"LPUSH {queue} {time.monotonic()}").encode())
+            serve_until(time.monotonic() + 1 / JOBS_PER_SECOND)
+    nodes[0].call("FLUSHALL")
+    return waits
+
+
+def workers(stack, options):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    print_head(f"{JOBS_PER_SECOND} jobs a second: a job's wait in ms, median and p90", "binary",
+               "workers", "queues", "one node", "three nodes")
+    for name, binary in options.binaries.items():
+        single_node = Server(binary)
+        stack.callback(single_node.stop)
+        cluster = start_cluster(stack, binary, 3)
+        cluster.wait_takes_transactions()
+        for shape in WORKER_SHAPES:
+            deciles = [statistics.quantiles(job_waits_ms(nodes, *shape, options.seconds), n=10)
+                       for nodes in ([single_node], cluster.nodes)]
+            row(name, *shape, *(f"{each[4]:.2f}, {each[8]:.2f}" for each in deciles))
+        stack.close()
+
+
+PARTS = {part.__name__: part for part in (rates, bullmq, latency, single, mixed, queues, workers)}
 
 
 def parse_options():
@@ -246,7 +306,7 @@ def parse_options():
     parser.add_argument("--jobs", type=positive(int), default=1_000_000,
                         help="in a long queue (%(default)s)")
     parser.add_argument("--quick", action="store_true",
-                        help="3 rounds of 1 s: all parts take less than two minutes")
+                        help="3 rounds of 1 s: all parts take less than three minutes")
     add_beside_option(parser)
     options = parser.parse_args()
     options.rounds = options.rounds or (3 if options.quick else 5)

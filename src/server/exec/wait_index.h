@@ -3,12 +3,15 @@
 // A ticket is a number above 0 that grows with each arrival. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "base/ids.h"
 #include "store/writer.h"
@@ -36,36 +39,104 @@ struct WaitKeyOrder {
   }
 };
 
-class WaitIndex {
+struct KeyWaiter {
+  uint64_t ticket = 0;
+  SessionId session{0};
+};
+
+// The waiters of one key, by ticket. Idle workers join and leave hundreds of queues with each
+// command, so this is an array, in which removed waiters leave gaps until half of it is unused.
+class WaitQueue {
  public:
-  using Queue = std::map<uint64_t, SessionId>;  // by ticket; never empty
-  using Queues = std::map<WaitKey, Queue, WaitKeyOrder>;
+  [[nodiscard]] bool empty() const { return size_ == 0; }
 
-  struct Waiter {
-    uint64_t ticket = 0;
-    SessionId session{0};
-  };
-
-  // Adding or removing the same ticket twice is harmless: a command may repeat a key.
-  void add(WaitKeyView key, Waiter waiter) {
-    queues_[{.db = key.db, .name = std::string(key.name), .type = key.type}].emplace(
-        waiter.ticket, waiter.session);
+  // Returns false if the queue has the ticket already.
+  bool add(KeyWaiter waiter) {
+    const size_t at = position_of(waiter.ticket);
+    if (at == slots_.size() || slots_[at].waiter.ticket != waiter.ticket) {
+      slots_.insert(slots_.begin() + static_cast<ptrdiff_t>(at), Slot{waiter});
+    } else if (slots_[at].is_gap) {
+      slots_[at] = {waiter};
+    } else {
+      return false;
+    }
+    ++size_;
+    return true;
   }
 
-  void remove(WaitKeyView key, uint64_t ticket) {
-    const auto queue = queues_.find(key);
-    if (queue == queues_.end()) return;
-    queue->second.erase(ticket);
+  // REQUIRES: the queue has the ticket.
+  void remove(uint64_t ticket) {
+    slots_[position_of(ticket)].is_gap = true;
+    --size_;
+    while (first_ < slots_.size() && slots_[first_].is_gap) ++first_;
+    if (slots_.size() <= 2 * size_) return;
+    std::erase_if(slots_, [](const Slot& slot) { return slot.is_gap; });
+    if (slots_.capacity() > kUnusedFactor * size_) slots_.shrink_to_fit();
+    first_ = 0;
+  }
+
+  // Returns the first waiter behind the ticket `after`.
+  [[nodiscard]] std::optional<KeyWaiter> next(uint64_t after) const {
+    for (size_t at = position_of(after + 1); at < slots_.size(); ++at) {
+      if (!slots_[at].is_gap) return slots_[at].waiter;
+    }
+    return std::nullopt;
+  }
+
+  // Calls `visit(session)` for each waiter. It must not change the queue.
+  template <class Visit>
+  void for_each(const Visit& visit) const {
+    for (const Slot& slot : std::span(slots_).subspan(first_)) {
+      if (!slot.is_gap) visit(slot.waiter.session);
+    }
+  }
+
+ private:
+  static constexpr size_t kUnusedFactor = 8;
+
+  struct Slot {
+    KeyWaiter waiter;
+    bool is_gap = false;
+  };
+
+  // Returns the first slot from `first_` on whose ticket is not lower. Most calls want an end.
+  [[nodiscard]] size_t position_of(uint64_t ticket) const {
+    if (slots_.empty() || slots_[first_].waiter.ticket >= ticket) return first_;
+    if (slots_.back().waiter.ticket < ticket) return slots_.size();
+    const auto is_lower = [ticket](const Slot& slot) { return slot.waiter.ticket < ticket; };
+    const std::span rest = std::span(slots_).subspan(first_);
+    return first_ +
+           static_cast<size_t>(std::ranges::partition_point(rest, is_lower) - rest.begin());
+  }
+
+  std::vector<Slot> slots_;
+  size_t first_ = 0;  // all slots before it are gaps
+  size_t size_ = 0;
+};
+
+class WaitIndex {
+ public:
+  using Queues = std::map<WaitKey, WaitQueue, WaitKeyOrder>;  // no queue is empty
+
+  // Returns the key's queue, which stays valid until the waiter is removed from it. Returns nothing
+  // if the waiter is in that queue already: a command may repeat a key.
+  [[nodiscard]] std::optional<Queues::iterator> add(WaitKeyView key, KeyWaiter waiter) {
+    auto queue = queues_.lower_bound(key);
+    if (queue == queues_.end() || WaitKeyOrder()(key, queue->first)) {
+      queue = queues_.try_emplace(queue, {key.db, std::string(key.name), key.type});
+    }
+    return queue->second.add(waiter) ? std::optional(queue) : std::nullopt;
+  }
+
+  void remove(Queues::iterator queue, uint64_t ticket) {
+    queue->second.remove(ticket);
     if (queue->second.empty()) queues_.erase(queue);
   }
 
   // Returns the first waiter behind the ticket `after`. The index may change between two calls.
-  [[nodiscard]] std::optional<Waiter> next(WaitKeyView key, uint64_t after = 0) const {
+  [[nodiscard]] std::optional<KeyWaiter> next(WaitKeyView key, uint64_t after = 0) const {
     const auto queue = queues_.find(key);
-    if (queue == queues_.end()) return std::nullopt;
-    const auto found = queue->second.upper_bound(after);
-    if (found == queue->second.end()) return std::nullopt;
-    return Waiter{.ticket = found->first, .session = found->second};
+    return queue == queues_.end() ? std::nullopt : queue->second.next(after);
   }
 
   // Calls `visit(key, queue)` for each type that is awaited at a key. It must not change the index.

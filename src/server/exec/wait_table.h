@@ -43,6 +43,7 @@ struct KeyWait {
   QueuedCommand request;
   std::vector<uint32_t> positions{};  // of the awaited keys among the arguments
   WaitAgain again{};
+  std::vector<WaitIndex::Queues::iterator> queues{};  // set by WaitTable
 
   [[nodiscard]] std::vector<std::string_view> arguments() const {
     std::vector<std::string_view> all;
@@ -73,10 +74,12 @@ class WaitTable {
   template <class Owner>
   void block(Owner& owner, Clients& clients, Session& session, Wait wait, int64_t timeout_ms) {
     const SessionId id = session.id();
+    wait.queues.reserve(wait.positions.size());
     wait.for_each_key([&](std::string_view key) {
-      index_.add({wait.db, key, wait.type}, {.ticket = wait.ticket, .session = id});
+      const auto queue = index_.add({wait.db, key, wait.type}, {wait.ticket, id});
+      if (queue) wait.queues.push_back(*queue);
     });
-    constexpr size_t kKeyBytes = sizeof(WaitIndex::Queues::value_type) + sizeof(WaitIndex::Waiter);
+    constexpr size_t kKeyBytes = sizeof(WaitIndex::Queues::value_type) + sizeof(KeyWaiter);
     const size_t bytes = sizeof(Wait) - sizeof(QueuedCommand) + wait.request.memory() +
                          wait.again.memory() + wait.positions.size() * kKeyBytes;
     waits_.emplace(id, std::move(wait));
@@ -87,9 +90,7 @@ class WaitTable {
 
   Wait take(SessionId id) {
     Wait wait = std::move(waits_.extract(id).mapped());
-    wait.for_each_key([&](std::string_view key) {
-      index_.remove({wait.db, key, wait.type}, wait.ticket);
-    });
+    for (const auto& queue : std::exchange(wait.queues, {})) index_.remove(queue, wait.ticket);
     return wait;
   }
 

@@ -107,7 +107,7 @@ void RemoteWaits::schedule_poll(bool claims_only) {
 // Polls all awaited keys. Only a command can detect the new entries of a stream, so there all
 // clients in XREAD retry, all stalled consumers, and the first other consumer of each queue.
 void RemoteWaits::poll(bool claims_only) {
-  WaitIndex::Queue polling;
+  std::map<uint64_t, SessionId> polling;
   for (const auto& [key, waiters] : waits_.index().queues()) {
     if (key.type != store::Type::stream) {
       if (!claims_only) watch({key.db, key.name, key.type});
@@ -119,16 +119,13 @@ void RemoteWaits::poll(bool claims_only) {
       polling.emplace(wait.ticket, id);
     };
     std::map<QueueId, SessionId> pollers;
-    for (const auto& [ticket, id] : waiters) {
+    waiters.for_each([&](SessionId id) {
       const Wait& wait = waits_.at(id);
-      if (wait.queue.claim.empty() ? claims_only : runtime_.is_paused()) continue;
-      if (connections_.clients().find(id)->is_leaving()) continue;
-      if (wait.is_reader() || wait.is_stalled) {
-        add_poll(id);
-        continue;
-      }
+      if (wait.queue.claim.empty() ? claims_only : runtime_.is_paused()) return;
+      if (connections_.clients().find(id)->is_leaving()) return;
+      if (wait.is_reader() || wait.is_stalled) return add_poll(id);
       pollers.try_emplace(wait.queue, id);
-    }
+    });
     for (const auto& [queue, id] : pollers) add_poll(id);
   }
   for (const auto& [ticket, id] : polling) waits_.at(id).retry();
@@ -186,13 +183,13 @@ void RemoteWaits::wake(DbIndex database, std::string_view key) {
   }
   woken_ticket(key) = last_ticket_;
   std::set<QueueId> queues;
-  const auto wake_waiters = [&](const WaitKey& awaited, const WaitIndex::Queue& waiters) {
+  const auto wake_waiters = [&](const WaitKey& awaited, const WaitQueue& waiters) {
     // Only streams have several queues, or XREAD clients.
     if (awaited.type != store::Type::stream) {
       queues.insert({.database = database, .type = awaited.type});
       return;
     }
-    for (const auto& [ticket, id] : waiters) {
+    waiters.for_each([&](SessionId id) {
       Wait& wait = waits_.at(id);
       if (wait.is_reader()) {
         wait.note_filled(key);
@@ -200,7 +197,7 @@ void RemoteWaits::wake(DbIndex database, std::string_view key) {
       } else {
         queues.insert(wait.queue);
       }
-    }
+    });
   };
   waits_.index().for_each_queue(database, key, wake_waiters);
   for (const QueueId& queue : queues) wake_queue(key, queue);
