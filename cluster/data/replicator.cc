@@ -358,7 +358,7 @@ void Replicator::on_batch(std::span<const store::Mutation> batch) {
     if (raw(mutation.db) >= layout.fixed()) [[unlikely]] {
       context_.parts().store.need_format(store::DataFormat::databases);
       if (layout.is_records(mutation.db)) {
-        context_.records().note_changed(layout.partition_of(mutation.db));
+        context_.records().note_changed(mutation);
       }
     }
     is_one_partition = is_one_partition && layout.partition_of(mutation.db) == first;

@@ -121,7 +121,7 @@ void HistoryScanner::forget_commits() {
 void HistoryScanner::on_snapshot_end() {
   lacks_early_commits_ = true;
   for (uint16_t i = 0; i < layout_.partitions(); ++i) {
-    raise_floor(PartitionIndex{i}, records_.summary(PartitionIndex{i}).applied);
+    raise_floor(PartitionIndex{i}, records_.read_summary(PartitionIndex{i}).applied);
   }
 }
 

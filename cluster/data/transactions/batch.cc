@@ -75,7 +75,7 @@ void Batch::take_in(size_t first) {
        one != requests_.end(); ++one) {
     one->needs.lacking.clear();
     locks_.add(one->needs);
-    has_early_runs_ = has_early_runs_ || predictor_.wants_early_run(*one);
+    needs_early_run_ = needs_early_run_ || predictor_.wants_early_run(*one);
     if (one->trace == 0) continue;
     is_traced_ = true;
     one->note(context_.transactions(), TransactionEvent::batched,
@@ -84,7 +84,7 @@ void Batch::take_in(size_t first) {
 }
 
 void Batch::on_grown(size_t size_before) {
-  has_grown_ = true;
+  has_grown_ = has_grant_;
   take_in(size_before);
 }
 
@@ -97,8 +97,8 @@ void Batch::trace(TransactionEvent event, uint32_t detail) const {
 std::vector<PartitionIndex> Batch::partitions() {
   std::vector<PartitionIndex> partitions;
   partitions.reserve(locks_.shares().size());
-  for (const auto& [partition, share] : locks_.shares()) {
-    if (share.epoch != Epoch{0}) partitions.push_back(partition);
+  for (const LockSet::Share* const share : locks_.shares()) {
+    if (share->epoch != Epoch{0}) partitions.push_back(share->partition);
   }
   return partitions;
 }
@@ -118,7 +118,7 @@ void Batch::advance() {
     return;
   }
   if (!drop_cancelled()) return;
-  if (std::exchange(has_early_runs_, false)) run_early();
+  if (std::exchange(needs_early_run_, false)) run_early();
   if (locks_.bytes() + fetcher_.unplanned_bytes() > context_.parts().transaction_bytes_max) {
     return exceed_limit(TransactionFailure::too_large);
   }
@@ -132,7 +132,7 @@ void Batch::advance() {
     if (!workspace.load()) return;
     result = run(workspace);
   }
-  if (result.kept > 0) return request_votes(result);
+  if (result.kept > 0) return request_votes(result.kept);
   if (result.is_too_large) {
     requests_.front().failure = TransactionFailure::too_large;
     phase_ = Phase::failed;
@@ -162,7 +162,7 @@ bool Batch::drop_cancelled() {
 
 // The lock requests would wait for the same applies. A batch that holds locks does not wait.
 bool Batch::awaits_apply() const {
-  if (!has_early_runs_ || has_grant_) return false;
+  if (!needs_early_run_ || has_grant_) return false;
   const auto awaits = [this](const Transaction& one) { return predictor_.awaits_apply(one); };
   return context_.busy().working_us() < began_us_ + member::timing().step_timeout_us / 2 &&
          std::ranges::any_of(requests_, awaits);
@@ -234,7 +234,8 @@ bool Batch::kill_reruns() {
 
 // --- locks --------------------------------------------------------------------------------------
 
-void Batch::await(PartitionIndex partition, LockSet::Share& share, const SentStep& sent) {
+void Batch::await(LockSet::Share& share, const SentStep& sent) {
+  const PartitionIndex partition = share.partition;
   if (sent.id == 0) return fail(partition);
   if (share.epoch == Epoch{0}) share.epoch = sent.epoch;
   share.awaited = sent.id;
@@ -253,15 +254,15 @@ void Batch::start_timeout(size_t bytes) {
 }
 
 bool Batch::request_locks() {
-  for (auto& [partition, share] : locks_.shares()) {
+  for (LockSet::Share* const share : locks_.shares()) {
     if (phase_ != Phase::locking) return true;
-    if (!locks_.needs_request(share)) continue;
-    LockStep step = locks_.take_request(share);
+    if (!locks_.needs_request(*share)) continue;
+    LockStep step = locks_.take_request(*share);
     step.level = level_;
     if (QUORIS_PLANTED("transactions: a later grant may come from a new lock"))
       step.is_first = true;
-    StepAction action = fetcher_.complete(partition, share, std::move(step));
-    await(partition, share, sender_.send(Purpose::lock, partition, id_, std::move(action)));
+    StepAction action = fetcher_.complete(*share, std::move(step));
+    await(*share, sender_.send(Purpose::lock, share->partition, id_, std::move(action)));
   }
   start_timeout(fetcher_.take_requested_bytes());
   return awaited_ > 0 || phase_ != Phase::locking;
@@ -293,9 +294,9 @@ void Batch::set_aside_unavailable() {
 
 void Batch::on_answer(const Answer& answer, Grant* grant) {
   const PartitionIndex partition = partition_of_step(answer.id);
-  const auto found = locks_.shares().find(partition);
-  if (phase_ > Phase::voting || found == locks_.shares().end()) return;
-  LockSet::Share& share = found->second;
+  LockSet::Share* const found = locks_.find_share(partition);
+  if (phase_ > Phase::voting || found == nullptr) return;
+  LockSet::Share& share = *found;
   if (share.awaited != answer.id) return;
   share.awaited = 0;
   --awaited_;
@@ -311,7 +312,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   if (grant == nullptr || !locks_.on_grant(share, *grant)) return fail(partition);
   if (grant->is_too_large) return exceed_limit(TransactionFailure::too_large);
   has_grant_ = true;
-  fetcher_.on_grant(partition, share, *grant);
+  fetcher_.on_grant(share, *grant);
   granted_ms_ = std::max(granted_ms_, grant->now_ms);
   refusals_.add(partition, grant->refusals);
   // The first state is enough: the link changes nothing in a partition while that has locks.
@@ -384,8 +385,10 @@ Batch::Run Batch::run(Workspace& workspace) {
   }
   // Locking more for the speculative requests is cheaper than a batch of their own.
   if (workspace.is_speculative() && !is_spent && runs_ < kEagerRunsMax) result.kept = 0;
-  if (result.kept > 0)
-    result.mutations = workspace.split(outbox.open_batch().first(kept_mutations));
+  if (result.kept > 0) {
+    has_written_ = kept_mutations > 0;
+    workspace.split(outbox.open_batch().first(kept_mutations));
+  }
   runner.end_run(result.kept);
   outbox.end();
   busy_runs_us_ += context_.busy().busy_us() - busy_us;
@@ -394,26 +397,23 @@ Batch::Run Batch::run(Workspace& workspace) {
 
 // --- votes --------------------------------------------------------------------------------------
 
-void Batch::request_votes(Run& run) {
+void Batch::request_votes(size_t kept) {
   Transactions rest;
-  rest.splice(rest.end(), requests_, std::next(requests_.begin(), static_cast<ptrdiff_t>(run.kept)),
+  rest.splice(rest.end(), requests_, std::next(requests_.begin(), static_cast<ptrdiff_t>(kept)),
               requests_.end());
   queue_.put_back(rest);
   phase_ = Phase::voting;
-  has_written_ = !run.mutations.empty();
   size_t bytes = 0;
-  for (auto& [partition, share] : locks_.shares()) {
+  for (LockSet::Share* const share : locks_.shares()) {
     if (phase_ != Phase::voting) return;
     // A partition that is only read also logs a prepare record, which saves a round trip.
     StepAction action = ValidateStep{};
-    const auto mutations = run.mutations.find(partition);
-    if (mutations != run.mutations.end()) {
-      bytes += mutations->second.size();
-      action = PrepareStep{.level = level_, .mutations = std::move(mutations->second)};
-    } else if (has_written_ && !QUORIS_PLANTED("transactions: read locks end before the commit")) {
-      action = PrepareStep{.level = level_, .mutations = {}};
+    if (!share->mutations.empty() ||
+        (has_written_ && !QUORIS_PLANTED("transactions: read locks end before the commit"))) {
+      bytes += share->mutations.size();
+      action = PrepareStep{.level = level_, .mutations = std::move(share->mutations)};
     }
-    await(partition, share, sender_.send(Purpose::vote, partition, id_, std::move(action)));
+    await(*share, sender_.send(Purpose::vote, share->partition, id_, std::move(action)));
   }
   start_timeout(bytes);
 }
@@ -422,14 +422,13 @@ void Batch::request_votes(Run& run) {
 void Batch::count_local_vote(PartitionIndex index, const Partition& partition) {
   if (phase_ != Phase::voting || !has_written_) return;
   if (level_ == Level::all && !QUORIS_PLANTED("transactions: a local vote counts at ALL")) return;
-  const auto found = locks_.shares().find(index);
-  if (found == locks_.shares().end()) return;
-  LockSet::Share& share = found->second;
-  if (share.awaited == 0 || share.epoch != partition.entry().epoch || partition.is_led_here())
+  LockSet::Share* const share = locks_.find_share(index);
+  if (share == nullptr || share->awaited == 0 || context_.records().summary(index).prepared != id_)
     return;
-  if (!partition.is_stable() || context_.records().summary(index).prepared != id_) return;
+  if (share->epoch != partition.entry().epoch || partition.is_led_here() || !partition.is_stable())
+    return;
   QUORIS_REACHED("data: a stable replica stands in for a vote");
-  share.awaited = 0;
+  share->awaited = 0;
   --awaited_;
   trace(TransactionEvent::voted, raw(index));
 }
@@ -450,29 +449,31 @@ void Batch::exceed_limit(TransactionFailure failure) {
 
 void Batch::check_epochs() {
   if (phase_ > Phase::voting) return;
-  for (const auto& [partition, share] : locks_.shares()) {
+  for (const LockSet::Share* const share : locks_.shares()) {
     // A yes vote outlives its epoch.
-    const bool is_needed = phase_ == Phase::locking ? share.epoch != Epoch{0} : share.awaited != 0;
-    if (is_needed && sender_.is_due(partition, {.id = 1, .epoch = share.epoch})) fail(partition);
+    const bool is_needed =
+        phase_ == Phase::locking ? share->epoch != Epoch{0} : share->awaited != 0;
+    if (is_needed && sender_.is_due(share->partition, {.id = 1, .epoch = share->epoch}))
+      fail(share->partition);
   }
 }
 
 void Batch::tick() {
   if (phase_ > Phase::voting || awaited_ == 0) return;
   uint64_t paused_us = 0;
-  for (const auto& [partition, share] : locks_.shares()) {
-    if (share.awaited == 0 || context_.is_blocked(partition, level_)) continue;
-    paused_us = std::max(paused_us, context_.paused_us(partition));
+  for (const LockSet::Share* const share : locks_.shares()) {
+    if (share->awaited == 0 || context_.is_blocked(share->partition, level_)) continue;
+    paused_us = std::max(paused_us, context_.paused_us(share->partition));
   }
   due_us_ += paused_us;
   const uint64_t patience_us =
       std::min(context_.busy().busy_us() - busy_before_us_, member::timing().long_run_wait_us);
   if (context_.busy().working_us() < sent_us_ + patience_us) return;
   const bool is_overdue = context_.busy().working_us() > due_us_;
-  for (const auto& [partition, share] : locks_.shares()) {
-    const topology::Partition* const entry = context_.entry(partition);
+  for (const LockSet::Share* const share : locks_.shares()) {
+    const topology::Partition* const entry = context_.entry(share->partition);
     const bool is_lost = entry == nullptr || !context_.is_current(entry->primary);
-    if (share.awaited != 0 && (is_overdue || is_lost)) fail(partition);
+    if (share->awaited != 0 && (is_overdue || is_lost)) fail(share->partition);
   }
   if (!is_overdue) return;
   QUORIS_REACHED("data: a batch times out");

@@ -52,9 +52,10 @@ class Batch {
   // Returns true if neither an answer nor an earlier batch is awaited.
   [[nodiscard]] bool can_advance() const;
 
-  // Returns true once, when the first grants have arrived. More requests may then join the batch.
+  // Returns true before the early run, and when the first grants have arrived. More requests may
+  // then join the batch. A second early run predicts less well: it misses the writes of the first.
   [[nodiscard]] bool may_grow() const {
-    return phase_ == Phase::locking && runs_ == 0 && has_grant_ && !has_grown_;
+    return phase_ == Phase::locking && runs_ == 0 && (has_grant_ ? !has_grown_ : needs_early_run_);
   }
 
   // Called after requests were appended to requests(), which had `size_before` until then.
@@ -80,7 +81,6 @@ class Batch {
   struct Run {
     size_t kept = 0;  // the number of leading requests that count
     bool is_too_large = false;
-    std::map<PartitionIndex, std::string> mutations = {};
   };
 
   // Adds the needs of the requests from index `first` on.
@@ -102,8 +102,8 @@ class Batch {
   [[nodiscard]] uint64_t searched_us() const;
   // Fails the batch if its first request may not run again. Returns true in that case.
   [[nodiscard]] bool stop_reruns();
-  void request_votes(Run& run);
-  void await(PartitionIndex partition, LockSet::Share& share, const SentStep& sent);
+  void request_votes(size_t kept);
+  void await(LockSet::Share& share, const SentStep& sent);
   void start_timeout(size_t bytes);
   void fail(PartitionIndex partition);
   // Fails the batch's only request, or makes each of several run alone.
@@ -125,7 +125,7 @@ class Batch {
   bool has_grant_ = false;
   bool has_grown_ = false;
   bool has_written_ = false;
-  bool has_early_runs_ = false;  // a request may be due for one
+  bool needs_early_run_ = false;
   bool is_traced_ = false;
   PartitionRefusals refusals_;
   std::optional<PartitionIndex> lacking_;

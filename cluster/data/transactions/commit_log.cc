@@ -1,7 +1,6 @@
 #include "cluster/data/transactions/commit_log.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <vector>
 
@@ -9,6 +8,21 @@
 #include "base/planted.h"
 
 namespace quoris::data {
+
+void CommitLog::add(PartitionIndex partition, BatchId batch) {
+  Unapplied& unapplied = unapplied_[raw(partition)];
+  if (!unapplied.is_listed) listed_.push_back(partition);
+  unapplied = {.batch = batch, .is_listed = true};
+}
+
+std::span<const PartitionIndex> CommitLog::awaited() {
+  std::erase_if(listed_, [this](PartitionIndex partition) {
+    Unapplied& unapplied = unapplied_[raw(partition)];
+    unapplied.is_listed = unapplied.batch != BatchId{0};
+    return !unapplied.is_listed;
+  });
+  return listed_;
+}
 
 void CommitLog::load() {
   const std::vector<CommitRecord> records = context_.records().read_commits();
@@ -20,7 +34,7 @@ void CommitLog::load() {
     ++stored_;
     QUORIS_REACHED("data: a sequencer inherits a commit record");
     for (const PartitionIndex partition : record.partitions) {
-      if (raw(partition) < context_.partitions()) unapplied_[partition] = {.batch = record.batch};
+      if (raw(partition) < context_.partitions()) add(partition, record.batch);
     }
   }
   add_half_applied();
@@ -36,23 +50,23 @@ void CommitLog::add_half_applied() {
   }
   for (uint16_t i = 0; i < context_.partitions(); ++i) {
     const PartitionIndex partition{i};
-    if (!records.summary(partition).is_prepared) continue;
-    const std::optional<PrepareRecord> prepared = records.read(partition).prepared;
-    if (!prepared || !applied.contains(prepared->batch)) continue;
-    BatchId& batch = unapplied_[partition].batch;
-    batch = std::max(batch, prepared->batch);
+    const Records::Summary summary = records.summary(partition);
+    if (!summary.is_prepared || !applied.contains(summary.prepared)) continue;
+    add(partition, std::max(unapplied_[i].batch, summary.prepared));
   }
 }
 
 void CommitLog::reset() {
-  unapplied_.clear();
+  for (const PartitionIndex partition : listed_) unapplied_[raw(partition)] = {};
+  listed_.clear();
   stored_ = 0;
   newest_ = BatchId{0};
 }
 
 void CommitLog::write() {
   std::vector<CommitRecord> records;
-  for (const auto& [partition, unapplied] : unapplied_) {
+  for (const PartitionIndex partition : awaited()) {
+    const Unapplied& unapplied = unapplied_[raw(partition)];
     auto record = std::ranges::find(records, unapplied.batch, &CommitRecord::batch);
     if (record == records.end()) {
       record = records.insert(record, {.batch = unapplied.batch, .partitions = {}});
@@ -66,15 +80,16 @@ void CommitLog::write() {
 
 void CommitLog::commit(BatchId batch, std::span<const PartitionIndex> partitions) {
   if (QUORIS_PLANTED("transactions: a commit record is dropped before all have applied it")) {
-    unapplied_.clear();
+    reset();
   }
-  for (const PartitionIndex partition : partitions) unapplied_[partition] = {.batch = batch};
+  for (const PartitionIndex partition : partitions) add(partition, batch);
   newest_ = batch;
   write();
 }
 
 void CommitLog::deliver() {
-  for (auto& [partition, unapplied] : unapplied_) {
+  for (const PartitionIndex partition : awaited()) {
+    Unapplied& unapplied = unapplied_[raw(partition)];
     if (!sender_.is_due(partition, unapplied.step)) continue;
     if (QUORIS_FAULT_POINT("data: an apply is sent late")) continue;
     unapplied.step = sender_.send(Purpose::apply, partition, unapplied.batch, ApplyStep{});
@@ -82,17 +97,16 @@ void CommitLog::deliver() {
 }
 
 void CommitLog::on_answer(const Answer& answer) {
-  const auto unapplied = unapplied_.find(partition_of_step(answer.id));
-  if (unapplied == unapplied_.end() || unapplied->second.step.id != answer.id) return;
-  if (answer.outcome == Outcome::done) {
-    unapplied_.erase(unapplied);
-  } else {
-    unapplied->second.step = {};
-  }
+  const PartitionIndex partition = partition_of_step(answer.id);
+  if (raw(partition) >= unapplied_.size()) return;
+  Unapplied& unapplied = unapplied_[raw(partition)];
+  if (unapplied.step.id != answer.id) return;
+  unapplied.step = {};
+  if (answer.outcome == Outcome::done) unapplied.batch = BatchId{0};
 }
 
 void CommitLog::clean_up() {
-  if (stored_ > 0 && unapplied_.empty()) write();
+  if (stored_ > 0 && awaited().empty()) write();
 }
 
 }  // namespace quoris::data

@@ -6,8 +6,8 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <span>
+#include <vector>
 
 #include "cluster/data/transactions/step_sender.h"
 
@@ -15,7 +15,8 @@ namespace quoris::data {
 
 class CommitLog {
  public:
-  CommitLog(Context& context, StepSender& sender) : context_(context), sender_(sender) {}
+  CommitLog(Context& context, StepSender& sender)
+      : context_(context), sender_(sender), unapplied_(context.partitions()) {}
 
   // Reads the commit records that earlier sequencers have left.
   void load();
@@ -30,25 +31,29 @@ class CommitLog {
   void clean_up();
 
   [[nodiscard]] bool awaits(PartitionIndex partition, BatchId batch) const {
-    const auto found = unapplied_.find(partition);
-    return found != unapplied_.end() && found->second.batch == batch;
+    return unapplied_[raw(partition)].batch == batch && batch != BatchId{0};
   }
 
   [[nodiscard]] size_t stored() const { return stored_; }
 
  private:
   struct Unapplied {
-    BatchId batch{0};
+    BatchId batch{0};  // 0 once the partition has acknowledged
     SentStep step = {};
+    bool is_listed = false;
   };
 
+  void add(PartitionIndex partition, BatchId batch);
   void add_half_applied();
+  // Returns the partitions that have yet to acknowledge a batch.
+  [[nodiscard]] std::span<const PartitionIndex> awaited();
   void write();
 
   Context& context_;
   StepSender& sender_;
-  std::map<PartitionIndex, Unapplied> unapplied_;
-  size_t stored_ = 0;  // records that name a partition
+  std::vector<Unapplied> unapplied_;    // for each partition
+  std::vector<PartitionIndex> listed_;  // awaited(), and those that have acknowledged since
+  size_t stored_ = 0;                   // records that name a partition
   BatchId newest_{0};
 };
 

@@ -135,7 +135,9 @@ Grant make_grant(Context& context, PartitionIndex partition, const Replica& repl
 }
 
 std::string encode_grant(const Grant& grant) {
-  std::string bytes = encode_fields(grant);
+  std::string bytes;
+  bytes.reserve(fields_size_max(grant) + fields_size_max(grant.metadata));
+  append_fields(bytes, grant);
   if (grant.metadata) append_fields(bytes, *grant.metadata);
   return bytes;
 }

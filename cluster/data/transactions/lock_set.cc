@@ -3,9 +3,26 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/data/hints/whole_writes.h"
-
 namespace quoris::data {
+
+LockSet::Share& LockSet::add_share(PartitionIndex partition) {
+  by_partition_.resize(partitions_);
+  Share*& share = by_partition_[raw(partition)];
+  if (share == nullptr) {
+    share = &shares_.emplace_back(Share{.partition = partition,
+                                        .missing = std::pmr::vector<Key*>(&arena_),
+                                        .requested = std::pmr::vector<Key*>(&arena_)});
+  }
+  return *share;
+}
+
+std::span<LockSet::Share* const> LockSet::shares() {
+  if (sorted_.size() != shares_.size()) {
+    sorted_ = by_partition_;
+    std::erase(sorted_, nullptr);
+  }
+  return sorted_;
+}
 
 void LockSet::add(const Needs& needs) {
   for (const Needs::Key& needed : needs.keys) {
@@ -14,32 +31,38 @@ void LockSet::add(const Needs& needs) {
       slot->second->wanted = std::max(slot->second->wanted, needed.wanted);
       continue;
     }
-    slot->second = &keys_.emplace_back(Key{needed});
-    shares_[needed.partition].missing.push_back(slot->second);
+    char* const name = static_cast<char*>(arena_.allocate(needed.name.size(), 1));
+    slot->second =
+        &keys_.emplace_back(Key{.partition = needed.partition,
+                                .database = needed.database,
+                                .name = {name, needed.name.copy(name, needed.name.size())},
+                                .id = needed.id,
+                                .wanted = needed.wanted});
+    add_share(needed.partition).missing.push_back(slot->second);
     bytes_ += sizeof(Key) + needed.name.size();
   }
   for (const Listing& listing : needs.listings) {
     if (!has(listing)) listings_.push_back(listing);
   }
   if (!needs.is_whole || std::exchange(is_whole_, true)) return;
-  for (uint16_t i = 0; i < partitions_; ++i) shares_.try_emplace(PartitionIndex{i});
+  for (uint16_t i = 0; i < partitions_; ++i) add_share(PartitionIndex{i});
 }
 
 void LockSet::add_value(Key& key, ValueFetch fetch) {
-  Share& share = shares_.at(key.partition);
   key.is_granted = false;
   key.is_lacking = true;
   key.wanted = fetch;
-  share.missing.push_back(&key);
+  add_share(key.partition).missing.push_back(&key);
 }
 
 LockStep LockSet::take_request(Share& share) const {
   LockStep step{.is_first = share.epoch == Epoch{0}, .is_whole = is_whole_};
   share.is_whole = is_whole_;
-  share.requested = std::exchange(share.missing, {});
+  share.requested.swap(share.missing);
+  share.missing.clear();
   step.keys.reserve(share.requested.size());
   for (const Key* const key : share.requested) {
-    step.keys.push_back({.database = key->database, .name = key->name});
+    step.keys.push_back({.database = key->database, .name = std::string(key->name)});
   }
   for (; share.listings < listings_.size(); ++share.listings) {
     step.listings.push_back(listings_[share.listings]);

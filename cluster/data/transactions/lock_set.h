@@ -6,10 +6,14 @@
 #include <deque>
 #include <map>
 #include <memory_resource>
+#include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
+#include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/transactions/steps.h"
 #include "store/version.h"
 
@@ -41,10 +45,15 @@ struct Needs {
 
 class LockSet {
  public:
-  struct Key : Needs::Key {
+  struct Key {
+    PartitionIndex partition{0};
+    DbIndex database{0};
+    std::string_view name;  // lives as long as the LockSet
+    uint64_t id = 0;
+    ValueFetch wanted = ValueFetch::if_small;
     bool is_granted = false;
     store::Version version = store::kNoVersion;
-    std::optional<KeyMetadata> metadata = {};  // a primary of release 0.2.0 sends none
+    std::optional<KeyMetadata> metadata = {};  // only from a SelectiveLockStep
     ValueFetch asked = ValueFetch::never;
     bool is_lacking = false;  // the local replica, if there is one, lacks the granted version
     bool was_cached = false;
@@ -55,13 +64,16 @@ class LockSet {
 
   // The batch's business with one partition.
   struct Share {
+    PartitionIndex partition{0};
     Epoch epoch{0};        // the epoch of the first lock request; 0 before it
     uint64_t awaited = 0;  // the id of the step that has no answer yet, or 0
     uint64_t partition_bytes = 0;
     bool is_whole = false;
-    size_t listings = 0;          // how many of the batch's listings were requested
-    std::vector<Key*> missing;    // keys that are still to be requested
-    std::vector<Key*> requested;  // the keys of the awaited lock request
+    size_t listings = 0;                        // how many of the batch's listings were requested
+    std::pmr::vector<Key*> missing;             // keys that are still to be requested
+    std::pmr::vector<Key*> requested;           // the keys of the awaited lock request
+    std::string mutations = {};                 // the batch's writes, for the prepare record
+    std::optional<EncodedWrites> encoder = {};  // appends to `mutations`
   };
 
   explicit LockSet(uint16_t partitions) : partitions_(partitions) {}
@@ -87,7 +99,13 @@ class LockSet {
 
   [[nodiscard]] std::pmr::deque<Key>& keys() { return keys_; }
 
-  [[nodiscard]] std::pmr::map<PartitionIndex, Share>& shares() { return shares_; }
+  // Returns the shares in the order of their partitions. The span is valid until the next add().
+  [[nodiscard]] std::span<Share* const> shares();
+
+  // Returns null if the batch doesn't need the partition.
+  [[nodiscard]] Share* find_share(PartitionIndex partition) {
+    return raw(partition) < by_partition_.size() ? by_partition_[raw(partition)] : nullptr;
+  }
 
   // The next four describe the grants. REQUIRES: no lock request is missing or awaited.
   [[nodiscard]] bool is_whole() const { return is_whole_; }
@@ -103,11 +121,15 @@ class LockSet {
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
+  Share& add_share(PartitionIndex partition);
+
   uint16_t partitions_;
   std::pmr::monotonic_buffer_resource arena_;  // keeps the nodes close together in the CPU's cache
   std::pmr::deque<Key> keys_{&arena_};
   std::pmr::unordered_map<uint64_t, Key*> by_id_{&arena_};
-  std::pmr::map<PartitionIndex, Share> shares_{&arena_};
+  std::pmr::deque<Share> shares_{&arena_};
+  std::vector<Share*> by_partition_;  // empty until the first share
+  std::vector<Share*> sorted_;        // lacks the shares that were added since shares()
   bool is_whole_ = false;
   std::vector<Listing> listings_;
   std::vector<Listed> listed_;

@@ -40,6 +40,7 @@ void Participant::start() {
   QUORIS_REACHED("data: a primary inherits a prepare record");
   locks_.restore(*record.prepared, context_.now_us());
   is_prepared_ = true;
+  granted_ms_ = context_.now_ms();
   ask_sequencer();
 }
 
@@ -120,6 +121,7 @@ void Participant::grant(const Call& call, const LockStep& step) {
   for (const WantedKey& key : step.keys) footprint.keys.push_back({key.database, key.name});
   member::Refusals refusals = context_.transactions().on_locked(index_, footprint);
   Grant grant = make_grant(context_, index_, replica_, step);
+  granted_ms_ = grant.now_ms;
   grant.refusals = std::move(refusals);
   grant.link_state = context_.transactions().link_state(index_);
   const bool is_early = QUORIS_PLANTED("transactions: a grant does not wait for a quorum");
@@ -156,7 +158,7 @@ void Participant::on(const Call& call, PrepareStep& step) {
                                                    .is_whole = locks_.is_whole(),
                                                    .keys = locks_.keys(),
                                                    .mutations = std::move(step.mutations)}};
-  context_.records().write(index_, record, context_.now_ms());
+  context_.records().write(index_, record, granted_ms_);
   locks_.restore(*record.prepared, context_.now_us());
   is_prepared_ = true;
   const bool is_early = QUORIS_PLANTED("transactions: a vote does not wait for a quorum");
@@ -180,9 +182,13 @@ void Participant::report_loss(std::string_view what) {
 
 // A mutation fails only if memory is damaged, here or at the sequencer. It is not replicated,
 // because a replica that failed to apply it too would give up its whole partition.
-void Participant::apply(std::string_view encoded) {
-  const auto mutations = context_.replica_store().read(index_, encoded);
-  if (!mutations) {
+void Participant::apply() {
+  ReplicaStore& replica_store = context_.replica_store();
+  const std::optional<std::string_view> encoded = context_.records().prepared_mutations(index_);
+  const auto mutations = encoded ? replica_store.read(index_, *encoded) : std::nullopt;
+  // The mutations point into the record, so they must not change it.
+  const auto is_record = [&](const auto& one) { return replica_store.layout().is_records(one.db); };
+  if (!mutations || std::ranges::any_of(*mutations, is_record)) {
     return report_loss(
         "its part of a committed transaction is lost, because the prepare record is damaged");
   }
@@ -206,8 +212,8 @@ void Participant::apply(std::string_view encoded) {
 
 void Participant::on(const Call& call, ApplyStep& /*step*/) {
   if (!is_started_) return refuse(call);
-  const PartitionRecord record = context_.records().read(index_);
-  if (!is_prepared_ || !record.prepared || record.prepared->batch != call.batch) {
+  const Records::Summary record = context_.records().summary(index_);
+  if (!is_prepared_ || !record.is_prepared || record.prepared != call.batch) {
     if (record.applied < call.batch) {
       report_loss(
           "its part of a committed transaction is lost, because a majority of its replicas has "
@@ -218,8 +224,8 @@ void Participant::on(const Call& call, ApplyStep& /*step*/) {
   store::Outbox& outbox = context_.parts().outbox;
   is_applying_ = true;
   outbox.begin();
-  apply(record.prepared->mutations);
-  context_.records().write(index_, {.applied = call.batch}, context_.now_ms());
+  apply();
+  context_.records().write(index_, {.applied = call.batch}, granted_ms_);
   outbox.end();
   is_applying_ = false;
   const bool is_early = QUORIS_PLANTED("transactions: an apply is acknowledged before a quorum");

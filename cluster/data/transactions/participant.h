@@ -64,8 +64,8 @@ class Participant {
   [[nodiscard]] bool has_intact_locks(BatchId batch) const;
   [[nodiscard]] bool is_outdated(BatchId batch) const;
   void grant(const Call& call, const LockStep& step);
-  // Applies a prepare record's mutations. REQUIRES: a batch of the outbox is open.
-  void apply(std::string_view encoded);
+  // Applies the prepare record's mutations. REQUIRES: a batch of the outbox is open.
+  void apply();
   void report_loss(std::string_view what);
   void release();
   void ask_sequencer();
@@ -89,6 +89,7 @@ class Participant {
   bool is_prepared_ = false;
   bool is_broken_ = false;    // a locked key has changed, so the batch must not commit
   bool is_applying_ = false;  // the changes of this moment are the batch's own
+  int64_t granted_ms_ = 0;    // the time of the last grant, which dates the records of its batch
   uint64_t heard_us_ = 0;     // the last step or query for the batch that holds the locks
   uint64_t noticed_us_ = 0;   // the last PendingNotices
   uint64_t busy_us_ = 0;      // this node's total busy time at that moment

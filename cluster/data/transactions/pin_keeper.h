@@ -33,6 +33,10 @@ class PinKeeper {
   // Keeps the partition's pin, if it has one, from expiring.
   void renew(PartitionIndex partition);
 
+  [[nodiscard]] bool is_pinned(PartitionIndex partition) const {
+    return used_us_.contains(partition);
+  }
+
   // Returns true while the transaction waits for replicas. Fails it if they will not arrive.
   [[nodiscard]] bool delays(Transaction& transaction);
 

@@ -4,10 +4,23 @@
 
 #include "base/assert.h"
 #include "base/field_codec.h"
+#include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/data/transport/encoded_item.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data {
+
+namespace {
+
+Records::Summary take_summary(FieldReader& reader) {
+  Records::Summary summary;
+  const bool is_good = reader.get(summary.applied) && reader.get(summary.is_prepared) &&
+                       (!summary.is_prepared || reader.get(summary.prepared));
+  return is_good ? summary : Records::Summary();
+}
+
+}  // namespace
 
 std::string_view Records::find(PartitionIndex partition, std::string_view name) const {
   store::Keyspace* const keyspace = store_.find(layout_.records(partition));
@@ -18,47 +31,56 @@ std::string_view Records::find(PartitionIndex partition, std::string_view name) 
 }
 
 Records::Summary Records::summary(PartitionIndex partition) const {
-  FieldReader reader(find(partition, kPartitionRecordKey));
-  Summary summary;
-  const bool is_good = reader.get(summary.applied) && reader.get(summary.is_prepared) &&
-                       (!summary.is_prepared || reader.get(summary.prepared));
-  return is_good ? summary : Summary();
+  const Summary& summary = known_[raw(partition)].summary;
+  if (FaultPoints::installed != nullptr) QUORIS_INVARIANT(summary == read_summary(partition));
+  return summary;
 }
 
-void Records::note_changed(PartitionIndex partition) {
-  const Summary current = summary(partition);
-  note_committed(current.applied);
+Records::Summary Records::read_summary(PartitionIndex partition) const {
+  FieldReader reader(find(partition, kPartitionRecordKey));
+  return take_summary(reader);
+}
+
+void Records::note_changed(const store::Mutation& mutation) {
+  const PartitionIndex partition = layout_.partition_of(mutation.db);
+  if (mutation.kind != store::MutationKind::put_string || mutation.key != kPartitionRecordKey) {
+    return note_changed(partition);
+  }
+  FieldReader reader(mutation.value);
+  note(partition, take_summary(reader));
+}
+
+void Records::note(PartitionIndex partition, const Summary& summary) {
+  note_committed(summary.applied);
   transient_memory_.reset();
-  uint32_t& at = prepared_at_[raw(partition)];
+  known_[raw(partition)].summary = summary;
+  uint32_t& at = known_[raw(partition)].prepared_at;
   if (at != 0) {
     prepared_[at - 1] = prepared_.back();
-    prepared_at_[raw(prepared_.back().partition)] = at;
+    known_[raw(prepared_.back().partition)].prepared_at = at;
     prepared_.pop_back();
     at = 0;
   }
-  if (!current.is_prepared) return;
-  prepared_.push_back({.partition = partition,
-                       .batch = current.prepared,
-                       .record_bytes = store_.db(layout_.records(partition)).memory()});
+  if (!summary.is_prepared) return;
+  prepared_.push_back({.partition = partition});
   at = static_cast<uint32_t>(prepared_.size());
 }
 
-std::string_view Records::prepared_mutations(PartitionIndex partition) const {
+std::optional<std::string_view> Records::prepared_mutations(PartitionIndex partition) const {
   FieldReader reader(find(partition, kPartitionRecordKey));
-  Summary head;
   bool is_whole = false;
   uint64_t keys = 0;
-  bool is_good = reader.get(head.applied) && reader.get(head.is_prepared) && head.is_prepared &&
-                 reader.get(head.prepared) && reader.get(is_whole) && reader.get(keys);
+  bool is_good = take_summary(reader).is_prepared && reader.get(is_whole) && reader.get(keys);
   for (uint64_t hash = 0; is_good && keys > 0; --keys) is_good = reader.get(hash);
   std::string_view mutations;
-  return is_good && reader.get(mutations) ? mutations : std::string_view();
+  if (!is_good || !reader.get(mutations) || !reader.at_end()) return std::nullopt;
+  return mutations;
 }
 
 size_t Records::removed_bytes(PartitionIndex partition) const {
   if (QUORIS_PLANTED("overload: a renamed value counts twice")) return 0;
   std::vector<store::Mutation> mutations;
-  if (!persistence::decode_batches(prepared_mutations(partition), mutations)) return 0;
+  if (!persistence::decode_batches(prepared_mutations(partition).value_or(""), mutations)) return 0;
   std::unordered_set<const store::Entry*> removed;
   size_t bytes = 0;
   for (const store::Mutation& mutation : mutations) {
@@ -75,8 +97,9 @@ size_t Records::transient_memory() {
   if (transient_memory_) return *transient_memory_;
   size_t bytes = 0;
   for (Prepared& one : prepared_) {
-    if (!QUORIS_PLANTED("overload: a prepare record counts as data")) bytes += one.record_bytes;
-    if (one.batch > newest_committed_) continue;
+    if (!one.record_bytes) one.record_bytes = store_.db(layout_.records(one.partition)).memory();
+    if (!QUORIS_PLANTED("overload: a prepare record counts as data")) bytes += *one.record_bytes;
+    if (known_[raw(one.partition)].summary.prepared > newest_committed_) continue;
     if (!one.removed_bytes) one.removed_bytes = removed_bytes(one.partition);
     bytes += *one.removed_bytes;
   }
@@ -111,7 +134,8 @@ void Records::put(PartitionIndex partition, std::string_view name, std::string_v
 }
 
 void Records::write(PartitionIndex partition, const PartitionRecord& record, int64_t now_ms) {
-  put(partition, kPartitionRecordKey, encode_fields(record), now_ms);
+  const EncodedItem encoded(record);
+  put(partition, kPartitionRecordKey, encoded.large() ? *encoded.large() : encoded.small(), now_ms);
 }
 
 void Records::write_commits(const std::vector<CommitRecord>& commits, int64_t now_ms) {

@@ -51,19 +51,23 @@ struct CommitRecord {
 class Records {
  public:
   Records(store::Store& store, store::Outbox& outbox, uint16_t partitions)
-      : store_(store), outbox_(outbox), layout_(partitions), prepared_at_(partitions) {}
+      : store_(store), outbox_(outbox), layout_(partitions), known_(partitions) {}
 
   // The fields of a PartitionRecord that can be read in constant time.
   struct Summary {
     BatchId applied{0};
     bool is_prepared = false;
     BatchId prepared{0};
+
+    bool operator==(const Summary&) const = default;
   };
 
+  // Returns the summary as of the last note_changed(), without a lookup in the store.
   [[nodiscard]] Summary summary(PartitionIndex partition) const;
+  [[nodiscard]] Summary read_summary(PartitionIndex partition) const;
   [[nodiscard]] PartitionRecord read(PartitionIndex partition) const;
-  // Returns PrepareRecord::mutations, or "". The view is valid until the record changes.
-  [[nodiscard]] std::string_view prepared_mutations(PartitionIndex partition) const;
+  // Returns PrepareRecord::mutations. The view is valid until the record changes.
+  [[nodiscard]] std::optional<std::string_view> prepared_mutations(PartitionIndex partition) const;
   [[nodiscard]] std::vector<CommitRecord> read_commits() const;
 
   // These make a change of the partition, or join the open batch of the outbox.
@@ -77,8 +81,11 @@ class Records {
 
   void note_committed(BatchId batch) { newest_committed_ = std::max(newest_committed_, batch); }
 
-  // Called for each partition at startup, and whenever its records have changed.
-  void note_changed(PartitionIndex partition);
+  // Called for each partition at startup.
+  void note_changed(PartitionIndex partition) { note(partition, read_summary(partition)); }
+
+  // Called for each mutation of a records keyspace, after its batch has been applied.
+  void note_changed(const store::Mutation& mutation);
 
   // Returns the bytes of the store that are about to be freed, and so must cause no eviction: the
   // prepare records, and the keys that a committed batch has yet to remove. A renamed value exists
@@ -88,10 +95,17 @@ class Records {
  private:
   struct Prepared {
     PartitionIndex partition{0};
-    BatchId batch{0};
-    size_t record_bytes = 0;
-    std::optional<size_t> removed_bytes = {};  // computed on demand
+    // Both are computed on demand.
+    std::optional<size_t> record_bytes = {};
+    std::optional<size_t> removed_bytes = {};
   };
+
+  struct Known {
+    Summary summary;
+    uint32_t prepared_at = 0;  // the index in `prepared_` plus 1, or 0
+  };
+
+  void note(PartitionIndex partition, const Summary& summary);
 
   // Returns the memory of the keys that the partition's prepare record removes.
   [[nodiscard]] size_t removed_bytes(PartitionIndex partition) const;
@@ -103,7 +117,7 @@ class Records {
   store::PartitionLayout layout_;
   BatchId newest_committed_{0};
   std::vector<Prepared> prepared_;
-  std::vector<uint32_t> prepared_at_;  // for each partition: its index in `prepared_` plus 1, or 0
+  std::vector<Known> known_;                // for each partition
   std::optional<size_t> transient_memory_;  // cached until a record changes
 };
 

@@ -19,30 +19,30 @@ constexpr uint64_t kPinnedValueDivisor = 4;  // fetching a larger value pins its
 
 }  // namespace
 
-StepAction ValueFetcher::complete(PartitionIndex partition, const LockSet::Share& share,
-                                  LockStep step) {
+StepAction ValueFetcher::complete(const LockSet::Share& share, LockStep step) {
+  const PartitionIndex partition = share.partition;
   const bool is_remote = !has_local_replica(context_, partition) ||
                          QUORIS_FAULT_POINT("data: the sequencer borrows values that it has");
   step.bytes_max = limit();
-  step.fetches.reserve(step.keys.size());
   for (size_t i = 0; i < step.keys.size(); ++i) {
     LockSet::Key& key = *share.requested[i];
-    if (is_remote || key.is_lacking) {
-      step.needs_values = true;
-      key.asked = key.wanted;
-      step.keys[i].cached = raw(cache_.use(key.database, key.name, context_.busy().working_us()));
-      key.was_cached = step.keys[i].cached != 0;
-    }
-    step.fetches.push_back(key.asked);
+    if (!is_remote && !key.is_lacking) continue;
+    step.needs_values = true;
+    key.asked = key.wanted;
+    step.keys[i].cached = raw(cache_.use(key.database, key.name, context_.busy().working_us()));
+    key.was_cached = step.keys[i].cached != 0;
   }
+  // With a local replica the versions are enough, unless the values' sizes must renew a pin.
+  if (!step.needs_values && !pins_.is_pinned(partition)) return step;
   // The primary alone decides this, as only it reads the step.
   const topology::Partition* const entry = context_.entry(partition);
   const topology::Member* const primary =
       entry == nullptr ? nullptr : context_.map().find(entry->primary.node);
   if (primary == nullptr || !topology::supports(*primary, topology::Feature::grant_metadata)) {
-    step.fetches.clear();
     return step;
   }
+  step.fetches.reserve(step.keys.size());
+  for (const LockSet::Key* const key : share.requested) step.fetches.push_back(key->asked);
   if (!QUORIS_FAULT_POINT("data: no value is fetched before it is read")) {
     const uint64_t budget = limit() / kSmallValuesDivisor;
     step.small_value_bytes = limit() / kSmallValueDivisor;
@@ -51,17 +51,16 @@ StepAction ValueFetcher::complete(PartitionIndex partition, const LockSet::Share
   return SelectiveLockStep{std::move(step)};
 }
 
-void ValueFetcher::on_grant(PartitionIndex partition, const LockSet::Share& share,
-                            const Grant& grant) {
+void ValueFetcher::on_grant(const LockSet::Share& share, const Grant& grant) {
   received_bytes_ += grant.values.size();
   if (!grant.metadata) unplanned_bytes_ += grant.values.size();
   for (const LockSet::Key* const key : share.requested) {
     if (key->wanted == ValueFetch::never || key->bytes() <= limit() / kSmallValueDivisor) continue;
-    pins_.renew(partition);
+    pins_.renew(share.partition);
     // A cached value grows without being fetched again.
     const bool is_fetched = key->was_cached || key->asked == ValueFetch::always;
     if (is_fetched && key->bytes() > limit() / kPinnedValueDivisor) {
-      pins_.request(partition, share.partition_bytes);
+      pins_.request(share.partition, share.partition_bytes);
     }
   }
 }
@@ -118,7 +117,7 @@ void ValueFetcher::await_replicas(Transaction& transaction, uint64_t bytes) {
     const auto largest =
         std::ranges::max_element(lacking, {}, [](const auto& one) { return one.second; });
     wait.partitions.emplace_back(largest->first,
-                                 locks_.shares().at(largest->first).partition_bytes);
+                                 locks_.find_share(largest->first)->partition_bytes);
     bytes -= largest->second;
     lacking.erase(largest);
   }

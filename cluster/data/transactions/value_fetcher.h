@@ -19,14 +19,13 @@ class ValueFetcher {
       : context_(context), locks_(locks), cache_(cache), pins_(pins) {}
 
   // Adds the choice of values to a step from LockSet::take_request().
-  [[nodiscard]] StepAction complete(PartitionIndex partition, const LockSet::Share& share,
-                                    LockStep step);
+  [[nodiscard]] StepAction complete(const LockSet::Share& share, LockStep step);
 
   // Returns the size of the large values that were requested since the last call.
   [[nodiscard]] uint64_t take_requested_bytes() { return std::exchange(requested_bytes_, 0); }
 
   // REQUIRES: the LockSet has accepted the grant.
-  void on_grant(PartitionIndex partition, const LockSet::Share& share, const Grant& grant);
+  void on_grant(const LockSet::Share& share, const Grant& grant);
 
   // Returns the bytes that primaries of release 0.2.0 have sent, which tell no sizes in advance.
   [[nodiscard]] uint64_t unplanned_bytes() const { return unplanned_bytes_; }

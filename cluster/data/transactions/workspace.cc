@@ -77,9 +77,10 @@ Workspace::~Workspace() {
 
 // --- loading ------------------------------------------------------------------------------------
 
-bool Workspace::move_in(const Needs::Key& key, store::Version version) {
-  store::Keyspace& own = keyspace(key.database);
-  const store::HashedKey hashed = own.hashed(key.name);
+bool Workspace::move_in(PartitionIndex partition, DbIndex database, std::string_view name,
+                        store::Version version) {
+  store::Keyspace& own = keyspace(database);
+  const store::HashedKey hashed = own.hashed(name);
   const auto take_from = [&](store::Keyspace* home) {
     store::Entry* const entry = home == nullptr ? nullptr : home->find(hashed);
     if (entry == nullptr || store::is_part_version(entry->version())) return false;
@@ -88,11 +89,11 @@ bool Workspace::move_in(const Needs::Key& key, store::Version version) {
     if (!fits) return false;
     home->detach(hashed, *entry);
     own.attach(entry);
-    loaded_.push_back({.home = home, .database = key.database, .name = key.name});
+    loaded_.push_back({.home = home, .database = database, .name = name});
     return true;
   };
-  return take_from(store_.find(layout_.keyspace(key.partition, key.database))) ||
-         take_from(&cache_.database(key.database));
+  return take_from(store_.find(layout_.keyspace(partition, database))) ||
+         take_from(&cache_.database(database));
 }
 
 void Workspace::prefetch_from(size_t first) {
@@ -115,7 +116,10 @@ bool Workspace::load() {
     ++index;
     store_.breath().work();
     QUORIS_ASSERT(key.is_granted);
-    if (key.version == store::kNoVersion || move_in(key, key.version)) continue;
+    if (key.version == store::kNoVersion ||
+        move_in(key.partition, key.database, key.name, key.version)) {
+      continue;
+    }
     const bool is_described = key.metadata && key.metadata->type <= store::Type::stream;
     if (is_described && key.asked == key.wanted) {
       key.has_placeholder = true;
@@ -123,7 +127,7 @@ bool Workspace::load() {
       continue;
     }
     QUORIS_REACHED("data: the sequencer's replica lacks a granted version");
-    locks_.add_value(key, is_described ? key.wanted : ValueFetch::always);
+    locks_.add_value(key, is_described || !key.metadata ? key.wanted : ValueFetch::always);
     has_all = false;
   }
   if (!has_all || !locks_.is_whole()) return has_all;
@@ -181,7 +185,8 @@ void Workspace::on_key(DbIndex db, const store::HashedKey& key) {
   needs_->keys.push_back(needed_key(context_, database, key.bytes));
   // The undo of a flush would free an entry that was moved in after it.
   if (!is_new || has_flushed_) return;
-  move_in(met_.emplace_back(needs_->keys.back()), store::kNoVersion);
+  const Needs::Key& met = met_.emplace_back(needs_->keys.back());
+  move_in(met.partition, met.database, met.name, store::kNoVersion);
 }
 
 void Workspace::on_key_name(DbIndex db, const store::HashedKey& key) {
@@ -258,7 +263,7 @@ void Workspace::on_flush(DbIndex /*db*/) {
 void Workspace::end_request(std::span<const store::Mutation> mutations) {
   for (const store::Mutation& mutation : mutations) {
     if (is_link_marker(layout_, mutation)) {
-      QUORIS_ASSERT(locks_.shares().contains(layout_.partition_of(mutation.db)));
+      QUORIS_ASSERT(locks_.find_share(layout_.partition_of(mutation.db)) != nullptr);
       continue;
     }
     QUORIS_ASSERT(layout_.is_workspace(mutation.db) && mutation.kind != store::MutationKind::swap);
@@ -275,14 +280,13 @@ void Workspace::end_request(std::span<const store::Mutation> mutations) {
   }
 }
 
-std::map<PartitionIndex, std::string> Workspace::split(
-    std::span<const store::Mutation> mutations) const {
-  std::map<PartitionIndex, std::string> bytes;
-  std::map<PartitionIndex, EncodedWrites> encoders;
-  const auto add = [&](PartitionIndex partition, store::Mutation mutation) {
+void Workspace::split(std::span<const store::Mutation> mutations) {
+  const auto add = [this](PartitionIndex partition, store::Mutation mutation) {
+    LockSet::Share* const share = locks_.find_share(partition);
+    QUORIS_ASSERT(share != nullptr);
     mutation.db = layout_.keyspace(partition, layout_.number_of(mutation.db));
-    encoders.try_emplace(partition, bytes[partition], &store_.breath())
-        .first->second.emit(mutation);
+    if (!share->encoder) share->encoder.emplace(share->mutations, &store_.breath());
+    share->encoder->emit(mutation);
   };
   for (const store::Mutation& mutation : mutations) {
     if (is_link_marker(layout_, mutation)) {
@@ -293,7 +297,6 @@ std::map<PartitionIndex, std::string> Workspace::split(
       for (uint16_t i = 0; i < layout_.partitions(); ++i) add(PartitionIndex{i}, mutation);
     }
   }
-  return bytes;
 }
 
 }  // namespace quoris::data

@@ -62,9 +62,8 @@ class Workspace final : public store::KeyObserver {
 
   [[nodiscard]] bool is_speculative() const { return is_speculative_; }
 
-  // Encodes mutations of the workspace as those of each partition.
-  [[nodiscard]] std::map<PartitionIndex, std::string> split(
-      std::span<const store::Mutation> mutations) const;
+  // Encodes mutations of the workspace as those of each partition, into the LockSet's shares.
+  void split(std::span<const store::Mutation> mutations);
 
   void on_key(DbIndex db, const store::HashedKey& key) override;
   void on_key_name(DbIndex db, const store::HashedKey& key) override;
@@ -92,8 +91,9 @@ class Workspace final : public store::KeyObserver {
   }
 
   // Moves the key in from the local replica or the cache, if one of them has `version`. Any version
-  // will do if it is kNoVersion. `key` must outlive the workspace.
-  bool move_in(const Needs::Key& key, store::Version version);
+  // will do if it is kNoVersion. `name` must outlive the workspace.
+  bool move_in(PartitionIndex partition, DbIndex database, std::string_view name,
+               store::Version version);
   // Prefetches the next locked keys, from index `first` on.
   void prefetch_from(size_t first);
   void add_placeholder(const LockSet::Key& key);

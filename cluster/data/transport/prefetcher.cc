@@ -27,6 +27,10 @@ bool skip_numbers(FieldReader& reader, int count) {
 template <class Action>
 constexpr uint64_t kActionIndex = ordinal_of<Action, 0, StepAction>();
 
+bool is_lock(uint64_t action) {
+  return action == kActionIndex<LockStep> || action == kActionIndex<SelectiveLockStep>;
+}
+
 }  // namespace
 
 void Prefetcher::for_items(std::span<const std::string_view> items) {
@@ -40,7 +44,8 @@ void Prefetcher::for_own_steps() {
     const BatchStep* const step = std::get_if<BatchStep>(&messages[i]);
     if (step == nullptr) break;
     add_step(step->where.partition, step->action.index());
-    const auto* const lock = std::get_if<SelectiveLockStep>(&step->action);
+    const LockStep* lock = std::get_if<LockStep>(&step->action);
+    if (lock == nullptr) lock = std::get_if<SelectiveLockStep>(&step->action);
     for (size_t k = 0; lock != nullptr && k < std::min(lock->keys.size(), kLockedKeysMax); ++k) {
       add_locked_key(step->where.partition, lock->keys[k].database, lock->keys[k].name);
     }
@@ -53,7 +58,8 @@ void Prefetcher::add_item(std::string_view item) {
   constexpr int kNumbersOfChange = 2;
   constexpr int kNumbersOfRequest = 6;
   constexpr int kNumbersOfStep = 3;
-  constexpr int kNumbersOfLock = 3;
+  constexpr int kNumbersOfSelectiveLock = 3;
+  constexpr int kNumbersOfLock = 4;
   FieldReader reader(item);
   uint64_t ordinal = 0;
   PartitionIndex partition{0};
@@ -74,8 +80,9 @@ void Prefetcher::add_item(std::string_view item) {
     uint64_t count = 0;
     if (!skip_numbers(reader, kNumbersOfStep) || !reader.get(action)) return;
     add_step(partition, action);
-    if (action != kActionIndex<SelectiveLockStep>) return;
-    if (!skip_numbers(reader, kNumbersOfLock) || !reader.get(count)) return;
+    if (!is_lock(action)) return;
+    const int numbers = action == kActionIndex<LockStep> ? kNumbersOfLock : kNumbersOfSelectiveLock;
+    if (!skip_numbers(reader, numbers) || !reader.get(count)) return;
     for (count = std::min(count, kLockedKeysMax); count > 0; --count) {
       DbIndex database{0};
       if (!reader.get(database) || !reader.get(bytes) || !skip_numbers(reader, 1)) return;
@@ -96,7 +103,7 @@ void Prefetcher::add_mutations(std::string_view batch) {
 void Prefetcher::add_step(PartitionIndex partition, uint64_t action) {
   if (raw(partition) >= partitions_.size()) return;
   touched_.push_back(partition);
-  if (action == kActionIndex<SelectiveLockStep>) return;
+  if (is_lock(action)) return;
   keys_.add(context_.replica_store().layout().records(partition), kPartitionRecordKey);
   if (action == kActionIndex<ApplyStep>) applying_.push_back(partition);
 }
@@ -115,7 +122,7 @@ void Prefetcher::load() {
   if (applying_.empty()) return;
   // An apply names no keys. They are in the prepare record, which has been loaded by now.
   for (const PartitionIndex partition : applying_) {
-    add_mutations(context_.records().prepared_mutations(partition));
+    add_mutations(context_.records().prepared_mutations(partition).value_or(""));
   }
   applying_.clear();
   keys_.load_buckets();
