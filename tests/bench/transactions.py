@@ -273,7 +273,8 @@ def job_waits_ms(nodes, worker_count, queue_count, seconds):
             queue = names[job * 7 % queue_count]
             producer.sendall(lines(f"LPUSH {queue} {time.monotonic()}").encode())
             serve_until(time.monotonic() + 1 / JOBS_PER_SECOND)
-    nodes[0].call("FLUSHALL")
+    with nodes[0].client() as client:
+        client.call("FLUSHALL")  # a late job would count in the next measurement
     return waits
 
 

@@ -1,7 +1,8 @@
 // TransactionQueue: the requests that wait at the sequencer, and the choice of the next batch.
 //
-// Connections take turns: the queue is sorted by round, and a connection has a few requests in each,
-// whose replies can share a write to its socket. So a new connection's request waits for about two rounds, however deep the other pipelines are.
+// Connections take turns: the queue is sorted by round, and a connection has a few requests in
+// each, whose replies can share a write to its socket. So a new connection's request waits for
+// about two rounds, however deep the other pipelines are.
 //
 // Invariant: the requests of one connection leave the queue in the order of their arrival.
 #pragma once
