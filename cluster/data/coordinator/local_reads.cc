@@ -40,8 +40,7 @@ ReadDecision LocalReads::check(const LocalRead& read, const ReadBarrier* barrier
     return ReadDecision::declined;
   }
   // A newer batch may not even be prepared in the replica of another of the read's partitions.
-  if (read.is_split && context_.records().newest_committed() > barrier->committed &&
-      context_.records().summary(read.partition).applied > barrier->committed &&
+  if (read.is_split && context_.records().summary(read.partition).applied > barrier->committed &&
       !QUORIS_PLANTED("reads: a split read ignores batches that are newer than its barrier")) {
     QUORIS_REACHED("data: a local split read meets a newer batch");
     return ReadDecision::declined;
@@ -64,7 +63,7 @@ bool LocalReads::is_possible(const LocalRead& read, const Partition& partition) 
     return false;
   }
   // A prepared batch may have been answered already, and the replica lacks its writes.
-  if (context_.records().is_prepared(read.partition) &&
+  if (context_.records().summary(read.partition).is_prepared &&
       !QUORIS_PLANTED("reads: a replica with a prepare record is read")) {
     QUORIS_REACHED("data: a local read meets a prepare record");
     return false;
