@@ -171,7 +171,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
     : options_(options),
       director_(director),
       world_(world_options(options, seed)),
-      fault_points_(world_, options.has_fault_points, options.has_tiny_limits),
+      fault_points_(world_, options.has_fault_points, options.has_tiny_limits,
+                    options.favoured_fault_points),
       workload_(options.weights ? Workload(*options.weights)
                                 : Workload::named(options.workload).value()),
       faults_(world_, {.kinds = options.fault_kinds,

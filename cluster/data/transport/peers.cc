@@ -112,7 +112,7 @@ void Peers::hold(NodeNumber from, Frame frame) {
   // Drop held frames that this one repeats: after a reconnect the peer resends unacknowledged data.
   while (!peer.held.empty() && peer.held.back().first >= frame.first) peer.held.pop_back();
   peer.held.push_back(std::move(frame));
-  if (QUORIS_FAULT_POINT("data: one peer's frames are handled late")) peer.is_delayed = true;
+  if (QUORIS_FAULT_POINT(kLateFramesPoint)) peer.is_delayed = true;
 }
 
 void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {

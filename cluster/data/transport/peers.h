@@ -18,6 +18,9 @@
 
 namespace quoris::data {
 
+// A fault point: the frames of one peer wait until the next tick, while those of others go on.
+inline constexpr std::string_view kLateFramesPoint = "data: one peer's frames are handled late";
+
 class Peers {
  public:
   struct Peer {

@@ -41,6 +41,7 @@ class SimSource::Connection final : public StreamHandler {
   bool is_replica = false;
   std::string unsent;  // the rest of the snapshot, and the stream behind it
   size_t part_bytes = 0;
+  size_t parts_left = 0;     // the last part takes the stream with it
   uint64_t full_resync = 0;  // its number, until it is acknowledged
   uint64_t snapshot_offset = 0;
   bool is_needless = false;
@@ -131,6 +132,7 @@ void SimSource::on_psync(Connection& connection, const resp::Value& request) {
   connection.unsent = fmt::format("+FULLRESYNC {} {}\r\n${}\r\n{}", kReplicationId, stream_.size(),
                                   file.size(), file);
   connection.part_bytes = connection.unsent.size() / kSnapshotParts + 1;
+  connection.parts_left = kSnapshotParts;
 }
 
 // An offset past the snapshot means that the replica has applied all of the snapshot.
@@ -144,6 +146,7 @@ void SimSource::send_snapshots() {
   connections_.remove_if([](const Connection& connection) { return connection.stream == nullptr; });
   for (Connection& connection : connections_) {
     if (connection.unsent.empty()) continue;
+    if (--connection.parts_left == 0) connection.part_bytes = connection.unsent.size();
     connection.send(std::string_view(connection.unsent).substr(0, connection.part_bytes));
     connection.unsent.erase(0, connection.part_bytes);
   }

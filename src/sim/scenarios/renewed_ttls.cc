@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/units.h"
+#include "cluster/data/transport/peers.h"
 #include "sim/check/transaction_losses.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/scenario.h"
@@ -245,6 +246,7 @@ void add_ttl_faults(SimRng& rng, SimOptions& options) {
   // Short network partitions let replicas expire what their primary has renewed.
   add_fault(options, FaultKind::partition_outbound);
   if (rng.chance(700)) add_fault(options, FaultKind::flicker);
+  if (rng.chance(300)) options.favoured_fault_points.push_back(data::kLateFramesPoint);
 }
 
 }  // namespace

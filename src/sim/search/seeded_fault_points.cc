@@ -15,16 +15,20 @@ namespace {
 
 constexpr uint64_t kEnabledPermille = 333;
 constexpr uint64_t kDisruptivePermille = 200;
+constexpr uint64_t kFavouredPermille = 120;
 constexpr uint64_t kAlwaysPermille = 1'000;
 constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
 
 }  // namespace
 
-SeededFaultPoints::SeededFaultPoints(World& world, bool may_fire, bool has_tiny_limits)
+SeededFaultPoints::SeededFaultPoints(World& world, bool may_fire, bool has_tiny_limits,
+                                     const std::vector<std::string_view>& favoured)
     : Checker(world),
       may_fire_(may_fire),
       has_tiny_limits_(has_tiny_limits),
-      before_(std::exchange(installed, this)) {}
+      before_(std::exchange(installed, this)) {
+  for (const std::string_view name : favoured) point(name).permille = kFavouredPermille;
+}
 
 SeededFaultPoints::~SeededFaultPoints() { installed = before_; }
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <string_view>
+#include <vector>
 
 #include "base/fault_point.h"
 #include "sim/env/sim_env.h"
@@ -17,8 +18,9 @@ namespace quoris::sim {
 
 class SeededFaultPoints final : public FaultPoints, public Checker {
  public:
-  // Without `may_fire` it only counts the rare branches.
-  SeededFaultPoints(World& world, bool may_fire, bool has_tiny_limits = false);
+  // Without `may_fire` it only counts the rare branches. The `favoured` points are always enabled.
+  SeededFaultPoints(World& world, bool may_fire, bool has_tiny_limits = false,
+                    const std::vector<std::string_view>& favoured = {});
   ~SeededFaultPoints() override;
 
   [[nodiscard]] std::string_view name() const override { return "invariants"; }

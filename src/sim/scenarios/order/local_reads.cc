@@ -3,7 +3,7 @@
 // Each pipeline begins with a read, whose barrier covers the rest. Reads behind a transaction show
 // its writes. A writer increments `first` and then `second`, so `first` is never the smaller one. A
 // read of `first` must agree if it comes behind an MGET of `second`, or behind a GET with strict
-// order.
+// order. And every read shows the increments that were answered before it was sent.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "base/text.h"
+#include "cluster/data/coordinator/coordinator.h"
+#include "cluster/data/transport/peers.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
 
 namespace quoris::sim {
@@ -46,6 +48,7 @@ class LocalReadsScenario final : public TransactionScenario {
 
   struct Counters {
     Words keys;
+    int64_t second = 0;  // the highest value that the writer was told
     ActivePeriod period = {};
   };
 
@@ -74,13 +77,18 @@ class LocalReadsScenario final : public TransactionScenario {
     if (times == 0 || is_finished()) return;
     ask(writer_, counters, {{"INCR", counters.keys[kFirst]}}, [this, &counters, times](auto&) {
       ask(writer_, counters, {{"INCR", counters.keys[kSecond]}},
-          [this, &counters, times](auto&) { increment(counters, times - 1); });
+          [this, &counters, times](const Replies& replies) {
+            counters.second = std::max(counters.second, replies[0].value.integer);
+            increment(counters, times - 1);
+          });
     });
   }
 
   void read_in_order(ScriptedClient& client, Counters& counters, const Words& read, size_t times) {
     if (times == 0 || is_finished() || (times == kBurst && !client.is_idle())) return;
-    const auto check = [this, &client, &counters, read, times](const Replies& replies) {
+    const auto check = [this, &client, &counters, read, times,
+                        answered = counters.second](const Replies& replies) {
+      expect_at_least(counters, replies[0], answered, "INCR");
       expect_at_least(counters, replies[1], number_in(replies[0].value), read.front());
       read_in_order(client, counters, read, times - 1);
     };
@@ -114,7 +122,7 @@ class LocalReadsScenario final : public TransactionScenario {
     const int64_t shown = number_in(get.value);
     if (shown >= least) return;
     complain_unless_any_lost(counters.keys, counters.period,
-                             fmt::format("GET shows {}, but the {} before it {} ({})", shown,
+                             fmt::format("a read shows {}, but the {} before it {} ({})", shown,
                                          before, least, describe(get)));
   }
 
@@ -125,13 +133,21 @@ class LocalReadsScenario final : public TransactionScenario {
   std::map<uint64_t, Counters> rounds_;
 };
 
+// Most runs have three replicas, which may all be read, and frames that fall out of step.
+void configure_local_reads(SimRng& rng, SimOptions& options) {
+  configure_transactions(rng, options);
+  if (!options.is_given("replication-factor") && rng.chance(800)) options.replication_factor = 3;
+  options.favoured_fault_points.push_back(data::kLateFramesPoint);
+  if (rng.chance(500)) options.favoured_fault_points.push_back(data::kEarlyAgreementPoint);
+}
+
 }  // namespace
 
 extern constexpr ScenarioRow kLocalReadsScenario = {
     .name = "local-reads",
     .help = "reads behind a transaction, an MGET or a strict read show nothing older than it does",
-    .permille = 120,
-    .configure = &configure_transactions,
+    .permille = 150,
+    .configure = &configure_local_reads,
     .make = &make_scenario<LocalReadsScenario>};
 
 }  // namespace quoris::sim
