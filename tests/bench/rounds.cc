@@ -5,7 +5,8 @@
 // round> <text>...`: each text is RESP or inline commands, with \r\n written as such; connection i
 // uses text and port i modulo their number. `__key__` becomes a random number of six digits in each
 // round. With -r the connections take turns to begin a round in time, and one that is late catches
-// up: what it waited for counts in its latency.
+// up: what it waited for counts in its latency. A text `@<file>` names a file with one command per
+// line; each round then consists of <replies per round> random lines.
 //
 // Prints "rounds seconds p50 p99 errors", latencies in microseconds, after the seconds or at
 // SIGTERM, and ends with 1 if a reply was an error. Replies have to be of one line each, or bulk
@@ -27,6 +28,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <deque>
+#include <fstream>
 #include <random>
 #include <string>
 #include <string_view>
@@ -42,9 +44,14 @@ constexpr uint64_t kTimer = UINT64_MAX;  // among the numbers of connections
 
 volatile std::sig_atomic_t is_asked_to_end = 0;
 
+struct Text {
+  std::string pattern;
+  std::vector<std::string> commands;  // if not empty, a round draws from these instead
+};
+
 struct Connection {
   int socket = -1;
-  std::string_view text;
+  const Text* text = nullptr;
   std::string received;
   size_t replies = 0;
   bool is_busy = false;
@@ -77,11 +84,11 @@ int connect_to(uint16_t port) {
 class Load {
  public:
   Load(const std::vector<uint16_t>& ports, size_t connections, size_t replies,
-       const std::vector<std::string>& texts)
+       const std::vector<Text>& texts)
       : replies_(replies), epoll_(epoll_create1(0)), connections_(connections) {
     for (size_t i = 0; i < connections; ++i) {
       connections_[i].socket = connect_to(ports[i % ports.size()]);
-      connections_[i].text = texts[i % texts.size()];
+      connections_[i].text = &texts[i % texts.size()];
       epoll_event event{.events = EPOLLIN, .data = {.u64 = i}};
       epoll_ctl(epoll_, EPOLL_CTL_ADD, connections_[i].socket, &event);
     }
@@ -152,9 +159,13 @@ class Load {
   void begin(Connection& connection, Clock::time_point due) {
     connection.began = due;
     connection.is_busy = true;
-    std::string text(connection.text);
+    std::string text = connection.text->pattern;
     for (size_t at = text.find(kKey); at != std::string::npos; at = text.find(kKey, at)) {
       text.replace(at, kKey.size(), std::to_string(kKeys + random_() % kKeys));
+    }
+    const std::vector<std::string>& commands = connection.text->commands;
+    for (size_t i = 0; i < replies_ && !commands.empty(); ++i) {
+      text += commands[random_() % commands.size()];
     }
     for (std::string_view rest = text; !rest.empty();) {
       const ssize_t sent = ::send(connection.socket, rest.data(), rest.size(), MSG_NOSIGNAL);
@@ -164,10 +175,9 @@ class Load {
   }
 
   void read(Connection& connection) {
-    std::array<char, 65536> bytes{};
-    const ssize_t size = recv(connection.socket, bytes.data(), bytes.size(), 0);
+    const ssize_t size = recv(connection.socket, input_.data(), input_.size(), 0);
     if (size <= 0) fail("the server has closed the connection");
-    connection.received.append(bytes.data(), static_cast<size_t>(size));
+    connection.received.append(input_.data(), static_cast<size_t>(size));
     count(connection);
     if (connection.replies < replies_) return;
     const double took = elapsed(connection.began);
@@ -208,6 +218,7 @@ class Load {
   int epoll_;
   std::vector<Connection> connections_;
   std::vector<uint32_t> latencies_us_;
+  std::array<char, 65536> input_{};
   std::mt19937_64 random_{1};
   double seconds_ = 0;
   size_t errors_ = 0;
@@ -217,10 +228,22 @@ class Load {
 
 std::string unescaped(std::string_view text) {
   std::string bytes(text);
-  for (size_t at = bytes.find("\\r\\n"); at != std::string::npos; at = bytes.find("\\r\\n")) {
+  for (size_t at = bytes.find("\\r\\n"); at != std::string::npos; at = bytes.find("\\r\\n", at)) {
     bytes.replace(at, 4, "\r\n");
   }
   return bytes;
+}
+
+Text text_of(std::string_view word) {
+  if (!word.starts_with('@')) return {.pattern = unescaped(word), .commands = {}};
+  Text text;
+  std::ifstream file{std::string(word.substr(1))};
+  for (std::string line; std::getline(file, line);) text.commands.push_back(unescaped(line));
+  if (text.commands.empty()) {
+    std::fprintf(stderr, "no commands in %s\n", std::string(word.substr(1)).c_str());
+    std::exit(2);
+  }
+  return text;
 }
 
 std::vector<uint16_t> ports_of(std::string_view text) {
@@ -250,10 +273,10 @@ int main(int argc, char** argv) {
     return 2;
   }
   std::signal(SIGTERM, [](int) { is_asked_to_end = 1; });
-  std::vector<std::string> texts;
-  for (size_t i = 4; i < words.size(); ++i) texts.push_back(unescaped(words[i]));
+  std::vector<Text> texts;
+  for (size_t i = 4; i < words.size(); ++i) texts.push_back(text_of(words[i]));
   Load load(ports_of(words[0]), number_of(words[1]), number_of(words[3]), texts);
-  load.run(static_cast<double>(number_of(words[2])), rate);
+  load.run(std::strtod(std::string(words[2]).c_str(), nullptr), rate);
   load.print();
   return load.has_failed() ? 1 : 0;
 }
