@@ -84,6 +84,12 @@ target_link_libraries(quoris_http PRIVATE Boost::headers PkgConfig::libcrypto)
 # Boost.Beast's headers are slow to compile, so no other file shares a translation unit with them.
 set_source_files_properties(src/http/request_parser.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set_target_properties(quoris_sim PROPERTIES UNITY_BUILD_BATCH_SIZE 24)
+# In a large unity file g++ reaches its limit of growth by inlining early, and then even moves a
+# std::string by a call. Every request of a cluster passes through these modules.
+foreach(module data routing connection)
+  target_compile_options(quoris_${module} PRIVATE
+                         $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
+endforeach()
 quoris_page(http src/http/page)
 target_link_libraries(quoris_settings PUBLIC cxxopts::cxxopts)
 target_compile_definitions(quoris_settings PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")

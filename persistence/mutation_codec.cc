@@ -286,8 +286,8 @@ char* MutationEncoder::encode_one(const Mutation& mutation, char* out) {
   return put_bytes(out, mutation.value);
 }
 
-bool decode_batches(std::string_view payload, std::vector<Mutation>& out,
-                    std::vector<size_t>* batch_sizes) {
+[[gnu::flatten]] bool decode_batches(std::string_view payload, std::vector<Mutation>& out,
+                                     std::vector<size_t>* batch_sizes) {
   Decoder decoder(payload);
   while (!decoder.at_end()) {
     uint64_t count = 0;

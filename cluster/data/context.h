@@ -58,6 +58,7 @@ struct Mailbox {
 struct HeldChanges {
   std::string batches;
   std::vector<size_t> ends;
+  Results results;  // a reused buffer for what the last change carries
 };
 
 class Context {

@@ -11,11 +11,6 @@
 
 namespace quoris::data {
 
-bool Partition::is_replica() const {
-  return topology::contains(entry_.replicas, context_.self()) ||
-         topology::contains(entry_.future, context_.self());
-}
-
 bool Partition::is_stable() const {
   const uint64_t count = replica_.state().position.count;
   if (is_primary_) return is_led_here() && leadership_->progress().is_on_quorum(count);
@@ -54,6 +49,8 @@ void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   const bool is_next = raw(entry.epoch) == raw(entry_.epoch) + 1;
   entry_ = entry;
   is_primary_ = entry.primary.node == context_.self() && entry.primary.boot == boot;
+  is_replica_ = topology::contains(entry.replicas, context_.self()) ||
+                topology::contains(entry.future, context_.self());
   acknowledged_.reset();
   primary_acknowledged_.reset();
   replica_.leave_stream(entry.epoch);
@@ -212,6 +209,10 @@ void Partition::on(NodeNumber from, Change& message) {
   replica_.on_change(std::move(message), from);
 }
 
+void Partition::on_change(NodeNumber from, Change& message) {
+  if (is_current(message.where.epoch)) on(from, message);
+}
+
 template <>
 void Partition::on(NodeNumber from, ChangeWithResults& message) {
   on<Change>(from, message);
@@ -248,7 +249,8 @@ void Partition::on_acknowledged(NodeNumber from, const Acknowledged& message) {
     if (from == entry_.primary.node) primary_acknowledged_ = message.count;
     return;
   }
-  replica_.resync_sender().note_in_sync(from);
+  // Only the first acknowledgement after a position report can end a resync.
+  if (!leadership_->progress().has_in_sync(from)) replica_.resync_sender().note_in_sync(from);
   leadership_->on_acknowledged(from, message.count);
 }
 

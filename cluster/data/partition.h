@@ -23,7 +23,7 @@ class Partition {
   };
 
   Partition(Context& context, PartitionIndex index, const Times& times)
-      : context_(context), index_(index), times_(times), replica_(context, index) {}
+      : context_(context), index_(index), replica_(context, index), times_(times) {}
 
   [[nodiscard]] Replica& replica() { return replica_; }
 
@@ -71,18 +71,25 @@ class Partition {
     return leadership_ == nullptr ? 0 : leadership_->queue().cancel(from, ids);
   }
 
-  // The number of prefetch steps for a request or change. Each follows pointers loaded by the last.
+  // The number of prefetch steps for a message. Each step follows pointers loaded by the last.
   static constexpr int kPrefetchSteps = 3;
 
-  void prefetch(int step) const {
-    if (step == 0) return store::prefetch_range(this);
+  // Prefetches for a request or change. `coordinator` is the node whose result it stores, or 0.
+  void prefetch(int step, NodeNumber coordinator) const {
+    if (step == 0) return store::prefetch_between(this, replica_.end_of_hot_members());
     if (step == 1) {
-      replica_.results().prefetch_shelves();
-      if (leadership_ != nullptr) store::prefetch_range(leadership_.get());
+      replica_.results().prefetch_shelf(coordinator);
+      if (leadership_ != nullptr) leadership_->prefetch_for_request();
     } else {
-      replica_.results().prefetch_queues();
+      replica_.results().prefetch_queues(coordinator);
       if (leadership_ != nullptr) leadership_->prefetch_queues();
     }
+  }
+
+  void prefetch_for_acknowledgement(int step) const {
+    if (step == 0) return store::prefetch_between(this, &replica_.results());
+    if (leadership_ == nullptr) return;
+    step == 1 ? leadership_->prefetch_for_acknowledgement() : leadership_->prefetch_queues();
   }
 
   void enter(const topology::Partition& entry, BootNumber boot);
@@ -104,6 +111,7 @@ class Partition {
   // --- messages ---------------------------------------------------------------------------------
   // Handles a message about this partition. May move from `item`.
   void on_item(NodeNumber from, Item& item);
+  void on_change(NodeNumber from, Change& message);
   void on_acknowledged(NodeNumber from, const Acknowledged& message);
   void on_restart(NodeNumber node);
   // Called when node `from` has dropped changes that it had queued for this node.
@@ -115,7 +123,8 @@ class Partition {
     uint64_t replaced_us = 0;
   };
 
-  [[nodiscard]] bool is_replica() const;
+  [[nodiscard]] bool is_replica() const { return is_replica_; }
+
   [[nodiscard]] bool is_current(Epoch epoch) const;
   // Starts this node's role in the epoch. `last` is its leadership of the previous epoch, or null.
   void begin(Leadership* last);
@@ -129,17 +138,19 @@ class Partition {
   template <class Message>
   void on(NodeNumber from, Message& message);
 
+  // The members that every request or change uses come first, so that they share cache lines.
   Context& context_;
   PartitionIndex index_;
-  Times times_;
-  topology::Partition entry_;
   bool is_primary_ = false;  // the cluster map names this process as the primary
+  bool is_replica_ = false;  // the cluster map lists this node as a present or future replica
   bool is_open_ = false;
-  Replica replica_;
   std::unique_ptr<Leadership> leadership_;
-  std::vector<Predecessor> predecessors_;
   std::optional<uint64_t> acknowledged_;  // the change count last acknowledged in this epoch
   std::optional<uint64_t> primary_acknowledged_;  // the same, by the primary
+  topology::Partition entry_;
+  Replica replica_;
+  Times times_;
+  std::vector<Predecessor> predecessors_;
 };
 
 }  // namespace quoris::data

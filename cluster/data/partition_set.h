@@ -1,6 +1,7 @@
 // PartitionSet: a set of partitions that keeps the order of insertion. Pure.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -18,8 +19,8 @@ class PartitionSet {
   explicit PartitionSet(size_t partitions) : contains_(partitions) {}
 
   void add(PartitionIndex index) {
-    if (contains_[raw(index)]) return;
-    contains_[raw(index)] = true;
+    if (contains_[raw(index)] != 0) return;
+    contains_[raw(index)] = 1;
     all_.push_back(index);
   }
 
@@ -28,7 +29,7 @@ class PartitionSet {
   void take(const Visit& visit) {
     std::vector<PartitionIndex> taken;
     taken.swap(all_);
-    for (const PartitionIndex index : taken) contains_[raw(index)] = false;
+    for (const PartitionIndex index : taken) contains_[raw(index)] = 0;
     for (const PartitionIndex index : taken) visit(index);
     if (!all_.empty()) return;
     taken.clear();
@@ -37,7 +38,7 @@ class PartitionSet {
 
  private:
   std::vector<PartitionIndex> all_;
-  std::vector<bool> contains_;
+  std::vector<uint8_t> contains_;  // bytes are faster than bits
 };
 
 }  // namespace quoris::data

@@ -1,7 +1,6 @@
 #include "cluster/data/replicator.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <memory>
 #include <utility>
@@ -22,7 +21,7 @@ namespace {
 constexpr size_t kEncodedKept = size_t{64} << 10;
 
 // While answers are handled, the request of the answer this far ahead is prefetched.
-constexpr size_t kAnswersAhead = 3;
+constexpr size_t kAnswersAhead = 4;
 
 }  // namespace
 
@@ -38,7 +37,9 @@ Replicator::Replicator(const Parts& parts, uint16_t partitions)
       receiver_{
           .on_item = [this](NodeNumber from, std::string_view item) { return on_item(from, item); },
           .preview =
-              [this](std::span<const std::string_view> items) { prefetcher_.for_items(items); }},
+              [this](NodeNumber from, std::span<const std::string_view> items) {
+                prefetcher_.for_items(from, items);
+              }},
       anti_entropy_interval_us_(parts.anti_entropy_interval_us) {
   for (uint16_t i = 0; i < partitions; ++i) {
     partitions_.push_back(std::make_unique<Partition>(
@@ -255,8 +256,7 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
   } else if constexpr (std::is_base_of_v<Request, Message>) {
     return on_request(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Answer>) {
-    if (!is_valid(message.outcome)) return false;
-    context_.mailbox().add(std::move(message));
+    return on_answer(std::move(message));
   } else if constexpr (std::is_base_of_v<ReplicaReadReply, Message>) {
     context_.mailbox().replica_read_replies.emplace_back(from, std::move(message));
   } else if constexpr (std::is_same_v<Message, Acknowledgements>) {
@@ -302,6 +302,50 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
 }
 
 bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
+  FieldReader reader(bytes);
+  uint64_t ordinal = 0;
+  if (bytes.size() > ReusedMessages::kItemBytesMax || !reader.get(ordinal)) {
+    return on_any_item(from, bytes);
+  }
+  switch (ordinal) {
+    case ordinal_of<Change>():
+    case ordinal_of<ChangeWithResults>(): {
+      Change* const change = ordinal == ordinal_of<Change>() ? reused_.change(reader)
+                                                             : reused_.change_with_results(reader);
+      return change != nullptr && on_change(from, std::move(*change));
+    }
+    case ordinal_of<RetryableRequest>(): {
+      Request* const request = reused_.retryable_request(reader);
+      return request != nullptr && on_request(from, std::move(*request));
+    }
+    case ordinal_of<Answer>(): {
+      Answer* const answer = reused_.answer(reader);
+      return answer != nullptr && on_answer(std::move(*answer));
+    }
+    case ordinal_of<Acknowledgements>(): {
+      const Acknowledgements* const all = reused_.acknowledgements(reader);
+      return all != nullptr && on_acknowledgements(from, *all);
+    }
+    default:
+      return on_any_item(from, bytes);
+  }
+}
+
+bool Replicator::on_change(NodeNumber from, Change&& change) {
+  const PartitionIndex partition = change.where.partition;
+  if (raw(partition) >= count()) return false;
+  at(partition).on_change(from, change);
+  context_.touched().add(partition);
+  return true;
+}
+
+bool Replicator::on_answer(Answer&& answer) {
+  if (!is_valid(answer.outcome)) return false;
+  context_.mailbox().add(std::move(answer));
+  return true;
+}
+
+bool Replicator::on_any_item(NodeNumber from, std::string_view bytes) {
   std::optional<Item> decoded = decode_fields<Item>(bytes);
   if (!decoded) return false;
   Item& item = *decoded;
@@ -309,13 +353,10 @@ bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
 }
 
 bool Replicator::on_acknowledgements(NodeNumber from, const Acknowledgements& message) {
-  std::array<PartitionIndex, Pipe::kPreviewedMax> group{};
   for (std::span rest(message.all); !rest.empty();) {
-    const std::span some = rest.first(std::min(rest.size(), group.size()));
+    const std::span some = rest.first(std::min(rest.size(), Pipe::kPreviewedMax));
     rest = rest.subspan(some.size());
-    std::ranges::transform(some, group.begin(),
-                           [](const auto& one) { return one.where.partition; });
-    prefetcher_.for_partitions(std::span(group).first(some.size()));
+    prefetcher_.for_acknowledgements(some);
     for (const Acknowledged& one : some) {
       if (raw(one.where.partition) >= count()) return false;
       at(one.where.partition).on_acknowledged(from, one);

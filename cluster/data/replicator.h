@@ -24,6 +24,7 @@
 #include "cluster/data/resync/scrub.h"
 #include "cluster/data/transactions/sequencer.h"
 #include "cluster/data/transport/prefetcher.h"
+#include "cluster/data/transport/reused_messages.h"
 #include "store/outbox.h"
 
 namespace quoris::data {
@@ -195,8 +196,11 @@ class Replicator final : public store::BatchListener {
   void receive_all();
   // The message handlers return false if the message is malformed.
   [[nodiscard]] bool on_item(NodeNumber from, std::string_view bytes);
+  [[nodiscard]] bool on_any_item(NodeNumber from, std::string_view bytes);
   template <class Message>
   [[nodiscard]] bool on(NodeNumber from, Message& message, Item& item);
+  [[nodiscard]] bool on_change(NodeNumber from, Change&& change);
+  [[nodiscard]] bool on_answer(Answer&& answer);
   [[nodiscard]] bool on_request(NodeNumber from, Request&& request);
   [[nodiscard]] bool on_acknowledgements(NodeNumber from, const Acknowledgements& message);
   void admit(NodeNumber from, Request&& request);
@@ -219,6 +223,7 @@ class Replicator final : public store::BatchListener {
   AccessSync access_sync_;
   Prefetcher prefetcher_{context_, partitions_};
   Peers::Receiver receiver_;
+  ReusedMessages reused_;
 
   std::string encoded_;  // a reused buffer for encoding this node's changes
   uint64_t anti_entropy_interval_us_;

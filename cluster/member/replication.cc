@@ -211,9 +211,10 @@ bool Replication::is_led_here(PartitionIndex partition) const {
 bool Replication::supports(topology::Feature feature) const {
   const topology::ClusterMap& map = parts_.member.map();
   if (std::exchange(features_version_, map.version) != map.version) features_.clear();
-  const auto [known, is_new] = features_.try_emplace(feature);
-  if (is_new) known->second = topology::supports(map, feature);
-  return known->second;
+  if (raw(feature) >= features_.size()) features_.resize(raw(feature) + size_t{1});
+  std::optional<bool>& known = features_[raw(feature)];
+  if (!known) known = topology::supports(map, feature);
+  return *known;
 }
 
 bool Replication::has_work() const {

@@ -311,7 +311,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // The answers of supports() for one version of the map.
   mutable LogIndex features_version_{0};
-  mutable std::map<topology::Feature, bool> features_;
+  mutable std::vector<std::optional<bool>> features_;  // by topology::Feature
 
   std::map<NodeNumber, uint64_t> congested_since_us_;
   bool has_congested_notification_ = false;

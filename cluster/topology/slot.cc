@@ -6,29 +6,38 @@ namespace quoris::topology {
 
 namespace {
 
-constexpr std::array<uint16_t, 256> make_crc_table() {
-  std::array<uint16_t, 256> table{};
-  for (uint32_t byte = 0; byte < table.size(); ++byte) {
+constexpr size_t kBytesAtOnce = 4;
+
+using CrcTables = std::array<std::array<uint16_t, 256>, kBytesAtOnce>;
+
+// Table n has the CRC of each byte followed by n zero bytes ("slicing by four").
+constexpr CrcTables make_crc_tables() {
+  CrcTables tables{};
+  for (uint32_t byte = 0; byte < tables[0].size(); ++byte) {
     uint32_t crc = byte << 8;
-    for (int bit = 0; bit < 8; ++bit) {
-      crc = (crc << 1) ^ ((crc & 0x8000U) != 0 ? 0x1021U : 0U);
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit) crc = (crc << 1) ^ ((crc & 0x8000U) != 0 ? 0x1021U : 0U);
+      table[byte] = static_cast<uint16_t>(crc);
     }
-    table[byte] = static_cast<uint16_t>(crc);
   }
-  return table;
+  return tables;
 }
 
-constexpr std::array<uint16_t, 256> kCrcTable = make_crc_table();
+constexpr CrcTables kCrcTables = make_crc_tables();
 
 }  // namespace
 
 uint16_t crc16(std::string_view bytes) noexcept {
-  uint16_t crc = 0;
-  for (const char byte : bytes) {
-    const size_t index = static_cast<uint8_t>(crc >> 8) ^ static_cast<uint8_t>(byte);
-    crc = static_cast<uint16_t>((crc << 8) ^ kCrcTable[index]);
+  const auto at = [&bytes](size_t i) { return uint32_t{static_cast<uint8_t>(bytes[i])}; };
+  uint32_t crc = 0;
+  for (; bytes.size() >= kBytesAtOnce; bytes.remove_prefix(kBytesAtOnce)) {
+    crc = uint32_t{kCrcTables[3][(crc >> 8) ^ at(0)]} ^ kCrcTables[2][(crc & 0xFFU) ^ at(1)] ^
+          kCrcTables[1][at(2)] ^ kCrcTables[0][at(3)];
   }
-  return crc;
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    crc = ((crc << 8) & 0xFFFFU) ^ kCrcTables[0][(crc >> 8) ^ at(i)];
+  }
+  return static_cast<uint16_t>(crc);
 }
 
 std::string_view hash_tag(std::string_view key) noexcept {

@@ -33,7 +33,7 @@ inline constexpr uint32_t kPartitionsDefault = 512;
 // Both REQUIRE: is_partition_count(partitions).
 [[nodiscard]] constexpr PartitionIndex partition_of(Slot slot, uint32_t partitions) {
   QUORIS_ASSERT(is_partition_count(partitions));
-  return static_cast<PartitionIndex>(raw(slot) / (kSlots / partitions));
+  return static_cast<PartitionIndex>(raw(slot) * partitions / kSlots);
 }
 
 [[nodiscard]] constexpr Slot first_slot(PartitionIndex partition, uint32_t partitions) {

@@ -21,6 +21,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 #include "base/fields.h"
 #include "base/ids.h"
@@ -131,7 +132,8 @@ class FieldReader {
       return !is_there || get(value.emplace());
     } else if constexpr (kIsVariant<T>) {
       uint64_t index = 0;
-      return get(index) && get_alternative<0>(value, index);
+      return get(index) &&
+             get_alternative(value, index, std::make_index_sequence<std::variant_size_v<T>>());
     } else {
       return all_fields(value, [this](auto& field) { return get(field); });
     }
@@ -184,14 +186,9 @@ class FieldReader {
     return true;
   }
 
-  template <size_t kIndex, class Variant>
-  bool get_alternative(Variant& value, uint64_t index) {
-    if constexpr (kIndex < std::variant_size_v<Variant>) {
-      if (index != kIndex) return get_alternative<kIndex + 1>(value, index);
-      return get(value.template emplace<kIndex>());
-    } else {
-      return false;
-    }
+  template <class Variant, size_t... kIndexes>
+  bool get_alternative(Variant& value, uint64_t index, std::index_sequence<kIndexes...> /*all*/) {
+    return ((index == kIndexes && get(value.template emplace<kIndexes>())) || ...);
   }
 
   const char* at_;
@@ -203,7 +200,7 @@ template <class T>
 [[nodiscard]] std::optional<T> decode_fields(std::string_view bytes) {
   FieldReader reader(bytes);
   std::optional<T> value(std::in_place);
-  if (!reader.get(*value) || !reader.at_end()) return std::nullopt;
+  if (!reader.get(*value) || !reader.at_end()) value.reset();
   return value;
 }
 

@@ -4,8 +4,10 @@
 // Pure.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 
 namespace quoris {
 
@@ -35,18 +37,47 @@ inline char* put_varint(char* out, uint64_t value) noexcept {
   return out;
 }
 
-// Moves `at` past it. False, with `at` anywhere before `end`, if there is none or it is longer
-// than 64 bits.
-[[nodiscard]] inline bool get_varint(const char*& at, const char* end, uint64_t& value) noexcept {
-  value = 0;
-  for (unsigned shift = 0; at != end && shift < 64; shift += 7) {
-    const auto byte = static_cast<uint8_t>(*at++);
-    const uint64_t bits = byte & 0x7FU;
-    if (shift == 63 && bits > 1) return false;
-    value |= bits << shift;
-    if (byte < 0x80) return true;
+struct Varint {
+  uint64_t value = 0;
+  size_t size = 0;  // 0: the bytes hold no varint
+};
+
+// Decodes a varint of any length. It is not inlined, so that the callers' code stays small.
+[[nodiscard, gnu::noinline]] inline Varint decode_varint(const char* at, const char* end) noexcept {
+  const auto left = static_cast<size_t>(end - at);
+  uint64_t word = 0;
+  if (std::endian::native == std::endian::little && left >= sizeof(word)) {
+    // Decode up to eight bytes at once: drop those after the last, then close the gaps in pairs.
+    std::memcpy(&word, at, sizeof(word));
+    if (const uint64_t ends = ~word & 0x8080808080808080; ends != 0) {
+      word &= ends ^ (ends - 1);
+      word = (word & 0x007F007F007F007F) | ((word & 0x7F007F007F007F00) >> 1);
+      word = (word & 0x00003FFF00003FFF) | ((word & 0x3FFF00003FFF0000) >> 2);
+      word = (word & 0x000000000FFFFFFF) | ((word & 0x0FFFFFFF00000000) >> 4);
+      return {.value = word, .size = static_cast<size_t>(std::countr_zero(ends) + 1) / 8};
+    }
   }
-  return false;
+  uint64_t value = 0;
+  for (size_t i = 0; i < left && i < kVarintMax; ++i) {
+    const auto byte = static_cast<uint8_t>(at[i]);
+    if (i == kVarintMax - 1 && byte > 1) break;
+    value |= uint64_t{byte & 0x7FU} << (7 * i);
+    if (byte < 0x80) return {.value = value, .size = i + 1};
+  }
+  return {};
+}
+
+// Moves `at` past the varint. Returns false if there is none, or if it is longer than 64 bits.
+[[nodiscard, gnu::always_inline]] inline bool get_varint(const char*& at, const char* end,
+                                                         uint64_t& value) noexcept {
+  if (at != end && static_cast<uint8_t>(*at) < 0x80) {
+    value = static_cast<uint8_t>(*at++);
+    return true;
+  }
+  const Varint varint = decode_varint(at, end);
+  value = varint.value;
+  at += varint.size;
+  return varint.size != 0;
 }
 
 }  // namespace quoris

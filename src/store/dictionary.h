@@ -82,6 +82,8 @@ class Dictionary {
   // batch before the next step). `long_items`: the key may reach into the item's second line.
   void prefetch_bucket(uint64_t hash) const noexcept;
   void prefetch_items(uint64_t hash, bool long_items) const noexcept;
+  // Precedes prefetch_bucket() if there are many dictionaries, whose directories are not cached.
+  void prefetch_segment(uint64_t hash) const noexcept;
 
   // Makes the table that so many items will need. Worth it before they are inserted in the order
   // of their hash, which otherwise fills one end of each segment after another: every insert
@@ -367,6 +369,10 @@ void* Dictionary::find(uint64_t hash, Matches&& matches) const {
     if (distance == reach) return nullptr;
     if (++index == segment.bucket_count()) index = 0;
   }
+}
+
+inline void Dictionary::prefetch_segment(uint64_t hash) const noexcept {
+  prefetch_range(&directory_[index_of(hash)]);
 }
 
 inline void Dictionary::prefetch_bucket(uint64_t hash) const noexcept {

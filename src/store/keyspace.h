@@ -89,6 +89,8 @@ class Keyspace {
   void prefetch_bucket(uint64_t hash) const;
   void prefetch_entry(uint64_t hash) const;
 
+  void prefetch_segment(uint64_t hash) const { dictionary_.prefetch_segment(hash); }
+
   // --- change -------------------------------------------------------------------------------
   // Makes room for so many entries that are about to come in the order of a walk.
   // REQUIRES: size() is 0.

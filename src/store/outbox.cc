@@ -43,14 +43,18 @@ void Outbox::end_turn() {
   for (BatchListener* listener : listeners_) listener->on_turn_end();
 }
 
-void Outbox::emit(const Mutation& mutation) {
+void Outbox::emit_borrowed(const Mutation& mutation) {
   QUORIS_ASSERT(depth_ > 0);
   batch_.push_back(mutation);
+  batch_bytes_ += bytes_of(mutation);
+}
+
+void Outbox::emit(const Mutation& mutation) {
+  emit_borrowed(mutation);
   Mutation& kept = batch_.back();
   // The caller's bytes live as long as its call only, the batch until its end.
   kept.key = bytes_.copy(mutation.key);
   kept.value = bytes_.copy(mutation.value);
-  batch_bytes_ += bytes_of(kept);
 }
 
 }  // namespace quoris::store

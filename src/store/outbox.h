@@ -63,6 +63,8 @@ class Outbox final : public MutationSink {
   void end_turn();
 
   void emit(const Mutation& mutation) override;
+  // Like emit(), but copies no bytes. REQUIRES: key and value stay valid until the batch has ended.
+  void emit_borrowed(const Mutation& mutation);
 
  private:
   std::vector<BatchListener*> listeners_;

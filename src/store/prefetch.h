@@ -24,13 +24,17 @@ inline void prefetch_head(const void* address, size_t size) noexcept {
     prefetch(static_cast<const char*>(address) + size - 1);
 }
 
+// Prefetches the cache lines from `begin` up to `end`, such as the leading members of an object.
+inline void prefetch_between(const void* begin, const void* end) noexcept {
+  const auto* line =
+      static_cast<const char*>(begin) - reinterpret_cast<uintptr_t>(begin) % kCacheLine;
+  for (; line < static_cast<const char*>(end); line += kCacheLine) prefetch(line);
+}
+
 // Prefetches all cache lines of `count` objects.
 template <class T>
 void prefetch_range(const T* first, size_t count = 1) noexcept {
-  const auto* const begin = reinterpret_cast<const char*>(first);
-  const size_t size = count * sizeof(T);
-  for (size_t offset = 0; offset < size; offset += kCacheLine) prefetch(begin + offset);
-  if (size > 0) prefetch(begin + size - 1);
+  if (count > 0) prefetch_between(first, first + count);
 }
 
 }  // namespace quoris::store

@@ -22,9 +22,7 @@ Store::Store(size_t databases, HashSecret secret, NodeNumber node, size_t on_dem
 
 size_t Store::databases() const { return limit_; }
 
-Keyspace& Store::db(DbIndex db) {
-  if (raw(db) < databases_.size()) [[likely]]
-    return databases_[raw(db)];
+Keyspace& Store::db_on_demand(DbIndex db) {
   Keyspace* const found = find(db);
   return found != nullptr ? *found : create(db);
 }

@@ -33,8 +33,14 @@ class Store {
 
   // The number of valid indexes. To visit all keys, use created().
   [[nodiscard]] size_t databases() const;
+
   // Creates the database if necessary. REQUIRES: raw(db) < databases().
-  [[nodiscard]] Keyspace& db(DbIndex db);
+  [[nodiscard]] Keyspace& db(DbIndex db) {
+    if (raw(db) < databases_.size()) [[likely]]
+      return databases_[raw(db)];
+    return db_on_demand(db);
+  }
+
   // A database that was not created yet reads as empty.
   [[nodiscard]] const Keyspace& db(DbIndex db) const;
   // Returns null if the database was not created yet, or the index is not valid.
@@ -126,6 +132,7 @@ class Store {
   void flush_db(DbIndex db, bool lazily, Version version, const std::function<void()>& step);
   void swap_dbs(DbIndex a, DbIndex b, Version version);
 
+  [[nodiscard]] Keyspace& db_on_demand(DbIndex db);
   [[nodiscard]] Keyspace& create(DbIndex db);
   [[nodiscard]] DbIndex origin_of(DbIndex db) const;
 

@@ -38,6 +38,12 @@ TEST_CASE("varints: every length there and back, and nothing longer than 64 bits
       REQUIRE(at == end);
       at = bytes;
       REQUIRE_FALSE(get_varint(at, end - 1, read));
+      // With more bytes behind it, a varint is decoded by whole words.
+      const std::string padded = std::string(std::string_view(bytes, end)) + std::string(8, '\xff');
+      at = padded.data();
+      REQUIRE(get_varint(at, at + padded.size(), read));
+      REQUIRE(read == value);
+      REQUIRE(at - padded.data() == end - bytes);
       REQUIRE(unzigzag(zigzag(static_cast<int64_t>(value))) == static_cast<int64_t>(value));
     }
   }

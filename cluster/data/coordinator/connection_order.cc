@@ -91,6 +91,7 @@ void ConnectionOrder::submit(Command&& command, Ended&& ended) {
     QUORIS_REACHED("data: a strict request becomes a transaction");
     work = {.kind = Work::transaction};
   }
+  command.now_us = 0;
   Entry held{.work = work, .ended = std::move(ended)};
   held.command = std::make_unique<Command>(std::move(command));
   append(connection, std::move(held));

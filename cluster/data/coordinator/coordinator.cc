@@ -70,7 +70,8 @@ Level level_of(const Command& command) { return command.is_read ? command.read :
 void Coordinator::submit(Command&& command, Ended&& ended) {
   set_timeout(command);
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
-  const uint64_t now_us = delegate_.now_us();
+  uint64_t now_us = std::exchange(request.command.now_us, 0);
+  if (now_us == 0) now_us = delegate_.now_us();
   request.held_us = delegate_.busy_us();
   request.due_us = now_us - request.held_us + request.command.timeout_us;
   if (is_late_write(request.id, request.command.is_read)) request.due_us = now_us - request.held_us;

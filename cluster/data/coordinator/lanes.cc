@@ -1,5 +1,6 @@
 #include "cluster/data/coordinator/lanes.h"
 
+#include <new>
 #include <utility>
 
 #include "base/assert.h"
@@ -12,13 +13,29 @@ namespace {
 // The most request and lane objects that are kept for reuse. Together they take under 1 MiB.
 constexpr size_t kSpareRequests = 1024;
 
+// The memory of a destroyed Node.
 template <class Node>
-Node& allocate_node() {
-  Node* const spare = FreeList<Node, kSpareRequests>::take();
-  if (spare == nullptr) return *std::make_unique<Node>().release();
-  if (spare->next_free != nullptr) store::prefetch_range(spare->next_free);
-  std::destroy_at(spare);
-  return *std::construct_at(spare);
+struct Spare {
+  Spare* next_free = nullptr;
+
+  static void destroy(Spare* spare) noexcept { ::operator delete(spare); }
+};
+
+template <class Node, class... Arguments>
+Node& allocate_node(Arguments&&... arguments) {
+  Spare<Node>* const spare = FreeList<Spare<Node>, kSpareRequests>::take();
+  if (spare != nullptr && spare->next_free != nullptr) {
+    const auto* const next = reinterpret_cast<const char*>(spare->next_free);
+    store::prefetch_between(next, next + sizeof(Node));
+  }
+  void* const memory = spare != nullptr ? spare : ::operator new(sizeof(Node));
+  return *new (memory) Node(std::forward<Arguments>(arguments)...);
+}
+
+template <class Node>
+void free_node(Node& node) {
+  std::destroy_at(&node);
+  FreeList<Spare<Node>, kSpareRequests>::put(new (static_cast<void*>(&node)) Spare<Node>());
 }
 
 bool is_legal(Attempt from, Attempt to) {
@@ -71,10 +88,8 @@ OpenRequest& Lanes::add(member::Command&& command, member::Ended&& ended) {
     lanes_.insert(*lane);
   }
   OpenRequests& requests = by_partition_[raw(command.partition)];
-  OpenRequest& request = allocate_node<OpenRequest>();
-  request.id = ++last_id_;
-  request.command = std::move(command);
-  request.ended = std::move(ended);
+  OpenRequest& request =
+      allocate_node<OpenRequest>(++last_id_, std::move(command), std::move(ended));
   request.lane = lane;
   request.previous = std::exchange(lane->last, &request);
   (request.previous != nullptr ? request.previous->next : lane->first) = &request;
@@ -94,14 +109,10 @@ Lane* Lanes::remove(OpenRequest& request) {
   (request.newer != nullptr ? request.newer->older : requests.newest) = request.older;
   if (!request.is_sent()) --lane->unsent;
   by_id_.erase(request);
-  // Free the command's memory, because the request object is kept for reuse.
-  [[maybe_unused]] const member::Command command = std::move(request.command);
-  request.ended = nullptr;
-  request.agreement.reset();
-  FreeList<OpenRequest, kSpareRequests>::put(&request);
+  free_node(request);
   if (lane->first != nullptr) return lane;
   lanes_.erase(*lane);
-  FreeList<Lane, kSpareRequests>::put(lane);
+  free_node(*lane);
   return nullptr;
 }
 

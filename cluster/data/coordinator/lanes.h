@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/chained_table.h"
@@ -47,6 +48,9 @@ enum class Demand : uint8_t {
 
 class OpenRequest {
  public:
+  OpenRequest(uint64_t number, member::Command&& submitted, member::Ended&& callback)
+      : id(number), command(std::move(submitted)), ended(std::move(callback)) {}
+
   uint64_t id = 0;
   member::Command command;
   member::Ended ended;
@@ -85,13 +89,8 @@ class OpenRequest {
   OpenRequest* older = nullptr;  // `older` and `newer` link the requests of a partition
   OpenRequest* newer = nullptr;
   OpenRequest* next_in_table = nullptr;
-  OpenRequest* next_free = nullptr;
 
   [[nodiscard]] uint64_t table_hash() const { return id; }
-
-  static void destroy(OpenRequest* request) noexcept {
-    std::default_delete<OpenRequest>()(request);
-  }
 
   // --- states. Each setter asserts that the transition is legal.
   [[nodiscard]] Attempt state() const { return state_; }
@@ -137,7 +136,6 @@ struct Lane {
   PartitionIndex partition{0};
   uint64_t connection = 0;
   Lane* next_in_table = nullptr;
-  Lane* next_free = nullptr;
 
   [[nodiscard]] static uint64_t hash_of(PartitionIndex partition, uint64_t connection) {
     constexpr uint64_t kOdd = 0x9E3779B1;
@@ -145,8 +143,6 @@ struct Lane {
   }
 
   [[nodiscard]] uint64_t table_hash() const { return hash_of(partition, connection); }
-
-  static void destroy(Lane* lane) noexcept { std::default_delete<Lane>()(lane); }
 };
 
 class Lanes {
@@ -167,8 +163,7 @@ class Lanes {
 
   // Prefetches the request with this id, without reading it.
   void prefetch(uint64_t id) const {
-    const OpenRequest* const request = by_id_.find(id, [](const OpenRequest&) { return true; });
-    if (request != nullptr) store::prefetch_range(request);
+    prefetch(by_id_.find(id, [](const OpenRequest&) { return true; }));
   }
 
   [[nodiscard]] Lane* find(PartitionIndex partition, uint64_t connection) const {
@@ -191,8 +186,13 @@ class Lanes {
   template <class Visit>
   void for_each(const Visit& visit) {
     if (size() == 0) return;
-    for (const OpenRequests& requests : by_partition_) {
-      for (OpenRequest* one = requests.oldest; one != nullptr; one = one->newer) visit(*one);
+    constexpr size_t kAhead = 4;
+    for (size_t i = 0; i < by_partition_.size(); ++i) {
+      if (i + kAhead < by_partition_.size()) prefetch(by_partition_[i + kAhead].oldest);
+      for (OpenRequest* one = by_partition_[i].oldest; one != nullptr; one = one->newer) {
+        prefetch(one->newer);
+        visit(*one);
+      }
     }
   }
 
@@ -200,6 +200,10 @@ class Lanes {
   [[nodiscard]] size_t partitions() const { return by_partition_.size(); }
 
  private:
+  static void prefetch(const OpenRequest* request) {
+    if (request != nullptr) store::prefetch_range(request);
+  }
+
   struct OpenRequests {
     OpenRequest* oldest = nullptr;
     OpenRequest* newest = nullptr;

@@ -83,6 +83,13 @@ class Leadership {
   // Sends the replies whose consistency level is now satisfied.
   void release(uint64_t now_us);
 
+  void prefetch_for_request() const { store::prefetch_between(this, queue_.end_of_hot_members()); }
+
+  void prefetch_for_acknowledgement() const {
+    store::prefetch_between(this, &locks_);
+    store::prefetch_head(&queue_, store::kCacheLine);
+  }
+
   void prefetch_queues() const {
     progress_.prefetch();
     gate_.prefetch();
@@ -117,15 +124,16 @@ class Leadership {
   uint64_t wait_until_us_;
   bool has_begun_ = false;
   bool is_active_ = false;
-  Takeover takeover_{context_, index_, replica_, entry_};
+  // The parts that every request uses come first, so that they can be prefetched together.
   Progress progress_{context_, replica_, entry_};
   ReplyGate gate_{context_, index_, entry_, progress_};
-  ReadRepair read_repair_{context_, index_, replica_, entry_, progress_};
-  RequestRunner runner_{context_, index_, replica_, entry_, progress_, gate_, read_repair_};
+  Transfer transfer_{context_, index_, entry_, progress_, gate_};
   PartitionLocks locks_{context_.parts().store.db(DbIndex{0}).secret()};
+  RequestRunner runner_{context_, index_, replica_, entry_, progress_, gate_, read_repair_};
   RequestQueue queue_{context_, progress_, gate_, runner_, locks_};
   Participant participant_{context_, index_, replica_, progress_, gate_, locks_, queue_};
-  Transfer transfer_{context_, index_, entry_, progress_, gate_};
+  ReadRepair read_repair_{context_, index_, replica_, entry_, progress_};
+  Takeover takeover_{context_, index_, replica_, entry_};
 
   // The latest differing scrub hashes of each replica.
   std::map<NodeNumber, ScrubHashes> contradictions_;

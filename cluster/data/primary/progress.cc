@@ -14,8 +14,10 @@ Progress::Progress(Context& context, const Replica& replica, const topology::Par
 }
 
 Progress::ReplicaProgress& Progress::at(NodeNumber node) {
+  for (ReplicaProgress& one : replicas_) {
+    if (one.node == node) return one;
+  }
   const auto place = std::ranges::lower_bound(replicas_, node, {}, &ReplicaProgress::node);
-  if (place != replicas_.end() && place->node == node) return *place;
   return *replicas_.insert(place, {.node = node});
 }
 

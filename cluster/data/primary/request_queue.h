@@ -58,6 +58,9 @@ class RequestQueue {
   // Takes over the previous epoch's queue. Used only by a deliberate bug that tests must detect.
   void inherit(RequestQueue& last);
 
+  // Returns the end of the members that a request uses if it need not wait, for prefetching.
+  [[nodiscard]] const void* end_of_hot_members() const { return &locked_out_; }
+
  private:
   struct Waiting {
     NodeNumber from{0};
@@ -83,13 +86,13 @@ class RequestQueue {
   RequestRunner& runner_;
   const PartitionLocks& locks_;
   bool is_open_ = false;
+  bool waits_for_room_ = false;   // a request waits for buffer space for its reply
+  uint64_t lacks_since_us_ = 0;   // when a replica that ALL needs went missing; 0 if none is
+  std::set<NodeNumber> held_up_;  // coordinators whose requests wait although the queue is open
+  QueueLimit limit_{{.requests = 10'000, .bytes = size_t{16} << 20}};
   std::set<std::pair<NodeNumber, uint64_t>> locked_out_;  // connections that wait for locks
   std::deque<Waiting> waiting_;
   size_t waiting_bytes_ = 0;
-  QueueLimit limit_{{.requests = 10'000, .bytes = size_t{16} << 20}};
-  std::set<NodeNumber> held_up_;  // coordinators whose requests wait although the queue is open
-  bool waits_for_room_ = false;   // a request waits for buffer space for its reply
-  uint64_t lacks_since_us_ = 0;   // when a replica that ALL needs went missing; 0 if none is
 };
 
 }  // namespace quoris::data

@@ -230,9 +230,10 @@ void RequestRunner::record(const Origin& origin, const Request& request, std::st
   // Don't keep the reply of a read at ALL for retries, because the replicas have not voted on it.
   if (held.ends.empty() && request.is_read && request.read == Level::all) return;
   if (held.ends.empty()) return table.keep_unreplicated(origin, request, reply, limits);
-  Results results = table.results_of(origin, request, reply, limits);
-  send_held_changes(&results);
-  table.add(std::move(results), limits);
+  table.collect_results(origin, request, reply, limits, held.results);
+  send_held_changes(&held.results);
+  table.add(std::move(held.results), limits);
+  held.results.results.clear();
 }
 
 void RequestRunner::send_held_changes(const Results* results) {
@@ -286,18 +287,24 @@ void RequestRunner::send_commit(uint64_t count, std::string_view batch) {
 void RequestRunner::send_change(uint64_t count, std::string_view batch, const Results* results) {
   progress_.note_sent(count);
   const PartitionEpoch where{.partition = index_, .epoch = entry_.epoch};
-  std::optional<EncodedItem> plain;
-  std::optional<EncodedItem> with_results;
-  progress_.for_each_other_replica([&](NodeNumber node) {
-    const bool gets_results = results != nullptr && context_.peers().is_after_first_release(node) &&
-                              !QUORIS_PLANTED("data: a change carries no result");
-    if (gets_results && !with_results) {
-      with_results.emplace(ordinal_of<ChangeWithResults>(), where, count, batch, true, *results);
-    } else if (!gets_results && !plain) {
-      plain.emplace(ordinal_of<Change>(), where, count, batch);
-    }
-    context_.peers().send_change(node, gets_results ? *with_results : *plain);
-  });
+  Peers& peers = context_.peers();
+  const auto gets_results = [&](NodeNumber node) {
+    return results != nullptr && peers.is_after_first_release(node) &&
+           !QUORIS_PLANTED("data: a change carries no result");
+  };
+  bool is_plain_needed = false;
+  bool are_results_needed = false;
+  progress_.for_each_other_replica(
+      [&](NodeNumber node) { (gets_results(node) ? are_results_needed : is_plain_needed) = true; });
+  const auto send = [&](const EncodedItem& item, bool has_results) {
+    progress_.for_each_other_replica([&](NodeNumber node) {
+      if (gets_results(node) == has_results) peers.send_change(node, item);
+    });
+  };
+  if (are_results_needed) {
+    send(EncodedItem(ordinal_of<ChangeWithResults>(), where, count, batch, true, *results), true);
+  }
+  if (is_plain_needed) send(EncodedItem(ordinal_of<Change>(), where, count, batch), false);
 }
 
 }  // namespace quoris::data

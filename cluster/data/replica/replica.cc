@@ -224,7 +224,7 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   replica_store.begin();
   // Reject an empty batch: it would leave no log record, so recovery would miscount the changes.
   const auto mutations = replica_store.read(index_, batch);
-  const bool is_good = !batch.empty() && mutations && replica_store.apply(*mutations);
+  const bool is_good = !batch.empty() && mutations && replica_store.apply_borrowed(*mutations);
   const bool is_new_epoch = of != state_.position.synced;
   if (is_good) {
     state_.enter(of);
@@ -678,6 +678,7 @@ Replica::Worked Replica::work(NodeNumber primary) {
     deferred_bytes_ -= change.batch.size();
     take_next(std::move(change), primary);
   }
+  if (deferred_changes_.empty()) deferred_changes_ = {};  // frees the array
   return {.lookups = taken};
 }
 

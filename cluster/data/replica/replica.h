@@ -13,12 +13,12 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/vector_queue.h"
 #include "cluster/data/context.h"
 #include "cluster/data/resync/installation.h"
 #include "cluster/data/resync/merkle_tree.h"
@@ -155,6 +155,10 @@ class Replica {
 
   [[nodiscard]] const ResyncSender& resync_sender() const { return resync_sender_; }
 
+  [[nodiscard]] const void* end_of_hot_members() const {
+    return resync_sender_.end_of_hot_members();
+  }
+
   // --- the log ----------------------------------------------------------------------------------
   void on_logged(uint64_t generation, uint64_t count, bool is_state_record);
   // Returns how many changes are durable and may be acknowledged, or nothing if none may be yet.
@@ -223,23 +227,24 @@ class Replica {
   bool is_state_durable_ = false;
   unsigned tries_ = 0;
   Epoch epoch_{0};
-  ReplicaState state_;
-  ResultTable results_;
-  ResyncSender resync_sender_;
-  uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
-  uint64_t asked_us_ = 0;
-  std::unique_ptr<Resync> resync_;
-  std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
-  std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends
-  std::optional<ScrubMismatch> mismatch_;
-  std::unique_ptr<Installation> installation_;
-  // Changes that wait until a resync is installed, and later changes queued behind them.
-  std::deque<Change> deferred_changes_;
-  size_t deferred_bytes_ = 0;
-
   // Incremented when the change count is reset, so that on_logged() ignores earlier writes.
   uint64_t generation_ = 0;
   uint64_t logged_ = 0;
+  ReplicaState state_;
+  ResultTable results_;
+  std::unique_ptr<Resync> resync_;
+  std::unique_ptr<Installation> installation_;
+  // Changes that wait until a resync is installed, and later changes queued behind them.
+  VectorQueue<Change> deferred_changes_;
+  ResyncSender resync_sender_;
+
+  // The members above are used by every change. The following ones are not prefetched.
+  std::optional<ScrubMismatch> mismatch_;
+  size_t deferred_bytes_ = 0;
+  uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
+  uint64_t asked_us_ = 0;
+  std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
+  std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends
 };
 
 }  // namespace quoris::data

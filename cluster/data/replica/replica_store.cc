@@ -226,6 +226,15 @@ bool ReplicaStore::apply(std::span<const Mutation> batch) {
   return std::ranges::all_of(batch, [this](const Mutation& mutation) { return write(mutation); });
 }
 
+bool ReplicaStore::apply_borrowed(std::span<const Mutation> batch) {
+  QUORIS_ASSERT(is_writing_);
+  for (const Mutation& mutation : batch) {
+    if (!store::apply(store_, mutation, true)) return false;
+    if (outbox_.sink() != nullptr) outbox_.emit_borrowed(mutation);
+  }
+  return true;
+}
+
 // --- leaves -------------------------------------------------------------------------------------
 
 void ReplicaStore::for_each_in(PartitionIndex partition, unsigned bits, uint32_t from,

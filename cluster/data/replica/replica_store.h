@@ -115,6 +115,9 @@ class ReplicaStore {
   // Applies a batch from read(). Returns false on failure, which leaves the replica partial.
   [[nodiscard]] bool apply(std::span<const store::Mutation> batch);
 
+  // Like apply(), but copies no bytes for the log. REQUIRES: they stay valid until end().
+  [[nodiscard]] bool apply_borrowed(std::span<const store::Mutation> batch);
+
   [[nodiscard]] bool apply(PartitionIndex partition, std::string_view batch) {
     const auto mutations = read(partition, batch);
     return mutations && apply(*mutations);

@@ -13,8 +13,6 @@ namespace quoris::data {
 
 namespace {
 
-constexpr size_t kPrefetchedShelvesMax = 3;
-
 constexpr uint64_t kAboveAllIds = std::numeric_limits<uint64_t>::max();
 
 size_t memory_of(const RequestResult& result) {
@@ -38,28 +36,35 @@ ResultTable::Limits ResultTable::Limits::of(size_t buffer_limit, size_t partitio
           .read_bytes = node_bytes / 128};
 }
 
+const ResultTable::Shelf* ResultTable::guess_shelf(NodeNumber node) const {
+  const size_t index = guesses_[raw(node) % guesses_.size()];
+  return node != NodeNumber{0} && index < shelves_.size() ? &shelves_[index] : nullptr;
+}
+
 ResultTable::Shelf& ResultTable::shelf_of(NodeNumber node) {
+  uint8_t& guess = guesses_[raw(node) % guesses_.size()];
+  if (guess < shelves_.size() && shelves_[guess].origin.node == node) [[likely]]
+    return shelves_[guess];
   auto place = std::ranges::lower_bound(shelves_, node, {},
                                         [](const Shelf& shelf) { return shelf.origin.node; });
   if (place == shelves_.end() || place->origin.node != node) {
     place = shelves_.emplace(place);
     place->origin.node = node;
   }
+  guess = static_cast<uint8_t>(place - shelves_.begin());
   return *place;
 }
 
-// Prefetches the shelves of all coordinators, unless there are too many for that to pay.
-void ResultTable::prefetch_shelves() const {
-  if (shelves_.size() <= kPrefetchedShelvesMax)
-    store::prefetch_range(shelves_.data(), shelves_.size());
+void ResultTable::prefetch_shelf(NodeNumber node) const {
+  if (const Shelf* const shelf = guess_shelf(node)) store::prefetch_range(shelf);
 }
 
-void ResultTable::prefetch_queues() const {
-  if (shelves_.size() > kPrefetchedShelvesMax) return;
-  for (const Shelf& shelf : shelves_) {
-    if (!shelf.appended.empty()) store::prefetch_range(shelf.appended.end() - 1, 2);
-    if (!shelf.unreplicated.empty()) store::prefetch_range(shelf.unreplicated.end() - 1, 2);
-  }
+// A queue usually holds one result, which the next one replaces.
+void ResultTable::prefetch_queues(NodeNumber node) const {
+  const Shelf* const shelf = guess_shelf(node);
+  if (shelf == nullptr) return;
+  if (!shelf->appended.empty()) store::prefetch_range(shelf->appended.begin());
+  if (!shelf->unreplicated.empty()) store::prefetch_range(shelf->unreplicated.begin());
 }
 
 ResultTable::Shelf* ResultTable::shelf_of(const Origin& origin) {
@@ -124,11 +129,14 @@ void ResultTable::lose() {
 void ResultTable::add(Results&& results, const Limits& limits) {
   Shelf* const shelf = complete_from_ ? shelf_of(results.origin) : nullptr;
   if (shelf == nullptr) return;
+  // Drop first, so that the new results usually reuse the memory of the old ones.
+  const uint64_t floor = std::max(shelf->floor, results.floor);
+  drop_below(*shelf, floor);
   for (RequestResult& result : results.results) {
     bytes_ += memory_of(result);
     shelf->appended.push_back(std::move(result));
   }
-  drop_below(*shelf, std::max(shelf->floor, results.floor));
+  if (!shelf->appended.empty() && shelf->appended.front().id < floor) drop_below(*shelf, floor);
   const auto is_over_limit = [&] {
     return (*node_bytes_ > limits.node_bytes && bytes_.value() > limits.share_bytes) ||
            QUORIS_FAULT_POINT("data: the result table is full");
@@ -222,28 +230,42 @@ void ResultTable::drop_reply(const Origin& origin, uint64_t id) {
 
 Results ResultTable::results_of(const Origin& origin, const Request& request,
                                 std::string_view reply, const Limits& limits) {
+  Results results;
+  collect_results(origin, request, reply, limits, results);
+  return results;
+}
+
+void ResultTable::collect_results(const Origin& origin, const Request& request,
+                                  std::string_view reply, const Limits& limits, Results& results) {
   QUORIS_ASSERT(request.retry.has_value());
-  Results results{.origin = origin, .floor = request.retry->floor, .results = {}};
+  results.origin = origin;
+  results.floor = request.retry->floor;
+  results.results.clear();
   Shelf* const shelf = shelf_of(origin);
+  if (shelf != nullptr && !shelf->unreplicated.empty()) {
+    take_unreplicated(*shelf, request.id, request.retry->previous, results.results);
+  }
+  results.results.push_back(result_of(request, reply, reply.size() <= limits.reply_bytes));
+}
+
+void ResultTable::take_unreplicated(Shelf& shelf, uint64_t own, uint64_t previous,
+                                    std::vector<RequestResult>& results) {
   const auto take = [&](uint64_t id) -> std::optional<Unreplicated> {
-    if (shelf == nullptr || shelf->unreplicated.empty()) return std::nullopt;
-    Unreplicated* const kept = place_of(*shelf, id);
-    if (kept == shelf->unreplicated.end() || kept->result.id != id || kept->is_taken) {
+    Unreplicated* const kept = place_of(shelf, id);
+    if (kept == shelf.unreplicated.end() || kept->result.id != id || kept->is_taken) {
       return std::nullopt;
     }
     // Keep the entry, without its reply, until the coordinator reports that the request has ended.
     bytes_ -= memory_of(kept->result) - sizeof(RequestResult);
     return std::exchange(*kept, {.result = {.id = id, .reply = {}}, .is_taken = true});
   };
-  static_cast<void>(take(request.id));  // drop the reply of an attempt that changed nothing
-  for (auto earlier = take(request.retry->previous); earlier; earlier = take(earlier->previous)) {
+  static_cast<void>(take(own));  // drop the reply of an attempt that changed nothing
+  for (auto earlier = take(previous); earlier; earlier = take(earlier->previous)) {
     if (QUORIS_PLANTED("data: a change carries no earlier replies")) break;
     // Skip a result whose reply was dropped. A retry of that request then fails as overtaken.
-    if (earlier->result.reply) results.results.push_back(std::move(earlier->result));
+    if (earlier->result.reply) results.push_back(std::move(earlier->result));
   }
-  std::ranges::reverse(results.results);
-  results.results.push_back(result_of(request, reply, reply.size() <= limits.reply_bytes));
-  return results;
+  std::ranges::reverse(results);
 }
 
 ResultTable::Found ResultTable::find(const Origin& origin, const Request& request,

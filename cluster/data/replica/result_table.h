@@ -11,6 +11,7 @@
 // Pure. docs/protocol.md, "Exactly once".
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -55,7 +56,7 @@ class ResultTable {
   }
 
   // --- every replica ----------------------------------------------------------------------------
-  // Stores the results of a change that the replica has just applied.
+  // Stores the results of a change that the replica has just applied. Moves only the elements.
   void add(Results&& results, const Limits& limits);
   // Drops the results of the coordinator's requests below `floor`, which have ended.
   void raise_floor(const Origin& origin, uint64_t floor);
@@ -70,9 +71,9 @@ class ResultTable {
   // Called about once a second. Drops the results of coordinators that have become idle.
   void age(uint64_t idle_us);
 
-  // These two steps prefetch the memory that the next request or change will touch.
-  void prefetch_shelves() const;
-  void prefetch_queues() const;
+  // These two steps prefetch the memory that this coordinator's next result will touch.
+  void prefetch_shelf(NodeNumber node) const;
+  void prefetch_queues(NodeNumber node) const;
 
   // --- the primary ------------------------------------------------------------------------------
   void begin_epoch(Epoch epoch);
@@ -85,6 +86,9 @@ class ResultTable {
   // Returns the results to replicate with the request's change. REQUIRES: request.retry.
   [[nodiscard]] Results results_of(const Origin& origin, const Request& request,
                                    std::string_view reply, const Limits& limits);
+  // Like results_of(), but reuses the memory of `results`.
+  void collect_results(const Origin& origin, const Request& request, std::string_view reply,
+                       const Limits& limits, Results& results);
   // Looks up a request whose first attempt was sent in `first_epoch`. REQUIRES: request.retry.
   [[nodiscard]] Found find(const Origin& origin, const Request& request, Epoch first_epoch);
 
@@ -112,6 +116,8 @@ class ResultTable {
     std::unique_ptr<Index> index;            // built by find(); null while it would be empty
   };
 
+  // Returns the shelf that is most likely the node's, or null, without reading any shelf.
+  [[nodiscard]] const Shelf* guess_shelf(NodeNumber node) const;
   // Returns the stored results of that coordinator, and creates an empty set if there is none.
   [[nodiscard]] Shelf& shelf_of(NodeNumber node);
   // Returns the results of the coordinator `origin`, or null if that node has restarted since.
@@ -119,12 +125,17 @@ class ResultTable {
   void drop_below(Shelf& shelf, uint64_t floor);
   void drop_oldest(Shelf& shelf);
   void drop_unreplicated(Shelf& shelf, uint64_t floor);
+  // Moves the replies of the requests before request `own` in its lane to the empty `results`.
+  void take_unreplicated(Shelf& shelf, uint64_t own, uint64_t previous,
+                         std::vector<RequestResult>& results);
   // Returns the first result whose id is not below `id`.
   [[nodiscard]] static Unreplicated* place_of(Shelf& shelf, uint64_t id);
 
   Tally::Sum node_bytes_;
   Tally bytes_;
   std::vector<Shelf> shelves_;  // ordered by node
+  // By node number modulo the size: the index in `shelves_` of the last such node that was used.
+  std::array<uint8_t, 32> guesses_{};
   // The first epoch from which the table has the results of all changes. Unset if it is invalid.
   std::optional<Epoch> complete_from_;
 };

@@ -5,6 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include "store/prefetch.h"
+
 namespace quoris::data {
 
 namespace {
@@ -12,6 +14,7 @@ namespace {
 // A backlog block has this size, or a 16th of the backlog's size limit if that is smaller.
 constexpr size_t kBacklogBlockBytes = size_t{64} << 10;
 constexpr size_t kBacklogBlocksMin = 16;
+constexpr size_t kPrefetchedAheadBytes = 256;
 
 struct RecordHeader {
   Backlog::Offset previous{0};
@@ -43,6 +46,9 @@ Backlog::Offset Backlog::add(const Record& record) {
   std::string& records = blocks_.back().records;
   records.append(reinterpret_cast<const char*>(&header), sizeof(header));
   records.append(record.batch);
+  // The blocks are reused only after all others, so they are not in the cache.
+  const size_t ahead = records.size() + kPrefetchedAheadBytes;
+  if (ahead < records.capacity()) store::prefetch_head(records.data() + ahead, store::kCacheLine);
   return Offset{std::exchange(end_, end_ + bytes)};
 }
 

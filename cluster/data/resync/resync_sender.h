@@ -44,6 +44,9 @@ class ResyncSender {
   // Adds the newest change to the backlog.
   void remember(Epoch epoch, std::string_view batch);
 
+  // Returns the end of the members that remember() uses, for prefetching.
+  [[nodiscard]] const void* end_of_hot_members() const { return &tails_; }
+
   [[nodiscard]] Backlog::Offset newest_change() const { return newest_; }
 
   // Clears the backlog. Used when a resync has replaced the local replica's history.
@@ -149,8 +152,8 @@ class ResyncSender {
   const ResultTable& results_;
   Epoch epoch_{0};
   Backlog::Offset newest_{0};  // the backlog offset of the replica's newest change
-  std::map<NodeNumber, Tail> tails_;
   std::map<NodeNumber, Resync> resyncs_;
+  std::map<NodeNumber, Tail> tails_;
   std::map<NodeNumber, Asked> asked_;  // resyncs that are queued in ResyncScheduler
   // Replicas that have received a large resync, and hold it in memory while they install it.
   std::set<NodeNumber> installing_;

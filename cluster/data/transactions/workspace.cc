@@ -102,8 +102,7 @@ void Workspace::prefetch_from(size_t first) {
     if (key.version != store::kNoVersion)
       prefetch.add(layout_.keyspace(key.partition, key.database), key.name);
   }
-  prefetch.load_buckets();
-  prefetch.load_entries();
+  prefetch.load();
 }
 
 bool Workspace::load() {

@@ -24,13 +24,10 @@ class EncodedItem {
   // The item is the concatenation of these values, the first of which is the message's ordinal.
   template <class... Fields>
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): small_ is written before it is read
-  explicit EncodedItem(const Fields&... fields) {
+  [[gnu::flatten]] explicit EncodedItem(const Fields&... fields) {
     const size_t size_max = (fields_size_max(fields) + ...);
     if (size_max > kSmallBytes) [[unlikely]] {
-      std::string bytes;
-      bytes.reserve(size_max);
-      (append_fields(bytes, fields), ...);
-      large_ = std::make_shared<const std::string>(std::move(bytes));
+      encode_large(size_max, fields...);
       return;
     }
     FieldWriter writer(small_.data());
@@ -44,6 +41,24 @@ class EncodedItem {
   [[nodiscard]] std::string_view small() const { return {small_.data(), size_}; }
 
  private:
+  // Up to this size, filling a buffer with zeros first costs less than checking bounds per byte.
+  static constexpr size_t kPrefilledBytesMax = size_t{32} << 10;
+
+  template <class... Fields>
+  [[gnu::noinline]] void encode_large(size_t size_max, const Fields&... fields) {
+    std::string bytes;
+    if (size_max <= kPrefilledBytesMax) {
+      bytes.resize(size_max);
+      FieldWriter writer(bytes.data());
+      (append_fields(writer, fields), ...);
+      bytes.resize(static_cast<size_t>(writer.end() - bytes.data()));
+    } else {
+      bytes.reserve(size_max);
+      (append_fields(bytes, fields), ...);
+    }
+    large_ = std::make_shared<const std::string>(std::move(bytes));
+  }
+
   Bytes large_;
   size_t size_ = 0;
   std::array<char, kSmallBytes> small_;

@@ -17,7 +17,7 @@ class KeyPrefetch {
 
   explicit KeyPrefetch(store::Store& store) : store_(store) {}
 
-  // Ignores an unknown database, and keys beyond kKeysMax. `key` must outlive load_buckets().
+  // Ignores an unknown database, and keys beyond kKeysMax. `key` must outlive load_segments().
   void add(DbIndex db, std::string_view key) {
     const store::Keyspace* const keyspace = count_ < kKeysMax ? store_.find(db) : nullptr;
     if (keyspace == nullptr) return;
@@ -25,9 +25,16 @@ class KeyPrefetch {
     store::prefetch_range(keyspace);
   }
 
-  void load_buckets() {
+  void load_segments() {
     for (Lookup& lookup : std::span(lookups_).first(count_)) {
       lookup.hash = lookup.keyspace->hashed(lookup.key).hash;
+      lookup.keyspace->prefetch_segment(lookup.hash);
+    }
+  }
+
+  // Follows load_segments().
+  void load_buckets() {
+    for (const Lookup& lookup : std::span(lookups_).first(count_)) {
       lookup.keyspace->prefetch_bucket(lookup.hash);
     }
   }
@@ -38,6 +45,13 @@ class KeyPrefetch {
       lookup.keyspace->prefetch_entry(lookup.hash);
     }
     count_ = 0;
+  }
+
+  // Does all three steps at once.
+  void load() {
+    load_segments();
+    load_buckets();
+    load_entries();
   }
 
  private:

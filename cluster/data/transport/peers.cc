@@ -25,6 +25,16 @@ constexpr uint64_t kStoreWorkOfTurn = 40'000;
 
 }  // namespace
 
+Peers::Peer& Peers::create(NodeNumber node) {
+  if (raw(node) >= by_number_.size()) by_number_.resize(raw(node) + size_t{1});
+  by_number_[raw(node)] = &peers_.try_emplace(node, parts_.waiting_bytes_max).first->second;
+  return *by_number_[raw(node)];
+}
+
+void Peers::remove(NodeNumber node) {
+  if (peers_.erase(node) > 0) by_number_[raw(node)] = nullptr;
+}
+
 bool Peers::note_boot(NodeNumber node, BootNumber boot) {
   Peer& peer = at(node);
   if (boot <= peer.boot) return false;
@@ -128,7 +138,10 @@ void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
       parts_.outbox.breath().copied(item.size());
       return receiver.on_item(from, item);
     };
-    if (!peer.pipe.receive(frame, take, receiver.preview)) peer.is_malformed = true;
+    const auto preview = [&](std::span<const std::string_view> items) {
+      receiver.preview(from, items);
+    };
+    if (!peer.pipe.receive(frame, take, preview)) peer.is_malformed = true;
   }
 }
 

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <string_view>
+#include <vector>
 
 #include "cluster/data/replicator_parts.h"
 #include "cluster/data/transport/attachment_dictionary.h"
@@ -41,19 +42,18 @@ class Peers {
   struct Receiver {
     // Handles one received message. Returns false if the message is malformed.
     std::function<bool(NodeNumber from, std::string_view item)> on_item;
-    Pipe::Preview preview;
+    std::function<void(NodeNumber from, std::span<const std::string_view> items)> preview;
   };
 
   explicit Peers(const ReplicatorParts& parts) : parts_(parts) {}
 
   // Creates the peer on first use.
   [[nodiscard]] Peer& at(NodeNumber node) {
-    return peers_.try_emplace(node, parts_.waiting_bytes_max).first->second;
+    return find(node) != nullptr ? *by_number_[raw(node)] : create(node);
   }
 
   [[nodiscard]] const Peer* find(NodeNumber node) const {
-    const auto found = peers_.find(node);
-    return found == peers_.end() ? nullptr : &found->second;
+    return raw(node) < by_number_.size() ? by_number_[raw(node)] : nullptr;
   }
 
   [[nodiscard]] const std::map<NodeNumber, Peer>& all() const { return peers_; }
@@ -61,7 +61,7 @@ class Peers {
   // Records the node's boot number. Returns true, and drops its queues, if the node has restarted.
   [[nodiscard]] bool note_boot(NodeNumber node, BootNumber boot);
 
-  void remove(NodeNumber node) { peers_.erase(node); }
+  void remove(NodeNumber node);
 
   // Called when ReplicatorParts::waiting_bytes_max has changed.
   void apply_buffer_limit();
@@ -117,8 +117,11 @@ class Peers {
   [[nodiscard]] size_t longest_queue_bytes() const;
 
  private:
+  [[nodiscard]] Peer& create(NodeNumber node);
+
   const ReplicatorParts& parts_;
   std::map<NodeNumber, Peer> peers_;
+  std::vector<Peer*> by_number_;   // an index of `peers_`
   uint64_t work_before_turn_ = 0;  // the store's work counter when this turn began
   bool has_work_ = false;
   bool has_ticked_ = false;  // tick() has run since the last flush()

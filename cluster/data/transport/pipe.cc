@@ -24,10 +24,6 @@ constexpr std::string_view kDroppedChange = "c";
 
 constexpr size_t kPipeBlockBytes = size_t{16} << 10;
 
-void append_head(std::string& out, size_t size, uint64_t flags) {
-  append_fields(out, (uint64_t{size} << kFlagBits) | flags);
-}
-
 // Removes the first part from `parts`. Returns false if it is malformed.
 bool take_part(std::string_view& parts, uint64_t& head, std::string_view& bytes) {
   const char* at = parts.data();
@@ -38,14 +34,17 @@ bool take_part(std::string_view& parts, uint64_t& head, std::string_view& bytes)
   return true;
 }
 
-void preview_next(std::string_view parts, const Pipe::Preview& preview) {
-  std::array<std::string_view, Pipe::kPreviewedMax> items;
-  size_t count = 0;
-  for (uint64_t head = 0; count < items.size() && take_part(parts, head, items[count]);) ++count;
-  if (count > 1) preview(std::span(items).first(count));
+}  // namespace
+
+std::string_view Pipe::Part::content() const {
+  if (bytes != nullptr) return {bytes, size};
+  return is_change ? kDroppedChange : std::string_view();
 }
 
-}  // namespace
+uint64_t Pipe::Part::head() const {
+  return (uint64_t{content().size()} << kFlagBits) | (is_last ? kLast : 0) |
+         (bytes == nullptr ? kDropped : 0);
+}
 
 void Pipe::add_change(const EncodedItem& item) {
   // Drop new changes until the peer acknowledges ChangesDropped, because it will resync anyway.
@@ -60,45 +59,53 @@ void Pipe::add_change(const EncodedItem& item) {
 
 void Pipe::append(const EncodedItem& item, bool is_change) {
   if (const Bytes& large = item.large()) {
+    const auto buffer = buffers_.insert(buffers_.end(), {.large = large, .block = {}});
     for (size_t begin = 0; begin < large->size(); begin += kFrameBytes) {
       const size_t size = std::min(kFrameBytes, large->size() - begin);
-      append({.item = large,
-              .begin = begin,
+      append({.buffer = buffer,
+              .bytes = large->data() + begin,
               .size = static_cast<uint32_t>(size),
               .is_last = begin + size == large->size(),
               .is_change = is_change});
     }
     return;
   }
-  std::shared_ptr<std::string>& block = is_change ? change_block_ : other_block_;
-  if (block != nullptr && block.use_count() == 1) block->clear();
-  if (block == nullptr || block->size() + item.small().size() > kPipeBlockBytes) {
-    block = std::make_shared<std::string>();
-    block->reserve(kPipeBlockBytes);
+  BufferRef& buffer = is_change ? change_block_ : other_block_;
+  const bool has_block = buffer != buffers_.end();
+  if (has_block && buffer->users == 1) buffer->block.clear();
+  if (!has_block || buffer->block.size() + item.small().size() > kPipeBlockBytes) {
+    if (has_block) release(buffer);
+    buffer = buffers_.insert(buffers_.end(), {.large = {}, .block = {}, .users = 1});
+    buffer->block.reserve(kPipeBlockBytes);
   }
-  append({.item = block,
-          .begin = block->size(),
+  append({.buffer = buffer,
+          .bytes = buffer->block.data() + buffer->block.size(),
           .size = static_cast<uint32_t>(item.small().size()),
           .is_change = is_change});
-  block->append(item.small());
+  buffer->block.append(item.small());
 }
 
-void Pipe::append(Part&& part) {
+void Pipe::append(const Part& part) {
   waiting_ += part.size + kPartOverhead;
   if (part.is_change) changes_ += part.size + kPartOverhead;
-  parts_.push_back(std::move(part));
+  ++part.buffer->users;
+  parts_.push_back(part);
+}
+
+void Pipe::release(BufferRef buffer) {
+  if (--buffer->users == 0) buffers_.erase(buffer);
 }
 
 // Frees a part's data. The part keeps its number, so the receiver sees no gap in the sequence.
 void Pipe::drop(Part& part) {
-  part.item.reset();
+  if (std::exchange(part.bytes, nullptr) != nullptr) release(part.buffer);
   waiting_ -= std::exchange(part.size, 0U);
 }
 
 void Pipe::drop_changes() {
   bool has_dropped = false;
   for (Part& part : parts_) {
-    if (!part.is_change || part.item == nullptr) continue;
+    if (!part.is_change || part.bytes == nullptr) continue;
     drop(part);
     has_dropped = true;
   }
@@ -123,17 +130,18 @@ bool Pipe::next(Frame& frame) {
   if (!has_more()) return false;
   frame.acknowledged = received_;
   frame.first = acknowledged_ + sent_ + 1;
-  frame.parts.clear();
-  while (sent_ < parts_.size()) {
-    const Part& part = parts_[sent_];
-    if (!frame.parts.empty() && frame.parts.size() + part.size > kFrameBytes) break;
-    const uint64_t flags = (part.is_last ? kLast : 0) | (part.item == nullptr ? kDropped : 0);
-    std::string_view bytes = part.is_change ? kDroppedChange : std::string_view();
-    if (part.item != nullptr) bytes = std::string_view(*part.item).substr(part.begin, part.size);
-    append_head(frame.parts, bytes.size(), flags);
-    frame.parts.append(bytes);
-    ++sent_;
+  const auto first = parts_.begin() + static_cast<ptrdiff_t>(sent_);
+  auto last = first;
+  size_t size = 0;
+  for (; last != parts_.end() && (size == 0 || size + last->size <= kFrameBytes); ++last) {
+    size += varint_size(last->head()) + last->content().size();
   }
+  frame.parts.resize(size);
+  char* out = frame.parts.data();
+  for (auto part = first; part != last; ++part) {
+    out = std::ranges::copy(part->content(), put_varint(out, part->head())).out;
+  }
+  sent_ += static_cast<size_t>(last - first);
   left_before_ = std::exchange(left_, std::max(left_, acknowledged_ + sent_));
   needs_ack_ = false;
   unreported_ = 0;
@@ -157,7 +165,10 @@ void Pipe::on_acknowledged(uint64_t number) {
   while (acknowledged_ < number && !parts_.empty()) {
     const Part& part = parts_.front();
     waiting_ -= part.size + kPartOverhead;
-    if (part.is_change && part.item != nullptr) changes_ -= part.size + kPartOverhead;
+    if (part.bytes != nullptr) {
+      if (part.is_change) changes_ -= part.size + kPartOverhead;
+      release(part.buffer);
+    }
     parts_.pop_front();
     ++acknowledged_;
     if (sent_ > 0) --sent_;
@@ -171,30 +182,33 @@ bool Pipe::receive(const Frame& frame, const Handle& handle, const Preview& prev
   if (frame.acknowledged > acknowledged_ + parts_.size()) return false;
   on_acknowledged(frame.acknowledged);
   std::string_view parts = frame.parts;
-  for (uint64_t number = frame.first; !parts.empty(); ++number) {
-    if (preview && (number - frame.first) % kPreviewedMax == 0) preview_next(parts, preview);
-    uint64_t head = 0;
-    std::string_view bytes;
-    if (!take_part(parts, head, bytes)) return false;
-    if (number <= received_) {
-      needs_ack_ = true;  // the previous acknowledgement was lost
-      continue;
-    }
-    if (number != received_ + 1) return false;
-    received_ = number;
-    unreported_ += bytes.size() + kPartOverhead;
-    needs_ack_ = true;
-    if ((head & kDropped) != 0) {
-      item_.clear();
-      has_gap_ = has_gap_ || bytes == kDroppedChange;
-    } else if (!receive_part(bytes, (head & kLast) != 0, handle)) {
-      return false;
+  std::array<uint64_t, kPreviewedMax> heads{};
+  std::array<std::string_view, kPreviewedMax> group;
+  for (uint64_t number = frame.first; !parts.empty();) {
+    size_t count = 0;
+    while (count < group.size() && take_part(parts, heads[count], group[count])) ++count;
+    if (count == 0) return false;
+    if (preview && count > 1) preview(std::span(group).first(count));
+    for (size_t i = 0; i < count; ++i) {
+      if (!receive_part(number++, heads[i], group[i], handle)) return false;
     }
   }
   return true;
 }
 
-bool Pipe::receive_part(std::string_view bytes, bool is_last, const Handle& handle) {
+bool Pipe::receive_part(uint64_t number, uint64_t head, std::string_view bytes,
+                        const Handle& handle) {
+  if (number > received_ + 1) return false;
+  needs_ack_ = true;  // also for a repeated part, whose acknowledgement was lost
+  if (number <= received_) return true;
+  received_ = number;
+  unreported_ += bytes.size() + kPartOverhead;
+  if ((head & kDropped) != 0) {
+    item_.clear();
+    has_gap_ = has_gap_ || bytes == kDroppedChange;
+    return true;
+  }
+  const bool is_last = (head & kLast) != 0;
   if (is_last && item_.empty()) return handle(bytes);
   item_ += bytes;
   if (!is_last) return true;
@@ -206,6 +220,8 @@ void Pipe::restart() {
   left_before_restart_ = std::exchange(left_, 0);
   refused_until_ = 0;
   parts_.clear();
+  buffers_.clear();
+  change_block_ = other_block_ = buffers_.end();
   ages_.clear();
   acknowledged_ = 0;
   sent_ = 0;

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <span>
@@ -35,6 +36,9 @@ class Pipe {
   static constexpr size_t kWaitingMax = size_t{64} << 20;
 
   explicit Pipe(size_t waiting_max = kWaitingMax) : waiting_max_(waiting_max) {}
+
+  Pipe(const Pipe&) = delete;
+  Pipe& operator=(const Pipe&) = delete;
 
   void set_waiting_max(size_t bytes) { waiting_max_ = bytes; }
 
@@ -97,7 +101,7 @@ class Pipe {
   using Handle = std::function<bool(std::string_view item)>;
   // A callback that sees a few items shortly before they are handled, to prefetch their data.
   using Preview = std::function<void(std::span<const std::string_view> items)>;
-  static constexpr size_t kPreviewedMax = 16;
+  static constexpr size_t kPreviewedMax = 32;
 
   // Calls `handle` for each item not seen before. Returns false if the frame is malformed.
   [[nodiscard]] bool receive(const Frame& frame, const Handle& handle, const Preview& preview = {});
@@ -127,12 +131,25 @@ class Pipe {
   static constexpr size_t kPartOverhead = 128;
   static constexpr size_t kUnreportedMax = size_t{64} << 10;
 
+  // The memory of a large item, or of a block of small ones. It is freed with its last user.
+  struct Buffer {
+    Bytes large;
+    std::string block;
+    size_t users = 0;  // the parts in it, plus one while small items are added to it
+  };
+
+  using BufferRef = std::list<Buffer>::iterator;
+
   struct Part {
-    Bytes item;  // a large item or a block of small ones; null if the part was dropped
-    size_t begin = 0;
+    BufferRef buffer;
+    const char* bytes = nullptr;  // null if the part was dropped
     uint32_t size = 0;
     bool is_last = true;  // true if this part ends its item
     bool is_change = false;
+
+    // These return the part's header and content in a frame.
+    [[nodiscard]] uint64_t head() const;
+    [[nodiscard]] std::string_view content() const;
   };
 
   // When the parts after the previous Age, up to number `last`, were added.
@@ -142,17 +159,20 @@ class Pipe {
   };
 
   void append(const EncodedItem& item, bool is_change);
-  void append(Part&& part);
+  void append(const Part& part);
+  void release(BufferRef buffer);
   void drop(Part& part);
   void drop_changes();
   void on_acknowledged(uint64_t number);
-  [[nodiscard]] bool receive_part(std::string_view bytes, bool is_last, const Handle& handle);
+  [[nodiscard]] bool receive_part(uint64_t number, uint64_t head, std::string_view bytes,
+                                  const Handle& handle);
 
   size_t waiting_max_;
   std::deque<Part> parts_;  // the unacknowledged parts
+  std::list<Buffer> buffers_;
   // Small items are copied into these blocks. Changes stay apart, so dropping them frees memory.
-  std::shared_ptr<std::string> change_block_;
-  std::shared_ptr<std::string> other_block_;
+  BufferRef change_block_ = buffers_.end();
+  BufferRef other_block_ = buffers_.end();
   std::deque<Age> ages_;
   uint64_t left_ = 0;         // the highest part number that may have been sent
   uint64_t left_before_ = 0;  // `left_` before the last next()

@@ -17,7 +17,10 @@ constexpr size_t kDecodedBytesMax = 1024;
 // At most this many keys of a lock request are prefetched.
 constexpr uint64_t kLockedKeysMax = 8;
 
-bool skip_numbers(FieldReader& reader, int count) {
+// With this few partitions, their state stays in the CPU cache and needs no prefetching.
+constexpr size_t kCachedPartitions = 16;
+
+[[gnu::always_inline]] inline bool skip_numbers(FieldReader& reader, int count) {
   for (uint64_t skipped = 0; count > 0; --count) {
     if (!reader.get(skipped)) return false;
   }
@@ -29,8 +32,8 @@ constexpr uint64_t kActionIndex = ordinal_of<Action, 0, StepAction>();
 
 }  // namespace
 
-void Prefetcher::for_items(std::span<const std::string_view> items) {
-  for (const std::string_view item : items) add_item(item);
+void Prefetcher::for_items(NodeNumber from, std::span<const std::string_view> items) {
+  for (const std::string_view item : items) add_item(from, item);
   load();
 }
 
@@ -45,11 +48,11 @@ void Prefetcher::for_own_steps() {
       add_locked_key(step->where.partition, lock->keys[k].database, lock->keys[k].name);
     }
   }
-  if (!touched_.empty()) load();
+  load();
 }
 
 // Changes, requests and steps all begin with their partition and some numbers.
-void Prefetcher::add_item(std::string_view item) {
+void Prefetcher::add_item(NodeNumber from, std::string_view item) {
   constexpr int kNumbersOfChange = 2;
   constexpr int kNumbersOfRequest = 6;
   constexpr int kNumbersOfStep = 3;
@@ -61,13 +64,16 @@ void Prefetcher::add_item(std::string_view item) {
   if (!reader.get(ordinal) || !reader.get(partition)) return;
   if (ordinal == ordinal_of<Change>() || ordinal == ordinal_of<ChangeWithResults>()) {
     if (!skip_numbers(reader, kNumbersOfChange) || !reader.get(bytes)) return;
-    touched_.push_back(partition);
+    // Results begin with the flag of their optional, and the coordinator's number.
+    NodeNumber coordinator{0};
+    const bool has_results = !reader.at_end() && skip_numbers(reader, 1) && reader.get(coordinator);
+    add_partition(partition, has_results ? coordinator : NodeNumber{0});
     add_mutations(bytes);
   } else if (ordinal == ordinal_of<RetryableRequest>()) {
     if (!skip_numbers(reader, kNumbersOfRequest) || !reader.get(bytes)) return;
     const std::optional<Executor::Key> key = context_.executor().guess_key(partition, bytes);
     if (!key) return;
-    touched_.push_back(partition);
+    add_partition(partition, from);
     keys_.add(key->db, key->name);
   } else if (ordinal == ordinal_of<BatchStep>()) {
     uint64_t action = 0;
@@ -95,7 +101,7 @@ void Prefetcher::add_mutations(std::string_view batch) {
 
 void Prefetcher::add_step(PartitionIndex partition, uint64_t action) {
   if (raw(partition) >= partitions_.size()) return;
-  touched_.push_back(partition);
+  add_partition(partition, NodeNumber{0});
   if (action == kActionIndex<SelectiveLockStep>) return;
   keys_.add(context_.replica_store().layout().records(partition), kPartitionRecordKey);
   if (action == kActionIndex<ApplyStep>) applying_.push_back(partition);
@@ -108,8 +114,10 @@ void Prefetcher::add_locked_key(PartitionIndex partition, DbIndex database, std:
 }
 
 void Prefetcher::load() {
+  keys_.load_segments();
+  load_partitions(1);
   keys_.load_buckets();
-  for_partitions(touched_);
+  load_partitions(2);
   keys_.load_entries();
   touched_.clear();
   if (applying_.empty()) return;
@@ -118,17 +126,36 @@ void Prefetcher::load() {
     add_mutations(context_.records().prepared_mutations(partition));
   }
   applying_.clear();
-  keys_.load_buckets();
-  keys_.load_entries();
+  keys_.load();
+}
+
+bool Prefetcher::is_worthwhile(PartitionIndex partition) const {
+  return partitions_.size() > kCachedPartitions && raw(partition) < partitions_.size();
+}
+
+void Prefetcher::add_partition(PartitionIndex partition, NodeNumber coordinator) {
+  if (!is_worthwhile(partition)) return;
+  touched_.push_back({.partition = partitions_[raw(partition)].get(), .coordinator = coordinator});
+  touched_.back().partition->prefetch(0, coordinator);
+}
+
+void Prefetcher::load_partitions(int step) const {
+  for (const Touched& one : touched_) one.partition->prefetch(step, one.coordinator);
 }
 
 void Prefetcher::for_partitions(std::span<const PartitionIndex> partitions) const {
-  // With this few partitions, their state stays in the CPU cache and needs no prefetching.
-  constexpr size_t kCachedPartitions = 16;
-  if (partitions_.size() <= kCachedPartitions) return;
   for (int step = 0; step < Partition::kPrefetchSteps; ++step) {
     for (const PartitionIndex index : partitions) {
-      if (raw(index) < partitions_.size()) partitions_[raw(index)]->prefetch(step);
+      if (is_worthwhile(index)) partitions_[raw(index)]->prefetch(step, NodeNumber{0});
+    }
+  }
+}
+
+void Prefetcher::for_acknowledgements(std::span<const Acknowledged> acknowledgements) const {
+  for (int step = 0; step < Partition::kPrefetchSteps; ++step) {
+    for (const Acknowledged& one : acknowledgements) {
+      const PartitionIndex index = one.where.partition;
+      if (is_worthwhile(index)) partitions_[raw(index)]->prefetch_for_acknowledgement(step);
     }
   }
 }

@@ -20,14 +20,23 @@ class Prefetcher {
       : context_(context), partitions_(partitions), keys_(context.parts().store) {}
 
   // Prefetches for encoded messages. REQUIRES: there are at most Pipe::kPreviewedMax.
-  void for_items(std::span<const std::string_view> items);
+  void for_items(NodeNumber from, std::span<const std::string_view> items);
+  void for_acknowledgements(std::span<const Acknowledged> acknowledgements) const;
   // Prefetches for the steps of a batch at the front of this node's own mailbox.
   void for_own_steps();
   // Prefetches the state of these partitions.
   void for_partitions(std::span<const PartitionIndex> partitions) const;
 
  private:
-  void add_item(std::string_view item);
+  struct Touched {
+    const Partition* partition = nullptr;
+    NodeNumber coordinator{0};
+  };
+
+  [[nodiscard]] bool is_worthwhile(PartitionIndex partition) const;
+  void add_partition(PartitionIndex partition, NodeNumber coordinator);
+  void load_partitions(int step) const;
+  void add_item(NodeNumber from, std::string_view item);
   void add_mutations(std::string_view batch);
   // `action` is an index into StepAction.
   void add_step(PartitionIndex partition, uint64_t action);
@@ -38,7 +47,7 @@ class Prefetcher {
   Context& context_;
   const Partitions& partitions_;
   KeyPrefetch keys_;
-  std::vector<PartitionIndex> touched_;
+  std::vector<Touched> touched_;
   std::vector<PartitionIndex> applying_;
   std::vector<store::Mutation> mutations_;
 };

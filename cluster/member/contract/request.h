@@ -92,6 +92,7 @@ struct Command {
   bool runs_script = false;  // the command is a script or a MULTI with one, so it may never end
   Order order = {};
   uint64_t ticket = 0;  // set by the coordinator: the entry in its connection's list
+  uint64_t now_us = 0;  // the monotonic time, if the submitter has just read it; else 0
 };
 
 // Receives a command's outcome. The event loop calls this callback later, never during submit().

@@ -89,11 +89,12 @@ uint64_t ReplyQueue::add_text(ByteChain&& bytes, Position awaits, AwaitingReplie
 
 uint64_t ReplyQueue::add_slot(bool is_muted) {
   ++open_slots_;
-  Part part;
+  Part& part = parts_.emplace_back();
   part.is_slot = true;
   part.is_open = true;
   part.is_muted = is_muted;
-  return add(std::move(part));
+  memory_ += part.memory();
+  return end() - 1;
 }
 
 void ReplyQueue::charge_last(size_t bytes) {
@@ -102,26 +103,31 @@ void ReplyQueue::charge_last(size_t bytes) {
   charged_ += parts_.back().charged;
 }
 
-void ReplyQueue::fill(uint64_t slot, ByteChain&& bytes) {
+ReplyQueue::Part& ReplyQueue::close(uint64_t slot) {
   Part& part = at(slot);
   QUORIS_ASSERT(part.is_open);
   part.is_open = false;
   --open_slots_;
   charged_ -= std::exchange(part.charged, 0);
+  return part;
+}
+
+void ReplyQueue::fill(uint64_t slot, ByteChain&& bytes) {
+  Part& part = close(slot);
   if (!part.is_muted && !bytes.empty()) append(part, std::move(bytes));
 }
 
 void ReplyQueue::fill(uint64_t slot, std::string_view bytes) {
-  Part& part = at(slot);
-  ByteChain rest;
-  if (part.is_muted || part.chain || part.bytes.size() + bytes.size() > kCopiedMax) {
+  Part& part = close(slot);
+  if (part.is_muted || bytes.empty()) return;
+  if (part.chain || part.bytes.size() + bytes.size() > kCopiedMax) {
+    ByteChain rest;
     rest.append(bytes);
-  } else if (!bytes.empty()) {
-    memory_ -= part.memory();
-    part.bytes += bytes;
-    memory_ += part.memory();
+    return append(part, std::move(rest));
   }
-  fill(slot, std::move(rest));
+  memory_ -= part.memory();
+  part.bytes += bytes;
+  memory_ += part.memory();
 }
 
 void ReplyQueue::put(uint64_t slot, ByteChain&& bytes) {
@@ -162,19 +168,21 @@ void ReplyQueue::end_turn(Position end) {
   unresolved_ = this->end();
 }
 
-void ReplyQueue::take(Part part, ByteChain& out) {
+void ReplyQueue::take(Part& part, ByteChain& out) {
   if (part.chain) {
     out.splice(std::move(*part.chain));
   } else {
     out.append(part.bytes);
   }
+  std::destroy_at(&part);
+  std::construct_at(&part);
 }
 
 void ReplyQueue::take_ready(Position acknowledged, ByteChain& out) {
   while (is_ready(acknowledged)) {
     Part& part = parts_[head_++];
     memory_ -= part.memory();
-    take(std::exchange(part, Part()), out);
+    take(part, out);
   }
   forget_left();
 }
@@ -188,7 +196,7 @@ size_t ReplyQueue::take_uncertain(Position acknowledged, std::string_view error,
     AwaitingReplies awaiting;
     if (part.awaiting) awaiting = std::move(*part.awaiting);
     ByteChain bytes;
-    take(std::exchange(part, Part()), bytes);
+    take(part, bytes);
     if (is_slot && !bytes.empty()) awaiting.note(0, bytes.size());
     out.splice(awaiting.replaced(bytes, error));
     replies += awaiting.size();

@@ -148,7 +148,10 @@ class ReplyQueue {
   [[nodiscard]] Part& at(uint64_t number);
   uint64_t add(Part&& part);
   void append(Part& part, ByteChain&& bytes);
-  void take(Part part, ByteChain& out);
+  // Marks the slot as filled. REQUIRES: it is open.
+  [[nodiscard]] Part& close(uint64_t slot);
+  // Moves the bytes to `out`, and frees all memory of the part.
+  void take(Part& part, ByteChain& out);
   void forget_left();
 
   std::vector<Part> parts_;  // the first `head_` of them have left

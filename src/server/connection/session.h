@@ -149,7 +149,7 @@ class Session final : public StreamHandler, public Caller {
   uint64_t commands_executed = 0;
 
   // Other nodes of a cluster are told it with each command, so it is kept from the first call on.
-  [[nodiscard]] std::string address() const override {
+  [[nodiscard]] std::string_view address() const override {
     if (address_ == nullptr)
       address_ = std::make_unique<const std::string>(stream_->peer_address());
     return *address_;

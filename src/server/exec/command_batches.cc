@@ -64,8 +64,9 @@ void CommandBatches::prefetch_keys() {
     }
   }
   if (routing != nullptr) {
-    for (const Planned* one : local_) store.db(one->key.db).prefetch_bucket(one->key.hash);
+    for (const Planned* one : local_) store.db(one->key.db).prefetch_segment(one->key.hash);
     routing->finish_prefetching();
+    for (const Planned* one : local_) store.db(one->key.db).prefetch_bucket(one->key.hash);
   }
   for (const Planned* one : local_) store.db(one->key.db).prefetch_entry(one->key.hash);
   if (local_.size() > 1) prefetch_elements();

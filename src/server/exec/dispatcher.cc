@@ -201,12 +201,13 @@ void Dispatcher::plan(Planned& planned) {
   if (found == nullptr) return;
   const uint32_t key = found->prefetch_key;
   if (key == 0 || key >= arguments.size()) return;
-  const DbIndex db = runtime_.replication() == nullptr ? planned.session->db
-                                                       : runtime_.database_of(arguments[key]);
-  // All keyspaces hash alike. That of a partition is prefetched later, and only if it is needed.
   const bool is_alone = runtime_.replication() == nullptr;
+  const Slot slot = is_alone ? Slot{0} : topology::slot_of(arguments[key]);
+  const DbIndex db = is_alone ? planned.session->db : runtime_.database_of(slot);
+  // All keyspaces hash alike. That of a partition is prefetched later, and only if it is needed.
   const store::Keyspace& keyspace = storage_.store().db(is_alone ? db : DbIndex{0});
-  planned.key = {.argument = key, .hash = keyspace.hashed(arguments[key]).hash, .db = db};
+  planned.key = {
+      .argument = key, .hash = keyspace.hashed(arguments[key]).hash, .db = db, .slot = slot};
   if (is_alone) keyspace.prefetch_bucket(planned.key.hash);
 }
 

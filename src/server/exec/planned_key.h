@@ -13,6 +13,7 @@ struct PlannedKey {
   uint32_t argument = 0;  // 0 (the command's name): none
   uint64_t hash = 0;
   DbIndex db{0};  // where it lies; of shared data that is its partition
+  Slot slot{0};   // set only for shared data
 };
 
 }  // namespace quoris::server

@@ -81,11 +81,21 @@ member::Ended Driver::track(Session& session, const Request& request, uint64_t b
   return [this, id = session.id(), counted, cost, began_ns, callback = std::move(callback)](
              Outcome outcome, std::string&& reply) {
     shared_.backpressure().close_request(cost);
-    if (counted) count(*counted, outcome, runtime_.env().clock.monotonic_ns() - began_ns);
+    if (counted) count(*counted, outcome, elapsed_ns(began_ns));
     if (counted) end_request(id, counted->is_write, outcome);
     if (outcome != Outcome::done) reply = error_reply(outcome);
     callback(outcome, std::move(reply));
   };
+}
+
+// The requests that end together, with no command in between, share one reading of the clock.
+uint64_t Driver::elapsed_ns(uint64_t began_ns) {
+  const uint64_t turn = runtime_.stats().turns;
+  if (std::exchange(ended_turn_, turn) != turn ||
+      ended_ns_ <= std::max(began_ns, exec_.dispatcher().clock_ns())) {
+    ended_ns_ = runtime_.env().clock.monotonic_ns();
+  }
+  return ended_ns_ - began_ns;
 }
 
 void Driver::end_request(SessionId id, bool is_write, Outcome outcome) {
@@ -107,12 +117,13 @@ void Driver::end_request(SessionId id, bool is_write, Outcome outcome) {
 }
 
 template <class Callback>
-void Driver::submit(Session& session, Request&& request, Callback callback) {
+void Driver::submit(Session& session, Request&& request, Callback callback, uint64_t began_ns) {
   member::Command& command = request.command;
   // Requests are ordered per connection id, so give unordered ones an id that no session has.
   command.connection = request.is_ordered ? raw(session.id()) : ~raw(session.id());
   command.order.is_strict = session.strict_order && request.is_ordered;
-  const uint64_t began_ns = runtime_.env().clock.monotonic_ns();
+  if (began_ns == 0) began_ns = runtime_.env().clock.monotonic_ns();
+  command.now_us = began_ns / kNsPerUs;
   LinkStamper* const link = runtime_.upstream().link;
   member::Ended ended;
   if (link == nullptr && !shared_.tracer().is_between()) [[likely]] {
@@ -171,10 +182,11 @@ void Driver::send_all(Session& session, std::vector<Request> parts,
 
 void Driver::forward(Session& session, Request&& request) {
   const SlotId slot = connections_.replies().open_slot(session);
-  submit(session, std::move(request), [this, slot](Outcome outcome, std::string&& reply) {
+  const auto fill = [this, slot](Outcome outcome, std::string&& reply) {
     if (outcome != Outcome::done) count_error(reply);
     connections_.replies().fill(slot, std::string_view(reply));
-  });
+  };
+  submit(session, std::move(request), fill, exec_.dispatcher().clock_ns());
 }
 
 void Driver::forward_and_wait(Session& session, Request&& request) {

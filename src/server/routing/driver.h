@@ -98,12 +98,14 @@ class Driver {
   void finish(Run& run, std::string_view reply);
   void fill_slot(Run& run, std::string_view reply);
 
+  // `began_ns` is the current time, or 0 to read the clock.
   template <class Callback>
-  void submit(Session& session, Request&& request, Callback callback);
+  void submit(Session& session, Request&& request, Callback callback, uint64_t began_ns = 0);
   // Counts the request as open, and wraps `callback` in the bookkeeping for the response.
   template <class Callback>
   [[nodiscard]] member::Ended track(Session& session, const Request& request, uint64_t began_ns,
                                     Callback callback);
+  [[nodiscard]] uint64_t elapsed_ns(uint64_t began_ns);
   void end_request(SessionId id, bool is_write, member::Outcome outcome);
   // Sets the ScriptOptions of a request that runs a script, and wraps `ended` as they require.
   void prepare_script(const Session& session, member::Command& command, member::Ended& ended);
@@ -115,6 +117,8 @@ class Driver {
   SharedData& shared_;
   std::vector<RunPtr> next_turn_;
   size_t open_writes_ = 0;
+  uint64_t ended_ns_ = 0;  // when elapsed_ns() last read the clock, in turn `ended_turn_`
+  uint64_t ended_turn_ = 0;
 };
 
 }  // namespace quoris::server

@@ -175,7 +175,7 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   breathe();
   RemoteRequestReader request(content);
   if (reports_newer_batch(request, partitions, reply)) return;
-  ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
+  ForwardedCaller caller(request.address(), request.name());
   begin(request, partitions.front(), caller);
   databases_.clear();
   const store::PartitionLayout layout = runtime_.layout();
@@ -275,7 +275,7 @@ void Executor::run_from_link(RemoteRequestReader& request, PartitionIndex partit
 void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::string& reply,
                    bool is_from_link) {
   if (is_stamped(request.kind())) return run_from_link(request, partition, reply);
-  ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
+  ForwardedCaller caller(request.address(), request.name());
   caller.is_source = is_from_link;
   begin(request, partition, caller);
   if (request.kind() == RemoteRequestKind::empty) return;
@@ -319,7 +319,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
 bool Executor::read(PartitionIndex partition, std::string_view content, std::string& reply) {
   RemoteRequestReader request(content);
   if (reports_newer_batch(request, {&partition, 1}, reply)) return true;
-  ForwardedCaller caller(std::string(request.address()), std::string(request.name()));
+  ForwardedCaller caller(request.address(), request.name());
   begin(request, partition, caller);
   caller.keeps_expired = true;
   ByteChain bytes;

@@ -57,7 +57,7 @@ void KeyMerge::end_turn() {
 // --- sending slices ------------------------------------------------------------------------------
 
 void KeyMerge::send_slice() {
-  const ForwardedCaller nobody{std::string(), std::string()};
+  const ForwardedCaller nobody("", "");
   for (member::StandaloneKeys::Share& share : replication_.standalone_keys().next_slice()) {
     RemoteRequestWriter request(RemoteRequestKind::writes, nobody);
     request.word(share.writes);

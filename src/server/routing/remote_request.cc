@@ -1,5 +1,6 @@
 #include "server/routing/remote_request.h"
 
+#include <array>
 #include <cstring>
 
 #include "access/user.h"
@@ -33,6 +34,11 @@ constexpr char kPositionMark = '^';
 // The initial capacity of a request. A small command fits without a second allocation.
 constexpr size_t kUsualBytes = 95;
 
+// A command up to this size is encoded on the stack, which needs no check of bounds per field.
+constexpr size_t kSmallCommandBytes = 512;
+// Kind and flags, the lengths of address and name, client, database, and the number of words.
+constexpr size_t kHeaderNumbersMax = 6;
+
 void set_flag(std::string& request, uint8_t flag) {
   request[1] = static_cast<char>(static_cast<uint8_t>(request[1]) | flag);
 }
@@ -44,22 +50,29 @@ void add_trailer(std::string& request, uint8_t flag, uint64_t value) {
   request.append(bytes, sizeof(bytes));
 }
 
+// `Out` is std::string or FieldWriter.
+template <class Out>
+void append_header(Out& out, RemoteRequestKind kind, const Caller& caller,
+                   const access::User* user) {
+  out.push_back(static_cast<char>(kind));
+  const uint64_t client = caller.number_for_others();
+  const int flags = (caller.protocol == resp::Protocol::resp3 ? kResp3 : 0) |
+                    (caller.no_touch ? kNoTouch : 0) | (client != 0 ? kNumbered : 0) |
+                    (user != nullptr ? kBound : 0) | (caller.db != DbIndex{0} ? kInDatabase : 0);
+  out.push_back(static_cast<char>(flags));
+  append_fields(out, caller.address());
+  append_fields(out, caller.name());
+  if (client != 0) append_fields(out, client);
+  if (user != nullptr) append_fields(out, std::string_view(user->name()));
+  if (caller.db != DbIndex{0}) append_fields(out, caller.db);
+}
+
 }  // namespace
 
 RemoteRequestWriter::RemoteRequestWriter(RemoteRequestKind kind, const Caller& caller,
                                          const access::User* user) {
   bytes_.reserve(kUsualBytes);
-  bytes_ += static_cast<char>(kind);
-  const uint64_t client = caller.number_for_others();
-  const int flags = (caller.protocol == resp::Protocol::resp3 ? kResp3 : 0) |
-                    (caller.no_touch ? kNoTouch : 0) | (client != 0 ? kNumbered : 0) |
-                    (user != nullptr ? kBound : 0) | (caller.db != DbIndex{0} ? kInDatabase : 0);
-  bytes_ += static_cast<char>(flags);
-  word(caller.address());
-  word(caller.name());
-  if (client != 0) number(client);
-  if (user != nullptr) word(user->name());
-  if (caller.db != DbIndex{0}) number(raw(caller.db));
+  append_header(bytes_, kind, caller, user);
 }
 
 void RemoteRequestWriter::number(uint64_t value) { append_fields(bytes_, value); }
@@ -80,9 +93,20 @@ void RemoteRequestWriter::words(std::span<const std::string_view> all) {
 
 std::string encode_command(const Caller& caller, std::span<const std::string_view> words,
                            const access::User* user) {
-  RemoteRequestWriter request(RemoteRequestKind::command, caller, user);
-  request.words(words);
-  return request.take();
+  size_t size_max = kHeaderNumbersMax * kVarintMax + caller.address().size() + caller.name().size();
+  for (const std::string_view word : words) size_max += fields_size_max(word);
+  if (user != nullptr || size_max > kSmallCommandBytes) {
+    RemoteRequestWriter request(RemoteRequestKind::command, caller, user);
+    request.words(words);
+    return request.take();
+  }
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): it is written before it is read
+  std::array<char, kSmallCommandBytes> bytes;
+  FieldWriter writer(bytes.data());
+  append_header(writer, RemoteRequestKind::command, caller, nullptr);
+  append_fields(writer, words.size());
+  for (const std::string_view word : words) append_fields(writer, word);
+  return {bytes.data(), writer.end()};
 }
 
 RemoteRequestReader::RemoteRequestReader(std::string_view bytes)

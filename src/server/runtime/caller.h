@@ -66,7 +66,7 @@ class Caller {
   Session* debugged_by = nullptr;
 
   // As SLOWLOG and MONITOR show the client: "127.0.0.1:54321", and the name of CLIENT SETNAME.
-  [[nodiscard]] virtual std::string address() const = 0;
+  [[nodiscard]] virtual std::string_view address() const = 0;
   [[nodiscard]] virtual std::string_view name() const = 0;
 
   // Tells other nodes whose changes these are, for a client that wants to hear nothing of its own
@@ -116,7 +116,7 @@ class LocalCaller final : public Caller {
     debugged_by = client.debugged_by;
   }
 
-  [[nodiscard]] std::string address() const override { return client_.address(); }
+  [[nodiscard]] std::string_view address() const override { return client_.address(); }
 
   [[nodiscard]] std::string_view name() const override { return client_.name(); }
 
@@ -126,16 +126,17 @@ class LocalCaller final : public Caller {
 
 class ForwardedCaller final : public Caller {
  public:
-  ForwardedCaller(std::string address, std::string name)
-      : Caller(nullptr), address_(std::move(address)), name_(std::move(name)) {}
+  // The bytes of `address` and `name` must outlive this object.
+  ForwardedCaller(std::string_view address, std::string_view name)
+      : Caller(nullptr), address_(address), name_(name) {}
 
-  [[nodiscard]] std::string address() const override { return address_; }
+  [[nodiscard]] std::string_view address() const override { return address_; }
 
   [[nodiscard]] std::string_view name() const override { return name_; }
 
  private:
-  std::string address_;
-  std::string name_;
+  std::string_view address_;
+  std::string_view name_;
 };
 
 }  // namespace quoris::server

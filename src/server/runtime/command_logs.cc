@@ -23,8 +23,9 @@ void CommandLogs::note(const SettingValues& values, const FinishedCommand& comma
   const auto offer = [&](CommandLogType type, uint64_t amount, int64_t threshold,
                          int64_t entries_max) {
     if (!reaches(amount, threshold) || entries_max == 0) return;
-    of(type).note(origin.shown_arguments, amount, origin.time_us, origin.caller.address(),
-                  origin.caller.name(), static_cast<size_t>(entries_max));
+    of(type).note(origin.shown_arguments, amount, origin.time_us,
+                  std::string(origin.caller.address()), origin.caller.name(),
+                  static_cast<size_t>(entries_max));
   };
   offer(CommandLogType::slow, command.microseconds, values.slowlog_log_slower_than_us,
         values.slowlog_max_len);

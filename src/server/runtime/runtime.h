@@ -182,7 +182,11 @@ class Runtime {
 
   // The keyspace of a key in database 0, whose index is that of its partition. REQUIRES: cluster().
   [[nodiscard]] DbIndex database_of(std::string_view key) const {
-    return DbIndex{raw(topology::partition_of(topology::slot_of(key), partitions()))};
+    return database_of(topology::slot_of(key));
+  }
+
+  [[nodiscard]] DbIndex database_of(Slot slot) const {
+    return DbIndex{raw(topology::partition_of(slot, partitions()))};
   }
 
   // --- state that gates requests ----------------------------------------------------------------

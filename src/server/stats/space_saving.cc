@@ -21,14 +21,21 @@ size_t SpaceSaving::place_of(uint64_t hash) const {
   return static_cast<size_t>(std::find(hashes_.begin(), end, hash) - hashes_.begin());
 }
 
+size_t SpaceSaving::lowest_place() {
+  while (next_lowest_ < kPlaces && counts_[next_lowest_] != lowest_) ++next_lowest_;
+  if (next_lowest_ < kPlaces) return next_lowest_;
+  lowest_ = std::ranges::min(counts_);
+  next_lowest_ = static_cast<size_t>(std::ranges::find(counts_, lowest_) - counts_.begin());
+  return next_lowest_;
+}
+
 void SpaceSaving::add(std::string_view key, uint64_t times, bool is_write) {
   QUORIS_ASSERT(times > 0);
   const uint64_t hash = hash_bytes(key, kHashSecret);
   size_t place = place_of(hash);
   if (place == uses_.size()) {
     if (place == kPlaces) {
-      const auto lowest = std::ranges::min_element(counts_);
-      place = static_cast<size_t>(lowest - counts_.begin());
+      place = lowest_place();
     } else {
       uses_.emplace_back();
       counts_[place] = 0;

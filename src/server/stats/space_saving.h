@@ -41,14 +41,22 @@ class SpaceSaving {
 
   [[nodiscard]] const std::vector<KeyUse>& uses() const { return uses_; }
 
-  void clear() { uses_.clear(); }
+  void clear() {
+    uses_.clear();
+    next_lowest_ = kPlaces;
+  }
 
  private:
   [[nodiscard]] size_t place_of(uint64_t hash) const;
+  // Returns the first place with the lowest count. REQUIRES: all places are taken.
+  [[nodiscard]] size_t lowest_place();
 
   std::array<uint64_t, kPlaces> hashes_ = {};
   std::array<uint64_t, kPlaces> counts_ = {};
   std::vector<KeyUse> uses_;  // at the same places
+  // No count is below `lowest_`, and all before `next_lowest_` are above it, as counts only grow.
+  uint64_t lowest_ = 0;
+  size_t next_lowest_ = kPlaces;
 };
 
 }  // namespace quoris::server

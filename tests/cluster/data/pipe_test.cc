@@ -64,6 +64,25 @@ TEST_CASE("pipe: an item can be withdrawn until it has left", "[data]") {
   CHECK(line.received == std::vector<std::string>{"kept"});
 }
 
+TEST_CASE("pipe: an item outlives the others of its block", "[data]") {
+  Line line;
+  std::vector<std::string> kept;
+  for (int i = 0; i < 1'000; ++i) {
+    const std::string text = std::to_string(i) + std::string(100, 'x');
+    line.near.add(item_of(text));
+    if (i % 97 == 0) {
+      kept.push_back(text);
+    } else {
+      REQUIRE(line.near.withdraw(line.near.last_added()));
+    }
+    if (i % 300 != 0) continue;
+    line.carry(line.near, line.far);
+    line.carry(line.far, line.near);
+  }
+  line.carry(line.near, line.far);
+  CHECK(line.received == kept);
+}
+
 TEST_CASE("pipe: an acknowledgement frees what was sent", "[data]") {
   Line line;
   line.near.add(item_of(std::string(1'000, 'x')));

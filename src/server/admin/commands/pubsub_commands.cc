@@ -110,7 +110,7 @@ RemoteSubscribers* counted_remote_subscribers(NodeContext& context) {
 }
 
 std::string client_host(const Session& session) {
-  const std::string address = session.address();
+  const std::string address(session.address());
   return address.substr(0, address.rfind(':'));
 }
 

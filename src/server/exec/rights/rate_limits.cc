@@ -30,7 +30,7 @@ std::string RateLimits::refusal(const Session& session, const command::Command& 
   const SettingValues& values = runtime_.values();
   const access::User& user = *session.user;
   const uint64_t now_ns = exec_.dispatcher().clock_ns();
-  const std::string address = session.address();
+  const std::string address(session.address());
   const bool is_nobody = command.has(command::no_auth) || exec_.rights().is_stranger(session);
   const bool is_bound = is_bound_by_settings(user);
   const int64_t usual_rate = is_bound ? values.rate_limit_user : 0;

@@ -29,7 +29,7 @@ constexpr LinkPosition kUnreachablePosition{.copy = {.generation = UINT64_MAX}};
 constexpr unsigned kJoinsMax = 128;
 
 void wrap_request(member::Command& request, RemoteRequestKind kind, std::string_view stamp) {
-  const ForwardedCaller nobody{std::string(), std::string()};
+  const ForwardedCaller nobody("", "");
   RemoteRequestWriter stamped(kind, nobody);
   stamped.word(stamp);
   stamped.word(inline_scripts(request.content, std::exchange(request.attachments, {})));
