@@ -544,8 +544,10 @@ void Replicator::on_turn_end() {
   Mailbox& mailbox = context_.mailbox();
   // Answers that are queued during this loop wait for the next turn.
   for (size_t left = mailbox.answers.size(); left > 0 && !mailbox.answers.empty(); --left) {
-    if (mailbox.answers.size() > kAnswersAhead)
+    if (mailbox.answers.size() > kAnswersAhead) {
       coordinator_.prefetch(mailbox.answers[kAnswersAhead]);
+      coordinator_.prefetch_links(mailbox.answers[kAnswersAhead / 2]);
+    }
     Answer answer = std::move(mailbox.answers.front());
     mailbox.answers.pop_front();
     if (answer.id >= HintDelivery::kStampsFrom) {

@@ -51,7 +51,8 @@ def svg(panels):
              f'width="{width}" font-family="sans-serif" font-size="12">',
              f'<rect width="{width}" height="{HEIGHT}" fill="#fff"/>']
     for number, (title, lines) in enumerate(panels.items()):
-        parts += [f'<g transform="translate({number * PANEL_WIDTH})">', *panel(title, lines), "</g>"]
+        parts.append(f'<g transform="translate({number * PANEL_WIDTH})">')
+        parts += [*panel(title, lines), "</g>"]
     names = list(next(iter(panels.values())))
     for number, (name, color) in enumerate(zip(names, COLORS)):
         parts.append(text(width * (number + 0.5) / len(names), HEIGHT - 14, name, color=color))

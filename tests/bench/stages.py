@@ -15,8 +15,8 @@ from cost import print_head
 
 KERNEL, OTHER = "kernel", "other"
 STAGES = {
-    "allocation, copies, strings": r"^(mem|_*malloc|free|operator (new|delete)|std::__cxx11|0x)",
-    "clock": r"clock_gettime|vdso|Clock",
+    "allocation, copies, strings": r"^(_*mem|\w*alloc|free|operator [nd]|std::__cxx11|0x)",
+    "clock": r"clock_gettime|vdso|net::UvClock",
     "routing, reply slots": r"server::(Router|Driver|Request|RemoteRequestWriter|Backpressure|Repl|"
                             r"HintedHandoff|encode_command|order_of|work_of)|member::Requests|"
                             r"topology::",
@@ -26,10 +26,10 @@ STAGES = {
                r"server::(Executor|RemoteRequestReader)",
     "replica, backlog": r"data::(Replica\b|ReplicaS|Partition|Backlog|ResyncSender|LogProgress)",
     "prefetching": r"Prefetch|prefetch",
-    "messages": r"data::|member::|bus::|Field|_fields",
+    "messages": r"data::|member::|bus::|Field|_fields|varint",
     "log, mutation codec": r"persistence::|store::Outbox|Durability|XXH|crc",
     "command, store": r"store::|command::|Dispatcher|Command|hash_bytes",
-    "sockets, RESP": r"net::|resp::|uv_|ByteChain|Session|Clients",
+    "sockets, RESP": r"net::|resp::|uv_|ByteChain|Session|Clients|epoll|^read|libc_write",
 }
 
 

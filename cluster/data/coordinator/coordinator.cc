@@ -86,7 +86,7 @@ void Coordinator::submit(Command&& command, Ended&& ended) {
   pump(lane, now_us);
   // A batched read is never sent later, because its connection's next one could overtake it.
   if (is_batched(request) && !request.is_sent()) request.lower(Demand::given_up);
-  if (is_early) ask_replicas(lane);
+  if (is_early) ask_replicas(*lane.first, now_us);
 }
 
 Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t connection,
@@ -526,7 +526,9 @@ void Coordinator::extend(OpenRequest& request, const topology::Partition& entry,
 }
 
 void Coordinator::tick() {
-  const uint64_t working_us = this->working_us();
+  const uint64_t now_us = delegate_.now_us();
+  const uint64_t working_us = now_us - delegate_.busy_us();
+  bool has_unsent = false;
   std::vector<uint64_t> over;
   std::vector<uint64_t> lost;
   std::set<const Lane*> unsettled;  // lanes that still await an answer from an old epoch
@@ -535,13 +537,14 @@ void Coordinator::tick() {
   const topology::Primary last_taker = std::exchange(lock_taker_, delegate_.lock_taker());
   has_new_lock_taker_ = last_taker != lock_taker_ && last_taker.node != NodeNumber{0};
   lanes_.for_each([&](OpenRequest& request) {
+    has_unsent = has_unsent || !request.is_sent();
     if (request.is_parked()) parked.insert(request.lane);
     if (request.waits_in_place() || request.is_parked()) return;
     // A sent request keeps its deadline, because the parked one waits for its outcome.
     if (parked.contains(request.lane) && !request.is_sent()) {
       request.due_us = working_us + request.command.timeout_us;
     }
-    if (request.previous == nullptr) ask_replicas(*request.lane);
+    if (request.previous == nullptr) ask_replicas(request, now_us);
     const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);
     if (request.is_given_up() || working_us > request.due_us || is_stranded(request, entry) ||
@@ -556,6 +559,7 @@ void Coordinator::tick() {
   // Retry a lane's requests only together, or a later request's answer could overtake a retry.
   std::erase_if(lost, [&](uint64_t id) { return unsettled.contains(lanes_.find(id)->lane); });
   completed_.clear();
+  if (!has_unsent && over.empty() && lost.empty()) return;
   give_up(over);
   lose_all(lost);
 }
@@ -632,15 +636,16 @@ bool Coordinator::may_agree(const Lane& lane) const {
          QUORIS_PLANTED("data: replicas answer a read after an uncertain write");
 }
 
-void Coordinator::ask_replicas(Lane& lane) {
-  if (!may_agree(lane)) return;
-  OpenRequest& request = *lane.first;
+// `request` is the first of its lane.
+void Coordinator::ask_replicas(OpenRequest& request, uint64_t now_us) {
+  if (!request.command.is_read) return;
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry == nullptr) return;
   const uint64_t patience_us =
       QUORIS_LIMIT(kEarlyAgreementPoint, member::timing().agreement_read_delay_us, 0);
-  if (delegate_.now_us() < request.replicas_asked_us + patience_us && !is_slow_move(*entry)) return;
-  request.replicas_asked_us = delegate_.now_us();
+  if (now_us < request.replicas_asked_us + patience_us && !is_slow_move(*entry)) return;
+  if (!may_agree(*request.lane)) return;
+  request.replicas_asked_us = now_us;
   if (request.agreement == nullptr) request.agreement = std::make_unique<Agreement>();
   request.agreement->clear();
   delegate_.ask_replicas({.where = {.partition = request.command.partition, .epoch = entry->epoch},

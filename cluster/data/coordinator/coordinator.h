@@ -108,6 +108,9 @@ class Coordinator {
   // Prefetches the request that an answer is about.
   void prefetch(const Answer& answer) const { lanes_.prefetch(answer.id); }
 
+  // Follows prefetch() some time later, and loads what ending that request will touch.
+  void prefetch_links(const Answer& answer) const { lanes_.prefetch_links(answer.id); }
+
   void on_replica_read_reply(NodeNumber from, ReplicaReadReply answer);
   // Sends the requests that waited. Called when the map has changed or a node has become reachable.
   void look_again();
@@ -204,7 +207,7 @@ class Coordinator {
   void give_up(const std::vector<uint64_t>& ids);
   void lose_all(const std::vector<uint64_t>& ids);
   [[nodiscard]] bool may_agree(const Lane& lane) const;
-  void ask_replicas(Lane& lane);
+  void ask_replicas(OpenRequest& request, uint64_t now_us);
 
   Delegate& delegate_;
   PartitionIndex sequencer_;

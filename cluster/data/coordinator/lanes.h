@@ -166,6 +166,16 @@ class Lanes {
     prefetch(by_id_.find(id, [](const OpenRequest&) { return true; }));
   }
 
+  // Prefetches the lane and the neighbours of the request with this id.
+  void prefetch_links(uint64_t id) const {
+    const OpenRequest* const request = by_id_.find(id, [](const OpenRequest&) { return true; });
+    if (request == nullptr) return;
+    store::prefetch_range(request->lane);
+    store::prefetch(&by_partition_[raw(request->command.partition)]);
+    if (request->older != nullptr) store::prefetch(&request->older->newer);
+    if (request->newer != nullptr) store::prefetch(&request->newer->older);
+  }
+
   [[nodiscard]] Lane* find(PartitionIndex partition, uint64_t connection) const {
     return lanes_.find(Lane::hash_of(partition, connection), [&](const Lane& lane) {
       return lane.partition == partition && lane.connection == connection;

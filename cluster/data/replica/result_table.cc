@@ -13,6 +13,8 @@ namespace quoris::data {
 
 namespace {
 
+constexpr size_t kPrefetchedResultsMax = 3;
+
 constexpr uint64_t kAboveAllIds = std::numeric_limits<uint64_t>::max();
 
 size_t memory_of(const RequestResult& result) {
@@ -59,12 +61,17 @@ void ResultTable::prefetch_shelf(NodeNumber node) const {
   if (const Shelf* const shelf = guess_shelf(node)) store::prefetch_range(shelf);
 }
 
-// A queue usually holds one result, which the next one replaces.
+// The next result usually replaces the oldest ones, or else follows the newest.
 void ResultTable::prefetch_queues(NodeNumber node) const {
   const Shelf* const shelf = guess_shelf(node);
   if (shelf == nullptr) return;
-  if (!shelf->appended.empty()) store::prefetch_range(shelf->appended.begin());
-  if (!shelf->unreplicated.empty()) store::prefetch_range(shelf->unreplicated.begin());
+  const auto prefetch = [](const auto& queue) {
+    if (queue.empty()) return;
+    store::prefetch_range(queue.begin(), std::min(queue.size(), kPrefetchedResultsMax));
+    store::prefetch(queue.end());
+  };
+  prefetch(shelf->appended);
+  prefetch(shelf->unreplicated);
 }
 
 ResultTable::Shelf* ResultTable::shelf_of(const Origin& origin) {

@@ -139,7 +139,9 @@ bool Pipe::next(Frame& frame) {
   frame.parts.resize(size);
   char* out = frame.parts.data();
   for (auto part = first; part != last; ++part) {
-    out = std::ranges::copy(part->content(), put_varint(out, part->head())).out;
+    const std::string_view content = part->content();
+    out = put_varint(out, part->head());
+    out += content.copy(out, content.size());
   }
   sent_ += static_cast<size_t>(last - first);
   left_before_ = std::exchange(left_, std::max(left_, acknowledged_ + sent_));

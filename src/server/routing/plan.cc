@@ -9,13 +9,17 @@ namespace quoris::server {
 
 Request Request::of(const Consistency& levels, PartitionIndex partition, bool is_read,
                     std::string content) {
-  return {.command = {.partition = partition,
-                      .read = levels.read,
-                      .write = write_level(levels),
-                      .is_read = is_read,
-                      .content = std::move(content),
-                      .order = {.rank = is_read ? WriteRank::none : WriteRank::plain}},
-          .counted = asked_at(levels, !is_read)};
+  // Assigned one by one, because g++ clears all of an aggregate before it initialises the members.
+  Request request;
+  member::Command& command = request.command;
+  command.partition = partition;
+  command.read = levels.read;
+  command.write = write_level(levels);
+  command.is_read = is_read;
+  command.content = std::move(content);
+  command.order.rank = is_read ? WriteRank::none : WriteRank::plain;
+  request.counted = asked_at(levels, !is_read);
+  return request;
 }
 
 Request Request::probe(Level level, PartitionIndex partition, std::string content) {

@@ -20,8 +20,7 @@ TEST_CASE("reused messages: a change keeps nothing of the one before", "[data]")
   const std::vector<ChangeWithResults> changes{
       change_with(Results{.origin = {}, .floor = 1, .results = {kept, kept}}),
       change_with(Results{.origin = {}, .floor = 2, .results = {dropped}}),
-      change_with(std::nullopt),
-      change_with(Results{.origin = {}, .floor = 3, .results = {kept}})};
+      change_with(std::nullopt), change_with(Results{.origin = {}, .floor = 3, .results = {kept}})};
   ReusedMessages reused;
   for (const ChangeWithResults& change : changes) {
     const std::string bytes = encode_fields(change);
