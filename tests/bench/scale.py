@@ -244,8 +244,10 @@ def measure(deployments, reference, setup, load, options):
             for meter, results in zip(meters, rounds):
                 costs_us = meter()
                 results.append((alone_us / max(costs_us), sum(costs_us)))
-        profiles = [stages.profile(meter) for meter in meters if options.stages]
-    return [Figure(*map(statistics.median, zip(*results))) for results in rounds], profiles
+        profiles = [stages.profile(meter, options.rounds) for meter in meters if options.stages]
+    figures = [Figure(*map(statistics.median, zip(*results))) for results in rounds]
+    return figures, [{stage: share * figure.total_us for stage, share in shares.items()}
+                     for figure, shares in zip(figures, profiles)]
 
 
 def main(options):

@@ -6,7 +6,6 @@ for its caller, and the library's functions have stages of their own.
 
 import collections
 import re
-import signal
 import subprocess
 import tempfile
 
@@ -39,24 +38,25 @@ def stage_of(mode, function):
     return next((stage for stage, names in STAGES.items() if re.search(names, function)), OTHER)
 
 
-def profile(meter):
-    """Runs the meter (scale.py) once. Returns the microseconds per request of each stage."""
+def profile(meter, rounds):
+    """Runs the meter (scale.py) so many times. Returns each stage's share of the CPU time."""
     threads = ",".join(str(server.pid) for server in meter.deployment.servers)
     with tempfile.TemporaryDirectory(prefix="quoris-stages-") as folder:
         data = f"{folder}/perf.data"
-        with subprocess.Popen(["perf", "record", "-q", "-N", "-e", "cpu-clock", "-F", "10000",
-                               "-t", threads, "-o", data]) as perf:
-            try:
-                meter()  # lets perf attach
-                total_us = sum(meter())
-            finally:
-                perf.send_signal(signal.SIGINT)
+        # perf starts the shell once it is sampling, and stops when the shell's input is closed.
+        with subprocess.Popen(["perf", "record", "-q", "-N", "-e", "cpu-clock", "-F", "5000", "-t",
+                               threads, "-o", data, "--", "sh", "-c", "echo; cat"],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
+            assert perf.stdout.readline(), "perf can't sample the servers"
+            for _ in range(rounds):
+                meter()
+            perf.communicate()
         report = subprocess.run(["perf", "report", "-i", data, "--stdio", "-q", "-F", "sample,sym"],
                                 capture_output=True, text=True, check=True).stdout
     samples = collections.Counter()
     for count, mode, function in re.findall(r"^ *(\d+) +(\[.\]) (.*)$", report, re.MULTILINE):
         samples[stage_of(mode, function)] += int(count)
-    return {stage: total_us * count / samples.total() for stage, count in samples.items()}
+    return {stage: count / samples.total() for stage, count in samples.items()}
 
 
 def print_table(profiles):
