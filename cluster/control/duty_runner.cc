@@ -144,7 +144,10 @@ void DutyRunner::hand_over(raft::Raft& raft, const membership::Gossip& gossip,
   const NodeNumber self = context_.self.number;
   const bool is_degraded = topology::is_degraded(context_.map, self) &&
                            !QUORIS_PLANTED("health: a degraded node stays the leader");
-  if (!orders.hand_over && !orders.lacks_link && !is_degraded) return;
+  // The reports that would degrade this node may be stuck on their way to it.
+  const bool is_stuck =
+      health_.has_stuck_links() && !QUORIS_PLANTED("health: a leader with stuck links stays");
+  if (!orders.hand_over && !orders.lacks_link && !is_degraded && !is_stuck) return;
   // A successor that is no better would hand leadership back, but a stopping node accepts any.
   const NodeNumber successor = best_successor(raft, gossip);
   if (successor == raft::kNobody && context_.phase != Phase::stopping) return;

@@ -63,6 +63,8 @@ class Comparison {
 
   [[nodiscard]] Degradation symptom(NodeNumber member, uint64_t limit_us) const {
     const auto found = round_trips_us_.find(member);
+    // A probe waits for half a stall on average, but a write waits for the node several times.
+    if (lags_alone(member) && !QUORIS_PLANTED("health: short stalls are tolerated")) limit_us /= 2;
     if (found == round_trips_us_.end() || found->second < limit_us) return Degradation::none;
     if (is_slowed_by_work(member) && !QUORIS_PLANTED("health: a busy node is degraded")) {
       return Degradation::none;
@@ -84,16 +86,15 @@ class Comparison {
            !is_slowed_by_work(member);
   }
 
-  // Returns true if both ends report most of the member's links as stuck. A frozen or isolated node
-  // reports nothing, so this needs no time to tell it from a brief stall.
+  // Returns true if most observers report their link to the member as stuck, and the member has
+  // confirmed that to any node. A frozen or isolated node confirms nothing, so this needs no time to
+  // tell it from a brief stall.
   [[nodiscard]] bool is_stuck(NodeNumber member) const {
-    const auto own = reports_.find(member);
-    if (own == reports_.end()) return false;
-    const auto stuck = std::ranges::count_if(reports_, [&](const auto& other) {
-      return other.second->link_to(member).round_trip_us == kStuckUs &&
-             own->second->link_to(other.first).round_trip_us == kStuckUs;
-    });
-    return 2 * static_cast<size_t>(stuck) >= reports_.size();
+    const std::vector<uint64_t> seen = round_trips_to(member);
+    return 2 * static_cast<size_t>(std::ranges::count(seen, kStuckUs)) > seen.size() &&
+           std::ranges::any_of(reports_, [member](const auto& each) {
+             return each.second->lists_as_stuck(member);
+           });
   }
 
  private:
@@ -103,6 +104,15 @@ class Comparison {
       if (author != member) seen.push_back(report->link_to(member).round_trip_us);
     }
     return seen;
+  }
+
+  // The member's event loop runs late, and most other members' loops do not.
+  [[nodiscard]] bool lags_alone(NodeNumber member) const {
+    const auto own = reports_.find(member);
+    if (own == reports_.end() || !own->second->is_lagging) return false;
+    const auto lagging =
+        std::ranges::count_if(reports_, [](const auto& each) { return each.second->is_lagging; });
+    return 2 * static_cast<size_t>(lagging) < reports_.size();
   }
 
   // The member does more work than the others. That work would follow its roles to the next node.
@@ -177,9 +187,12 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
 
 bool HealthJudge::shuns(NodeNumber member) const {
   const auto found = records_.find(member);
-  if (found == records_.end() || QUORIS_PLANTED("health: a degraded node stays the leader")) {
+  if (found == records_.end() || QUORIS_PLANTED("health: a degraded node stays the leader") ||
+      QUORIS_PLANTED("health: a starved leader is not shunned")) {
     return false;
   }
+  // Evidence fades slowly. After a network partition it may be about a leader that is healthy.
+  if (found->second.symptom == Degradation::none) return false;
   const uint64_t sick_us = found->second.sick_us;
   return sick_us > options_.abdication_us && sick_us <= options_.abdication_us + options_.shun_us;
 }

@@ -19,6 +19,14 @@ constexpr uint64_t kWithoutMapRounds = 4;
 constexpr uint64_t kTimelyEchoRounds = 3;
 constexpr uint64_t kBypassRounds = 6;
 
+// A node reports its own links as stuck earlier than its peers do, because a large message may
+// block its control links at any moment.
+constexpr uint64_t kSelfReportRounds = 2;
+
+// Probes at a fixed period could always miss the periodic stalls of a node with a CPU quota. So a
+// node with traffic delays its probes by a random time up to this.
+constexpr uint64_t kProbeJitterUs = 100'000;
+
 // Faster links are left out of reports, which keeps the reports of a healthy cluster short.
 constexpr uint32_t kFastLinkUs = 1'000;
 
@@ -43,15 +51,28 @@ void HealthMonitor::send(NodeNumber to, const Message& message) {
 
 void HealthMonitor::run(const raft::Raft& raft, const membership::Gossip& gossip,
                         bool is_in_command) {
+  const uint64_t now = context_.now_us();
+  if (const std::optional<uint64_t> due_us = std::exchange(probes_due_us_, std::nullopt)) {
+    probes_late_us_ = now - std::min(now, *due_us);
+    send_probes(gossip);
+  }
+  if (now < round_due_us_) return;
+  begin_round(raft, gossip, is_in_command);
+  if (!has_traffic()) return send_probes(gossip);
+  probes_due_us_ = now + context_.env.rng.below(kProbeJitterUs);
+}
+
+void HealthMonitor::begin_round(const raft::Raft& raft, const membership::Gossip& gossip,
+                                bool is_in_command) {
   const topology::ClusterMap& known = directory_.known_map();
   const uint64_t now = context_.now_us();
   load_.add({.now_us = now,
              .cpu_us = context_.env.clock.thread_cpu_ns() / kNsPerUs,
-             .late_us = now - due_us_,
+             .late_us = std::max(now - round_due_us_, std::exchange(probes_late_us_, 0)),
              .is_in_command = is_in_command});
   // Rounds fall on the bus's ticks, so an idle node wakes up once for both.
   const uint64_t round_us = context_.options.health.round_us(known.members.size());
-  due_us_ = now - now % round_us + round_us;
+  round_due_us_ = now - now % round_us + round_us;
   ++round_;
   std::erase_if(peers_, [&known](const auto& each) { return known.find(each.first) == nullptr; });
   for (const topology::Member& member : known.members) {
@@ -60,25 +81,33 @@ void HealthMonitor::run(const raft::Raft& raft, const membership::Gossip& gossip
     if (is_new || links_.is_up(member.number, bus::LinkKind::control)) peer->second.linked_us = now;
   }
   std::erase_if(reports_, [this](const auto& each) {
+    if (each.first == context_.self.number) return false;
     const auto peer = peers_.find(each.first);
     return peer == peers_.end() || round_ > peer->second.report_round + kReportLifeRounds;
   });
   report();
   choose_routes(gossip);
-  // Small probes would not show that large packets are lost. So they fill a packet while this node
-  // has any traffic, and on the link to a member that lacks the map.
-  const bool has_traffic =
-      std::ranges::any_of(peers_, [](const auto& each) { return each.second.message_bytes > 0; });
+  judge_.observe(context_.map, reports_, find_without_map(raft), now);
+}
+
+bool HealthMonitor::has_traffic() const {
+  return std::ranges::any_of(peers_,
+                             [](const auto& each) { return each.second.message_bytes > 0; });
+}
+
+// Small probes would not show that large packets are lost. So they fill a packet while this node
+// has any traffic, and on the link to a member that lacks the map.
+void HealthMonitor::send_probes(const membership::Gossip& gossip) {
+  const bool is_in_use = has_traffic();
   for (auto& [member, peer] : peers_) {
     const membership::Member* const seen = gossip.find(member);
     const bool lacks_map = seen != nullptr && seen->notes.map_version < raw(context_.map.version);
     // Padding would add to the backlog of a link that is short of bandwidth.
     const LinkReport link = reports_[context_.self.number].link_to(member);
     const bool is_fast = !link.is_silent && link.round_trip_us < kPaddedRoundTripMaxUs;
-    const bool is_padded = lacks_map || (has_traffic && is_fast);
+    const bool is_padded = lacks_map || (is_in_use && is_fast);
     probe(member, peer, is_padded ? kEthernetFrameBytes : 0);
   }
-  judge_.observe(context_.map, reports_, find_without_map(raft), now);
 }
 
 void HealthMonitor::report() {
@@ -100,10 +129,37 @@ void HealthMonitor::report() {
     if (std::exchange(peer.is_stuck, is_stuck) != is_stuck) is_due = true;
     if (link.is_silent || link.round_trip_us >= kFastLinkUs) own.links.push_back(link);
   }
-  if (is_due) {
+  own.stuck_nodes = find_stuck_nodes(own.is_busy);
+  if (is_due || own.stuck_nodes != reports_[context_.self.number].stuck_nodes) {
     for (const auto& [member, peer] : peers_) send(member, own);
   }
   reports_[context_.self.number] = std::move(own);
+}
+
+template <class Predicate>
+bool HealthMonitor::holds_for_most_peers(Predicate holds) const {
+  size_t in_service = 0;
+  size_t matching = 0;
+  for (const auto& [member, peer] : peers_) {
+    if (!topology::can_be_primary(context_.map, member)) continue;
+    ++in_service;
+    if (holds(peer)) ++matching;
+  }
+  return 2 * matching > in_service;
+}
+
+// Only what a node says of itself is passed on, so the entry ends with that node's report.
+std::vector<NodeNumber> HealthMonitor::find_stuck_nodes(bool is_busy) const {
+  std::vector<NodeNumber> found;
+  const auto is_idle = [](const Peer& peer) {
+    return peer.meter.idle_probes() >= kSelfReportRounds;
+  };
+  if (!is_busy && holds_for_most_peers(is_idle)) found.push_back(context_.self.number);
+  if (QUORIS_PLANTED("health: a report of stuck links is not passed on")) return found;
+  for (const auto& [author, report] : reports_) {
+    if (author != context_.self.number && report.lists_as_stuck(author)) found.push_back(author);
+  }
+  return found;
 }
 
 void HealthMonitor::probe(NodeNumber member, Peer& peer, size_t bytes_min) {
@@ -202,9 +258,9 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_message(
     on_probe(from.number, std::move(*data_probe));
   } else if (const auto peer = peers_.find(from.number); peer != peers_.end()) {
     auto& received = std::get<HealthReport>(*message);
-    if (received.links.size() > topology::kNodeNumberMax ||
+    if (std::max(received.links.size(), received.stuck_nodes.size()) > topology::kNodeNumberMax ||
         !std::ranges::is_sorted(received.links, {}, &LinkReport::peer)) {
-      return Error{Errc::corrupt, "HEALTH has an invalid list of links"};
+      return Error{Errc::corrupt, "HEALTH has an invalid list of nodes"};
     }
     peer->second.report_round = round_;
     reports_[from.number] = std::move(received);
@@ -247,6 +303,12 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_relayed(
 }
 
 // --- queries -------------------------------------------------------------------------------------
+
+bool HealthMonitor::has_stuck_links() const {
+  const auto own = reports_.find(context_.self.number);
+  return own != reports_.end() && own->second.lists_as_stuck(context_.self.number) &&
+         holds_for_most_peers([](const Peer& peer) { return peer.is_stuck; });
+}
 
 uint64_t HealthMonitor::unlinked_us(NodeNumber member) const {
   const auto peer = peers_.find(member);

@@ -5,9 +5,11 @@
 // Source: docs/protocol.md, "Node health".
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "cluster/control/health_judge.h"
 #include "cluster/control/health_meters.h"
@@ -21,9 +23,12 @@ class HealthMonitor {
   HealthMonitor(const Context& context, bus::Links& links, PeerDirectory& peers)
       : context_(context), links_(links), directory_(peers), judge_(context.options.health) {}
 
-  [[nodiscard]] uint64_t due_us() const { return due_us_; }
+  [[nodiscard]] uint64_t due_us() const {
+    return std::min(round_due_us_, probes_due_us_.value_or(round_due_us_));
+  }
 
-  // Runs one probe round. `is_in_command`: a long command blocks the event loop.
+  // Begins a probe round, or sends its probes. `is_in_command`: a long command blocks the event
+  // loop.
   void run(const raft::Raft& raft, const membership::Gossip& gossip, bool is_in_command);
 
   // A control message for this node that has come through a relay.
@@ -47,6 +52,9 @@ class HealthMonitor {
 
   // The members whose data link delivers nothing, although a third node reaches them.
   [[nodiscard]] const std::set<NodeNumber>& bypassed() const { return bypassed_; }
+
+  // Returns true if most of this node's data links are stuck, and no long command explains that.
+  [[nodiscard]] bool has_stuck_links() const;
 
   // For how long this node has had no control link to the member.
   [[nodiscard]] uint64_t unlinked_us(NodeNumber member) const;
@@ -76,7 +84,13 @@ class HealthMonitor {
     bool are_awaited = false;
   };
 
+  void begin_round(const raft::Raft& raft, const membership::Gossip& gossip, bool is_in_command);
   void report();
+  [[nodiscard]] std::vector<NodeNumber> find_stuck_nodes(bool is_busy) const;
+  template <class Predicate>
+  [[nodiscard]] bool holds_for_most_peers(Predicate holds) const;
+  [[nodiscard]] bool has_traffic() const;
+  void send_probes(const membership::Gossip& gossip);
   void probe(NodeNumber member, Peer& peer, size_t bytes_min);
   void choose_routes(const membership::Gossip& gossip);
   [[nodiscard]] std::set<NodeNumber> find_without_map(const raft::Raft& raft);
@@ -96,7 +110,9 @@ class HealthMonitor {
   HealthReports reports_;
   std::set<NodeNumber> bypassed_;
   uint64_t round_ = 0;
-  uint64_t due_us_ = 0;
+  uint64_t round_due_us_ = 0;
+  std::optional<uint64_t> probes_due_us_;  // until this round's probes are sent
+  uint64_t probes_late_us_ = 0;            // how late they were sent
 };
 
 }  // namespace quoris::control

@@ -33,6 +33,13 @@ struct HealthReport {
   bool is_busy = false;             // long commands have blocked the event loop recently
   uint32_t sync_us = 0;             // how long the last fsync of the log took; 0: none was recent
   bool awaits_syncs = false;        // replies wait for each fsync
+  // The nodes that report no progress on most of their own data links: the author, and the nodes
+  // that have told the author so. Such a node's control link to the leader may be blocked too.
+  std::vector<NodeNumber> stuck_nodes{};
+
+  [[nodiscard]] bool lists_as_stuck(NodeNumber node) const {
+    return std::ranges::find(stuck_nodes, node) != stuck_nodes.end();
+  }
 
   [[nodiscard]] LinkReport link_to(NodeNumber peer) const {
     const auto found = std::ranges::lower_bound(links, peer, {}, &LinkReport::peer);
@@ -41,7 +48,8 @@ struct HealthReport {
 
   static constexpr FieldList<&HealthReport::links, &HealthReport::cpu_permille,
                              &HealthReport::is_lagging, &HealthReport::is_busy,
-                             &HealthReport::sync_us, &HealthReport::awaits_syncs>
+                             &HealthReport::sync_us, &HealthReport::awaits_syncs,
+                             &HealthReport::stuck_nodes>
       kFields{};
 };
 

@@ -189,9 +189,34 @@ TEST_CASE("health judge: a node that confirms its stuck links is replaced at onc
     test.reports[other].links[2].round_trip_us = kStuckUs;
   }
   CHECK(test.after(1) == "...");
-  for (const size_t other : {0U, 1U}) test.reports[node(3)].links[other].round_trip_us = kStuckUs;
+  SECTION("its own report arrives") { test.reports[node(3)].stuck_nodes = {node(3)}; }
+  SECTION("its own report is outdated") { test.reports[node(2)].stuck_nodes = {node(3)}; }
+  SECTION("its own report has expired") {
+    test.reports.erase(node(3));
+    test.reports[node(2)].stuck_nodes = {node(3)};
+  }
   CHECK(test.after(1) == "..u");
   CHECK_FALSE(test.is_primary(3));
+}
+
+TEST_CASE("health judge: a node's own word does not make it stuck", "[health]") {
+  JudgedCluster test(5);
+  for (auto& [author, report] : test.reports) report.stuck_nodes = {node(3)};
+  test.delay_node(3, 100);
+  for (const NodeNumber other : {node(1), node(2)}) {
+    test.reports[other].links[2].round_trip_us = kStuckUs;
+  }
+  CHECK(test.after(3) == ".....");
+}
+
+TEST_CASE("health judge: the limit is halved for a node that lags alone", "[health]") {
+  JudgedCluster test(3);
+  test.delay_node(3, 30);
+  CHECK(test.after(6) == "...");
+  for (auto& [author, report] : test.reports) report.is_lagging = true;
+  CHECK(test.after(6) == "...");
+  test.reports[node(1)].is_lagging = test.reports[node(2)].is_lagging = false;
+  CHECK(test.after(5) == "..s");
 }
 
 TEST_CASE("health judge: a sick node is shunned as leader, but only for a while", "[health]") {
@@ -205,6 +230,16 @@ TEST_CASE("health judge: a sick node is shunned as leader, but only for a while"
   CHECK(test.judge.shuns(node(3)));
   CHECK_FALSE(test.judge.shuns(node(1)));
   test.run(3);
+  CHECK_FALSE(test.judge.shuns(node(3)));
+}
+
+TEST_CASE("health judge: a leader is not shunned once its links work again", "[health]") {
+  JudgedCluster test(3);
+  test.delay_node(3, kUnreachableUs / 1000);
+  test.run(5);
+  REQUIRE(test.judge.shuns(node(3)));
+  test.delay_node(3, 0);
+  test.run(1);
   CHECK_FALSE(test.judge.shuns(node(3)));
 }
 

@@ -62,7 +62,7 @@ TEST_CASE("health: a delayed leader loses every role, and is a primary again lat
 
 TEST_CASE("health: a node that is short of CPU loses every role", "[health]") {
   const size_t index = GENERATE(0U, 2U);
-  const uint64_t period_ms = GENERATE(200U, 600U);
+  const uint64_t period_ms = GENERATE(70U, 200U, 600U);
   HealthWorld test(3);
   for (uint64_t ms = 0; ms < 9'000; ms += period_ms) {
     test.world.node(index).pause();
