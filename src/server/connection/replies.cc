@@ -117,7 +117,6 @@ void Replies::charge(Session& session, size_t bytes) {
 }
 
 void Replies::hold(Session& session) {
-  if (QUORIS_PLANTED("order: a client that hung up is not held") && session.drops_output()) return;
   session.output().is_on_hold = true;
   note_room(session);
 }

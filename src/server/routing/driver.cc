@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/contract/timing.h"
@@ -56,6 +57,9 @@ bool Driver::may_start(const Session& session, Work kind) {
 
 bool Driver::pause_until(Session& session, Work kind) {
   if (may_start(session, kind)) return false;
+  if (QUORIS_PLANTED("order: a client that hung up is not held") && session.drops_output()) {
+    return false;
+  }
   session.awaits_requests = true;
   requests().await(raw(session.id()), ordered_work(session, kind), [this, id = session.id()] {
     Session* const paused = connections_.clients().find(id);
