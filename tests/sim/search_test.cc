@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/invariant.h"
+#include "sim/scenarios/scenario.h"
 #include "sim/search/seeded_fault_points.h"
 #include "sim/search/swarm.h"
 #include "tests/sim/runs.h"
@@ -54,6 +55,23 @@ TEST_CASE("search: seeds cover every cluster size, partition count, policy and f
   CHECK(partitions == std::set<uint16_t>{1, 2, 4, 8, 16, 32, 64, 128, 256, 512});
   CHECK(policies.size() == 3);
   CHECK(faults.size() == kFaultKinds);
+}
+
+TEST_CASE("search: a third of the seeds draw an exclusive scenario, and each is drawn", "[sim]") {
+  const SimOptions asked = options_of({});
+  std::set<std::string> names;
+  size_t exclusive = 0;
+  for (uint64_t seed = 1; seed <= 6'000; ++seed) {
+    const std::vector<std::string> drawn = draw_options(asked, seed).scenarios;
+    names.insert(drawn.begin(), drawn.end());
+    if (drawn.size() == 1 && find_scenario(drawn[0])->is_exclusive) ++exclusive;
+  }
+  CHECK(exclusive > 1'800);
+  CHECK(exclusive < 2'200);
+  for (const ScenarioRow* row : scenario_rows()) {
+    INFO(row->name);
+    CHECK(names.contains(std::string(row->name)) == (row->permille > 0));
+  }
 }
 
 TEST_CASE("search: an option fixes its own dimension and leaves the other draws", "[sim]") {

@@ -19,6 +19,13 @@ LinkQuality with_wrong_mtu(LinkQuality quality) {
 
 }  // namespace
 
+LastingFault::Kind LastingFault::draw_kind(SimRng& rng) {
+  using enum Kind;
+  constexpr std::array kUrn = {links, links, mtu,  mtu,  slow, slow,
+                               slow,  slow,  flap, rack, disk, pairs};
+  return kUrn[rng.below(kUrn.size())];
+}
+
 void LastingFault::begin(Kind kind, uint64_t delay_us) {
   const bool is_matrix = kind == Kind::links && rng_.chance(700);
   disturbances_.add_network(world_.now_us(), until_us_, {});
@@ -36,6 +43,8 @@ void LastingFault::begin(Kind kind, uint64_t delay_us) {
       case Kind::mtu:
         report(FaultKind::lossy_link, node, "loses large packets");
         set_links(node, with_wrong_mtu(world_.options().link));
+        if (rng_.chance(600))
+          propose_large_entry(rng_.chance(700) ? node : world_.random_node(rng_));
         break;
       case Kind::slow:
         slow_down(node, rng_.between(delay_us, 2 * delay_us));
@@ -58,9 +67,12 @@ void LastingFault::begin(Kind kind, uint64_t delay_us) {
 }
 
 bool LastingFault::may_need_relay(size_t node) const {
-  return delays_map_ || std::ranges::any_of(matrix_, [node](const auto& link) {
-           return link.first == node || link.second == node;
-         });
+  return std::ranges::any_of(
+      matrix_, [node](const auto& link) { return link.first == node || link.second == node; });
+}
+
+bool LastingFault::waits_for_slow_link(size_t node) const {
+  return delays_map_ || (has_slow_link_ && may_need_relay(node));
 }
 
 // --- the core ------------------------------------------------------------------------------------
@@ -151,6 +163,7 @@ void LastingFault::break_pairs(uint64_t delay_us) {
     LinkQuality quality = world_.options().link;
     if (is_slow) quality.latency_us += delay_us;
     matrix_.insert(std::minmax(order[0], order[1]));
+    has_slow_link_ = is_slow;
     delays_map_ = is_slow && order[0] == leader_of(world_)->index();
     report(FaultKind::slow_link, order[0],
            fmt::format("{} node {}", is_slow ? "has a slow link to" : "loses large packets to",
@@ -186,14 +199,25 @@ void LastingFault::break_link(size_t a, size_t b) {
   if (is_both_ways) spoil(b, a);
 }
 
+// The entry blocks control links too, before the sick node has been judged.
+void LastingFault::propose_large_entry(size_t node) {
+  const uint64_t delay_us = rng_.chance(500) ? 0 : rng_.below(2 * kUsPerSecond);
+  schedule(world_.now_us() + delay_us, [&machine = world_.machine(node)] {
+    if (machine.control() == nullptr) return;
+    machine.post([](control::Control& control) {
+      control.propose(
+          topology::SetSetting{.name = "sim-large", .value = std::string(2 * kMtuBytes, '.')},
+          [](const control::ProposalResult& /*result*/) {});
+    });
+  });
+}
+
 // --- slow and flapping nodes ---------------------------------------------------------------------
 
 void LastingFault::slow_down(size_t node, uint64_t delay_us) {
   LinkQuality quality = world_.options().link;
   switch (rng_.below(4)) {
     case 0:
-      // A peer waits for half a stall on average, and tolerates waits up to `degraded-latency`.
-      delay_us = std::max<uint64_t>(delay_us, 150 * kUsPerMs);
       report(FaultKind::pause, node, fmt::format("stalls for {} us at a time", delay_us));
       return throttle(node, delay_us);
     case 1:

@@ -30,7 +30,9 @@ class LastingFault {
     disk,   // the sick nodes have slow disks
     pairs,  // no node is sick: one link is slow or loses large packets, or each node lacks a link
   };
-  static constexpr uint64_t kKinds = 7;
+
+  // The kinds with several variants are drawn more often.
+  [[nodiscard]] static Kind draw_kind(SimRng& rng);
 
   // Larger packets are lost on a link with a wrong MTU.
   static constexpr size_t kMtuBytes = 1'400;
@@ -50,6 +52,10 @@ class LastingFault {
   // Returns true if the node has a bad link, so that it may take longer to reach a primary.
   [[nodiscard]] bool may_need_relay(size_t node) const;
 
+  // Returns true if the node waits for a slow link between two healthy nodes. Such a link stays in
+  // use.
+  [[nodiscard]] bool waits_for_slow_link(size_t node) const;
+
   [[nodiscard]] const std::string& description() const { return description_; }
 
  private:
@@ -65,6 +71,7 @@ class LastingFault {
   void break_pairs(uint64_t delay_us);
   void break_most_links(size_t node);
   void break_link(size_t a, size_t b);
+  void propose_large_entry(size_t node);
   void slow_down(size_t node, uint64_t delay_us);
   void slow_down_disk(size_t node, uint64_t delay_us);
   void throttle(size_t node, uint64_t stall_us);
@@ -83,6 +90,7 @@ class LastingFault {
   SimRng rng_ = world_.rng_for("lasting fault");
   Nodes sick_;
   std::set<std::pair<size_t, size_t>> matrix_;  // broken links, the lower node first
+  bool has_slow_link_ = false;                  // the only link of the matrix is slow instead
   // A node gets each new map late, and holds the frames of all nodes until it has their map.
   bool delays_map_ = false;
   std::string description_;

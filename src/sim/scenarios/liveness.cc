@@ -25,7 +25,7 @@ class LivenessScenario final : public OutageScenario {
  public:
   LivenessScenario(const Context& context, std::optional<LastingFault::Kind> kind)
       : OutageScenario(context),
-        kind_(kind.value_or(static_cast<LastingFault::Kind>(rng_.below(LastingFault::kKinds)))),
+        kind_(kind.value_or(LastingFault::draw_kind(rng_))),
         ends_us_(context.options.quiet_at_us()),
         fault_(context.world, context.faults.disturbances(), ends_us_) {}
 
@@ -79,7 +79,6 @@ class LivenessScenario final : public OutageScenario {
     } else if (kind_ == LastingFault::Kind::disk && policy == server::AppendFsync::everysec) {
       delay_us = std::max(delay_us, kSlowUnawaitedSyncUs);
     }
-    first_leader_ = leader_of(world());
     play([this, delay_us] { fault_.begin(kind_, delay_us); });
     world().queue().schedule(kRecoveryUs, [this] { watch_leader(nullptr, 0); });
   }
@@ -116,20 +115,22 @@ class LivenessScenario final : public OutageScenario {
   void record(const Reply& reply) {
     const uint64_t latency_us = reply.ended_us - reply.sent_us;
     if (began_us_ == kNotYet) return before_.push_back(latency_us);
-    if (!fault_.is_in_core(reply.node) || fault_.may_need_relay(reply.node)) return;
+    if (!fault_.is_in_core(reply.node) || fault_.waits_for_slow_link(reply.node)) return;
     // Only the part of a wait that falls into the judged period counts.
     const uint64_t from_us = std::max(reply.sent_us, began_us_ + kRecoveryUs);
     const uint64_t to_us = std::min(reply.ended_us, ends_us_);
-    if (from_us < to_us) after_.push_back(to_us - from_us);
+    if (from_us >= to_us) return;
+    after_.push_back(to_us - from_us);
+    if (fault_.may_need_relay(reply.node)) return;
+    ++direct_replies_;
+    if (after_.back() > slow_us_) ++slow_replies_;
   }
 
   [[nodiscard]] bool may_fail(const Reply& reply) const override {
     if (reply.ended_us < began_us_) return reply.sent_us < formed_us_;
     if (!fault_.is_in_core(reply.node)) return true;
-    // A node that loses large packets is replaced before a transaction times out. A leader takes
-    // longer, because a large Raft entry may block the link that carries its reports.
-    const bool is_prompt = kind_ == LastingFault::Kind::mtu && fault_.sick_count() == 1 &&
-                           first_leader_ != nullptr && fault_.is_in_core(first_leader_->index());
+    // A node that loses large packets is replaced before a transaction times out.
+    const bool is_prompt = kind_ == LastingFault::Kind::mtu && fault_.sick_count() == 1;
     return !is_prompt && reply.sent_us < began_us_ + kRecoveryUs;
   }
 
@@ -148,13 +149,12 @@ class LivenessScenario final : public OutageScenario {
     if (!is_only_fault() || after_.empty()) return;
     QUORIS_REACHED("sim: a healthy core is judged beside a lasting fault");
     const uint64_t rate_percent = 100 * cycle_us(before_) / cycle_us(after_);
-    const auto slow = static_cast<size_t>(
-        std::ranges::count_if(after_, [this](uint64_t us) { return us > slow_us_; }));
-    if (rate_percent >= kRatePercentMin && 100 * slow <= kSlowPercentMax * after_.size()) return;
+    const bool has_few_slow = 100 * slow_replies_ <= kSlowPercentMax * direct_replies_;
+    if (rate_percent >= kRatePercentMin && has_few_slow) return;
     complain(
         fmt::format("the core's clients get {} % of their former rate, and {} of {} replies take "
                     "over {} us; {}",
-                    rate_percent, slow, after_.size(), slow_us_, describe_outage()));
+                    rate_percent, slow_replies_, direct_replies_, slow_us_, describe_outage()));
   }
 
   SimRng rng_ = world().rng_for("liveness");
@@ -163,10 +163,11 @@ class LivenessScenario final : public OutageScenario {
   LastingFault fault_;
   uint64_t formed_us_ = kNotYet;
   uint64_t began_us_ = kNotYet;
-  const Machine* first_leader_ = nullptr;  // when the fault began
-  uint64_t slow_us_ = 0;                   // a reply that takes longer is slow
-  Latencies before_;                       // in the healthy cluster
-  Latencies after_;                        // in the core, once the cluster has had time to recover
+  uint64_t slow_us_ = 0;       // a reply that takes longer is slow
+  Latencies before_;           // in the healthy cluster
+  Latencies after_;            // in the core, once the cluster has had time to recover
+  size_t direct_replies_ = 0;  // those of `after_` from nodes that need no relay
+  size_t slow_replies_ = 0;    // among the direct ones
 };
 
 void configure_liveness(SimRng& rng, SimOptions& options) {
@@ -199,7 +200,7 @@ constexpr ScenarioRow liveness_row(std::string_view name, std::string_view help,
 }  // namespace
 
 extern constexpr ScenarioRow kLivenessScenario = liveness_row<>(
-    "liveness", "a fault stays on: a healthy majority serves without errors or delay", 80);
+    "liveness", "a fault stays on: a healthy majority serves without errors or delay", 160);
 extern constexpr ScenarioRow kLivenessDiskScenario =
     liveness_row<LastingFault::Kind::disk>("liveness-disk", "the same, with slow disks");
 extern constexpr ScenarioRow kLivenessFlapScenario =

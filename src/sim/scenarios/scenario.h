@@ -59,7 +59,9 @@ class Scenario : public Checker {
 struct ScenarioRow {
   std::string_view name;
   std::string_view help;
-  uint16_t permille = 250;  // of the search's runs that include it
+  // The share of the search's mixed runs that include it. For an exclusive scenario, its weight
+  // among the exclusive ones.
+  uint16_t permille = 250;
   // It runs without other scenarios and without the register clients.
   bool is_exclusive = false;
   // Adds the settings and fault kinds that it needs to the drawn options. May be null.

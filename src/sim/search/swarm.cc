@@ -171,12 +171,20 @@ void Swarm::draw_clients() {
 
 void Swarm::draw_scenarios() {
   if (!is_open("scenario")) return;
-  for (const ScenarioRow* row : scenario_rows()) {
-    if (!rng(row->name).chance(row->permille)) continue;
-    if (row->is_exclusive) {
-      options_.scenarios = {std::string(row->name)};
-      return;
+  // Exclusive runs have no register clients, and most have no random faults. Their share is fixed,
+  // so that a new exclusive scenario takes no runs away from the checks of replication.
+  constexpr uint64_t kExclusivePermille = 333;
+  SimRng draws = rng("exclusive scenario");
+  if (draws.chance(kExclusivePermille)) {
+    std::vector<std::string_view> urn;
+    for (const ScenarioRow* row : scenario_rows()) {
+      if (row->is_exclusive) urn.insert(urn.end(), row->permille, row->name);
     }
+    options_.scenarios.emplace_back(urn[draws.below(urn.size())]);
+    return;
+  }
+  for (const ScenarioRow* row : scenario_rows()) {
+    if (row->is_exclusive || !rng(row->name).chance(row->permille)) continue;
     options_.scenarios.emplace_back(row->name);
   }
 }

@@ -1,7 +1,8 @@
 // Scenario: which nodes the leader degrades, and what the clients of a degraded master see.
 //
 // Clients notice a wrong verdict only under heavy load, so this scenario reads the map. The seed
-// draws one of three courses: two nodes are slow in turn, all links are slow, or a node flaps.
+// draws one of four courses: two nodes are slow in turn, all links are slow, a node stalls once,
+// or a node flaps.
 #include <fmt/format.h>
 
 #include "base/units.h"
@@ -34,9 +35,10 @@ class DegradedNodesScenario final : public FaultFreeScenario {
     context().faults.disturbances().add_network(now_us, ends_us, {});
     SimRng rng = world().rng_for("degraded nodes");
     if (rng.chance(400)) return slow_down_master();
-    if (rng.chance(500)) return slow_down_all();
+    if (rng.chance(333)) return slow_down_all();
     const size_t node = world().random_node(rng);
     context().faults.disturbances().add(node, now_us, ends_us);
+    if (rng.chance(500)) return stall_once(node, rng.between(kFreezeUs / 6, kFreezeUs));
     freeze(node, 2);
   }
 
@@ -90,11 +92,21 @@ class DegradedNodesScenario final : public FaultFreeScenario {
   void slow_down_all() {
     for (size_t node = 0; node < world().nodes(); ++node) delay_links(node, kLinkDelayUs);
     after(kVerdictUs, [this] {
-      for (size_t node = 0; node < world().nodes(); ++node) {
-        if (is_degraded(node)) fail("a node is degraded although all nodes are slow");
-        delay_links(node, 0);
-      }
+      check_none_degraded("although all nodes are slow");
+      for (size_t node = 0; node < world().nodes(); ++node) delay_links(node, 0);
     });
+  }
+
+  void stall_once(size_t node, uint64_t stall_us) {
+    world().machine(node).pause();
+    after(stall_us, [this, node] { world().machine(node).resume(); });
+    after(kVerdictUs, [this] { check_none_degraded("after a single stall"); });
+  }
+
+  void check_none_degraded(std::string_view when) {
+    for (size_t node = 0; node < world().nodes(); ++node) {
+      if (is_degraded(node)) fail(fmt::format("node {} is degraded {}", node + 1, when));
+    }
   }
 
   void freeze(size_t node, unsigned times) {
