@@ -39,7 +39,7 @@ class LocalReads {
   // --- the server
   [[nodiscard]] ReadRole role(PartitionIndex index) const { return roles_[raw(index)]; }
 
-  void prefetch(PartitionIndex index) const { partitions_[raw(index)]->prefetch(0); }
+  void prefetch(PartitionIndex index) const { partitions_[raw(index)]->prefetch(0, NodeNumber{0}); }
 
   [[nodiscard]] ReadBarrier open_barrier();
   [[nodiscard]] ReadDecision check(const LocalRead& read, const ReadBarrier* barrier);
