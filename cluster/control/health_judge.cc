@@ -87,8 +87,8 @@ class Comparison {
   }
 
   // Returns true if most observers report their link to the member as stuck, and the member has
-  // confirmed that to any node. A frozen or isolated node confirms nothing, so this needs no time to
-  // tell it from a brief stall.
+  // confirmed that to any node. A frozen or isolated node confirms nothing, so this needs no time
+  // to tell it from a brief stall.
   [[nodiscard]] bool is_stuck(NodeNumber member) const {
     const std::vector<uint64_t> seen = round_trips_to(member);
     return 2 * static_cast<size_t>(std::ranges::count(seen, kStuckUs)) > seen.size() &&
