@@ -26,7 +26,7 @@ EXPECTED = re.compile(
 ABOUT_A_NODE = {"config", "connection", "protocol", "pubsub_resp3", "server", "tracking",
                 "tracking_resp3", "ACL LOG"}
 
-# Sections that no cluster passes. docs/compatibility.md has the reasons for both lists.
+# Sections that no cluster passes. docs/upstream-tests.md and docs/compatibility.md say why.
 NOT_IN_A_CLUSTER = {
     "tracking": {"messages go to another connection", "a transaction sees its own changes first",
                  "a client that is closed keeps nothing"},

@@ -81,10 +81,10 @@ class Installed(ClusterTest):
         self.assertIn("--port", offered.split())
 
     def test_the_manual_links_only_to_installed_files(self):
-        folder = self.path("share/doc/quoris/docs")
-        for page in glob.glob(os.path.join(folder, "*.md")):
+        for page in glob.glob(self.path("share/doc/quoris/**/*.md"), recursive=True):
+            folder = os.path.dirname(page)
             with open(page, encoding="utf-8") as file:
-                for target in re.findall(r"\]\((\.\./[^)#]*)", file.read()):
+                for target in re.findall(r"\]\((?!https?:)([^)#]*)", file.read()):
                     self.assertTrue(os.path.exists(os.path.join(folder, target)), (page, target))
 
     def test_one_node_with_the_settings_of_the_example(self):
