@@ -16,7 +16,7 @@ def setUpModule():
 
 
 def start_cluster(add_cleanup):
-    cluster = Cluster("--partitions", "16")
+    cluster = Cluster("--partitions", "16", "--replica-reads", "no")
     add_cleanup(cluster.remove)
     cluster.start(3)
     cluster.wait_settled(2 * JOIN_S)

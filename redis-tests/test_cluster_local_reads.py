@@ -1,12 +1,14 @@
 """Reads from a node's own replicas: where they run, and that they are never stale."""
 
+import contextlib
 import itertools
 import socket
+import threading
 import unittest
 
 from cluster import Cluster
 from harness import quoris_is_oracle, wait_until
-from resp import encode
+from resp import Closed, encode
 
 NUMBERS = itertools.count()
 
@@ -95,7 +97,7 @@ class ThreeNodes(unittest.TestCase):
     def test_a_pipeline_reads_its_own_writes(self):
         keys = [self.key(node) for node in self.cluster.up]
         self.client.call("MSET", *itertools.chain(*zip(keys, "000")))
-        commands = [words for _ in range(50) for key in keys for words in (["GET", key], ["INCR", key])]
+        commands = [[name, key] for _ in range(50) for key in keys for name in ("GET", "INCR")]
         self.client.send_raw(b"".join(map(encode, commands)))
         values = [int(self.client.read().value) for _ in commands]
         self.assertEqual(values, [n + step for n in range(50) for _ in keys for step in (0, 1)])
@@ -110,7 +112,7 @@ class ThreeNodes(unittest.TestCase):
     def test_reads_that_only_the_primary_can_answer_go_there(self):
         key, expiring = self.key(), self.key()
         self.primary.call("HSET", key, "f", "v")
-        for words in (["PTTL", key], ["HSCAN", key, 0], ["HKEYS", key], ["OBJECT", "ENCODING", key]):
+        for words in (["PTTL", key], ["HSCAN", key, 0], ["HKEYS", key], ["DUMP", key]):
             self.assertFalse(self.ask(*words)[1], words)
         self.primary.call("SET", expiring, "v", "PX", 80)
         self.assertFalse(self.ask("GET", expiring) == (b"v", True))
@@ -119,6 +121,20 @@ class ThreeNodes(unittest.TestCase):
         self.client.call("CONSISTENCY", "QUORUM")
         self.client.call("CLIENT", "TRACKING", "ON")
         self.assertEqual(self.ask("HGET", key, "f"), (b"v", False))
+
+    def test_a_read_behind_subscribe_does_not_use_an_earlier_barrier(self):
+        key = self.key()
+        with self.replica.client(protocol=3) as client:
+            remote = self.counts()[1]
+            client.send_raw(b"".join(map(encode, [["GET", key], ["SUBSCRIBE", "c"], ["GET", key]])))
+            self.assertEqual([client.read().plain() for _ in range(2)], [None, None])
+            self.assertGreater(self.counts()[1], remote)
+
+    def test_reads_stop_waiting_for_a_primary_that_is_much_slower_than_the_other_peer(self):
+        key = self.key()
+        self.primary.call("FAULT", "DELAY", 400, "TO", self.replica.name)
+        self.addCleanup(self.primary.call, "FAULT", "CLEAR")
+        self.assertEqual([self.ask("GET", key) for _ in range(6)][1:], [(None, False)] * 5)
 
     def test_the_setting_sends_all_reads_to_the_primary(self):
         key = self.key()
@@ -148,3 +164,34 @@ class ThreeNodes(unittest.TestCase):
             return self.primary.call("OBJECT", "FREQ", key) > 12
 
         wait_until(is_hot, "the primary's counter follows the replica's")
+
+
+class Stopping(unittest.TestCase):
+    def test_a_client_that_always_has_reads_waiting_gets_the_replies_to_its_writes(self):
+        cluster = Cluster()
+        self.addCleanup(cluster.remove)
+        cluster.start(3)
+        cluster.wait_takes_streams()
+        stopped, other = cluster.up[:2]
+        for node in cluster.up:
+            node.call("FAULT", "DELAY", 10, "TO", "*")
+        client, closed = stopped.client(), threading.Event()
+        self.addCleanup(client.close)
+
+        def send():
+            with contextlib.suppress(OSError):
+                while not closed.wait(0.002):
+                    client.send_raw(encode(["MGET", "a", "b"]) + encode(["INCR", "counter"]))
+
+        sender = threading.Thread(target=send)
+        sender.start()
+        self.addCleanup(sender.join)
+        self.addCleanup(closed.set)
+        wait_until(lambda: int(stopped.info("replication")["local_replica_reads"]) > 20, "reads")
+        stopped.terminate()
+        answered = 0
+        with contextlib.suppress(Closed, OSError):
+            while True:
+                reply = client.read().plain()
+                answered = reply if isinstance(reply, int) else answered
+        self.assertEqual(int(other.call("GET", "counter")), answered)

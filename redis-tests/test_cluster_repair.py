@@ -64,7 +64,7 @@ class Repair(ClusterTest):
                 before = stat(damaged, "read_repairs")
                 self.assertEqual(primary.ask("CONSISTENCY", "ALL", "SET", key, "good"), "OK")
                 self.assertEqual(damaged.ask("FAULT", "CORRUPT", key), "OK")
-                self.assertEqual(asked.ask("GET", key), "hood" if at_primary else "good")
+                self.assertEqual(primary.ask("GET", key), "hood" if at_primary else "good")
 
                 read = [word.replace("%s", str(number)) for word in words]
                 self.assertEqual(asked.ask("CONSISTENCY", "ALL", *read), expected)

@@ -148,6 +148,7 @@ class ThreeNodes(Clients):
     # --- SLOWLOG --------------------------------------------------------------------------------
 
     def test_slowlog_merges_all_nodes_newest_first(self):
+        self.configure("replica-reads", "no")
         self.configure("slowlog-log-slower-than", 0)
         self.assertEqual(self.third.ask("SLOWLOG", "RESET", "CLUSTER"), "OK")
         for key in self.keys:

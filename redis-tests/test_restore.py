@@ -261,7 +261,7 @@ class OfFunctions(Restoring):
         target = self.server(start_oracle)
         with target.client() as client:
             client.call("FUNCTION", "LOAD", library("one", 0))
-        self.assertIn("Library 'one' already exists, and stays",
+        self.assertIn("Library 'one' already exists, and was not changed",
                       self.restore(*copies, "--to", f"127.0.0.1:{target.port}"))
         self.assertEqual(self.answers(target), [0, 22])
         self.restore(*copies, "--to", f"127.0.0.1:{target.port}", "--replace")

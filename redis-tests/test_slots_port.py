@@ -466,7 +466,7 @@ class Changes(ClusterTest):
                 (["--slots-replica-port", port], "slots-replica-port needs slots-port"),
                 (["--tls-slots-port", port], "tls-slots-port needs a certificate"),
                 (["--slots-port", port, "--slots-replica-port", port], f"127.0.0.1:{port}"),
-                (["--slots-port", port, "--port", "0"], "port and tls-port are 0")):
+                (["--slots-port", port, "--port", "0"], "port and tls-port are both 0")):
             status, output = self.cluster().add(*arguments).run_to_the_end()
             self.assertEqual(status, 1, output)
             self.assertIn(error, output)
@@ -475,7 +475,7 @@ class Changes(ClusterTest):
         port = free_port()
         server = start_quoris("--slots-port", str(port))
         self.addCleanup(server.stop)
-        self.assertRegex(server.output(), "runs alone: slots-port")
+        self.assertRegex(server.output(), "is standalone: slots-port")
         self.assertRaises(ConnectionRefusedError, connect, port)
 
 

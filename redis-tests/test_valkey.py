@@ -152,7 +152,7 @@ class InCluster(ClusterTest):
         primary.ask("CONFIG", "SET", "commandlog-request-larger-than", 1000,
                     "commandlog-reply-larger-than", 1000)
         asked.ask("SET", large, "v" * 1000)
-        other.ask("GET", large)
+        other.ask("CONSISTENCY", "ALL", "GET", large)
         for name, command in (("large-request", "SET"), ("large-reply", "GET")):
             entries = logged(primary.ask("COMMANDLOG", "GET", -1, name))
             self.assertEqual([words[:2] for _, words in entries], [[command, large]])

@@ -3,10 +3,10 @@
 //
 // A read changes a key's LRU or LFU clock only where it runs. A replica sends the clocks that its
 // reads have changed to the primary, at each tick. The primary scans its partitions in the
-// background and sends the clocks of the keys that were used since the last scan, or all clocks if a
-// replica is new. Replicas send all theirs to a new primary process. The receiver keeps the hotter
-// of the two clocks. So the messages need no order and no epoch, and a scan goes on after its
-// partition was handed over.
+// background and sends the clocks of the keys that were used since the last scan, or all clocks if
+// a replica is new. Replicas send all theirs to a new primary process. The receiver keeps the
+// hotter of the two clocks. So the messages need no order and no epoch, and a scan goes on after
+// its partition was handed over.
 //
 // Costs nothing unless `maxmemory-policy` is an LRU or LFU policy, and then costs one memory write
 // per command.

@@ -44,9 +44,9 @@ class Watcher {
 
   // Called when a read may run on the coordinator's own replica, which is at `position`. `barrier`
   // is the result of the on_read() call at the opening of the read's barrier.
-  virtual void on_local_read(const Coordinator& coordinator, PartitionIndex index,
-                             const topology::Partition& entry, const Position& position,
-                             uint64_t barrier) = 0;
+  virtual void on_local_read(const Coordinator& coordinator, NodeNumber reader,
+                             PartitionIndex index, const topology::Partition& entry,
+                             const Position& position, uint64_t barrier) = 0;
 
   // Called when a primary begins to handle a request, which it will either run or look up.
   virtual void on_request(const Origin& origin, const Request& request) = 0;

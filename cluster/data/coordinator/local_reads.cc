@@ -19,7 +19,6 @@ ReadBarrier LocalReads::open_barrier() {
   Watcher* const watcher = Watcher::installed;
   return {.round = context_.rounds().join(),
           .committed = context_.records().newest_committed(),
-          .agreements = coordinator_.agreed(),
           .watched = watcher == nullptr ? 0 : watcher->on_read(context_.self())};
 }
 
@@ -27,11 +26,6 @@ ReadDecision LocalReads::check(const LocalRead& read, const ReadBarrier* barrier
   const Partition& partition = *partitions_[raw(read.partition)];
   if (!is_possible(read, partition)) return ReadDecision::declined;
   if (barrier == nullptr) return barrier_state(partition, kNextRound);
-  // The other replicas may have shown this connection newer data than the local one has.
-  if (barrier->agreements != coordinator_.agreed() &&
-      !QUORIS_PLANTED("reads: a barrier outlives an agreement read")) {
-    return ReadDecision::declined;
-  }
   const ReadDecision state = barrier_state(partition, barrier->round);
   if (state == ReadDecision::declined) QUORIS_REACHED("data: a read gives up its barrier");
   if (state != ReadDecision::ready) return state;
@@ -48,8 +42,9 @@ ReadDecision LocalReads::check(const LocalRead& read, const ReadBarrier* barrier
   if (role(read.partition) == ReadRole::primary) access_sync_.note_used(read.partition);
   context_.scheduler().note_command();
   if (Watcher::installed != nullptr) [[unlikely]] {
-    Watcher::installed->on_local_read(coordinator_, read.partition, partition.entry(),
-                                      partition.replica().state().position, barrier->watched);
+    Watcher::installed->on_local_read(coordinator_, context_.self(), read.partition,
+                                      partition.entry(), partition.replica().state().position,
+                                      barrier->watched);
   }
   return ReadDecision::ready;
 }
@@ -156,11 +151,10 @@ void LocalReads::on_confirmation(NodeNumber node, uint64_t round) {
   Checks& checks = checks_[node];
   if (checks.timed == 0 || round < checks.timed) return;
   const uint64_t now_us = context_.now_us();
-  checks.round_trip_us =
-      std::min(now_us - checks.timed_since_us, member::timing().barrier_round_trip_max_us);
+  checks.round_trip_us = now_us - checks.timed_since_us;
   checks.timed = checks.asked > round ? checks.asked : 0;
   checks.timed_since_us = now_us;
-  checks.is_late = false;
+  checks.is_late = checks.round_trip_us > wait_limit_us_;
 }
 
 // --- events -------------------------------------------------------------------------------------
@@ -184,7 +178,8 @@ void LocalReads::on_map() {
   ++events_;
 }
 
-// A node that has not read lately gets no acknowledgements, so that writes alone don't pay for them.
+// A node that has not read lately gets no acknowledgements, so that writes alone don't pay for
+// them.
 void LocalReads::on_map_check(NodeNumber node) {
   if (topology::contains(recent_readers_, node)) return;
   const topology::Member* const member = context_.map().find(node);
@@ -208,11 +203,20 @@ void LocalReads::on_restart(NodeNumber node) {
 void LocalReads::tick() {
   const member::Timing& timing = member::timing();
   const uint64_t now_us = context_.now_us();
-  // The limit grows with the last round trip. Otherwise overload or a long link would send all
-  // reads to their primaries, which is slower still.
+  // The limit grows with the round trip of the fastest peer. Otherwise overload or long links would
+  // send all reads to their primaries, which is slower still.
+  uint64_t fastest_us = 0;
+  for (const auto& [node, checks] : checks_) {
+    if (checks.round_trip_us == 0) continue;
+    if (fastest_us == 0 || checks.round_trip_us < fastest_us) fastest_us = checks.round_trip_us;
+  }
+  wait_limit_us_ =
+      timing.read_silence_us + 2 * std::min(fastest_us, timing.barrier_round_trip_max_us);
   for (auto& [node, checks] : checks_) {
-    const uint64_t limit_us = timing.read_silence_us + 2 * checks.round_trip_us;
-    checks.is_late = checks.timed != 0 && now_us > checks.timed_since_us + limit_us;
+    const uint64_t waited_us = now_us - checks.timed_since_us;
+    // A peer that has answered late gets another chance, even if no other read has asked it since.
+    if (checks.timed == 0 && waited_us > timing.reader_period_us) checks.is_late = false;
+    if (checks.timed != 0 && waited_us > wait_limit_us_) checks.is_late = true;
   }
   ++events_;
   if (now_us < period_began_us_ + timing.reader_period_us) return;

@@ -70,7 +70,7 @@ class LocalReads {
     uint64_t timed = 0;  // an unanswered round whose time is being taken, or 0
     uint64_t timed_since_us = 0;
     uint64_t round_trip_us = 0;
-    bool is_late = false;  // `timed` takes much longer than the last one did
+    bool is_late = false;  // `timed`, or the round before it, has exceeded `wait_limit_us_`
   };
 
   // Returns false if the replica or the connection's earlier work rule the read out.
@@ -89,7 +89,8 @@ class LocalReads {
   std::vector<ReadRole> roles_;
   std::map<NodeNumber, Checks> checks_;
   uint64_t last_sent_round_ = 0;
-  uint64_t confirmed_by_all_ = 0;  // a round that every member of this map has answered
+  uint64_t wait_limit_us_ = UINT64_MAX;  // set by tick()
+  uint64_t confirmed_by_all_ = 0;        // a round that every member of this map has answered
   uint64_t events_ = 0;
   std::vector<NodeNumber> recent_readers_;  // those that have sent a map check in this period
   uint64_t period_began_us_ = 0;

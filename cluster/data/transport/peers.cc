@@ -121,13 +121,15 @@ void Peers::hold(NodeNumber from, Frame frame) {
   peer.alive_us = parts_.now_us();
   // Drop held frames that this one repeats: after a reconnect the peer resends unacknowledged data.
   while (!peer.held.empty() && peer.held.back().first >= frame.first) peer.held.pop_back();
+  if (peer.delay_ticks == 0 && QUORIS_FAULT_POINT(kLateFramesPoint)) {
+    peer.delay_ticks = static_cast<uint8_t>(1 + frame.first % 3);
+  }
   peer.held.push_back(std::move(frame));
-  if (QUORIS_FAULT_POINT(kLateFramesPoint)) peer.is_delayed = true;
 }
 
 void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
   Peer& peer = at(from);
-  while (!peer.held.empty() && peer.held.front().map <= map && !peer.is_delayed) {
+  while (!peer.held.empty() && peer.held.front().map <= map && peer.delay_ticks == 0) {
     const bool is_long = parts_.store.breath().total() > work_before_turn_ + kStoreWorkOfTurn;
     if (peer.received_bytes > kPeerBytesOfTurn || (is_long && peer.received_bytes > 0)) {
       has_work_ = true;
@@ -156,7 +158,7 @@ void Peers::receive_all(LogIndex map, const Receiver& receiver) {
 void Peers::tick() {
   has_ticked_ = true;
   for (auto& [node, peer] : peers_) {
-    peer.is_delayed = false;
+    if (peer.delay_ticks > 0) --peer.delay_ticks;
     if (peer.is_up && peer.pipe.is_idle()) peer.alive_us = parts_.now_us();
   }
 }

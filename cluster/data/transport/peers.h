@@ -19,7 +19,7 @@
 
 namespace quoris::data {
 
-// A fault point: the frames of one peer wait until the next tick, while those of others go on.
+// A fault point: the frames of one peer wait for up to three ticks, while those of others go on.
 inline constexpr std::string_view kLateFramesPoint = "data: one peer's frames are handled late";
 
 class Peers {
@@ -34,7 +34,7 @@ class Peers {
     bool is_up = false;
     bool is_heard = false;  // a frame from the peer's current process has arrived
     bool is_after_first_release = false;
-    bool is_delayed = false;    // a fault point holds its frames until the next tick
+    uint8_t delay_ticks = 0;    // kLateFramesPoint holds its frames for this long
     bool is_malformed = false;  // the peer has sent a malformed frame
     uint64_t told_newest = 0;   // the newest write version sent to the peer
     uint64_t alive_us = 0;      // when the peer was last heard, or was up with nothing outstanding

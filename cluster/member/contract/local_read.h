@@ -11,10 +11,9 @@ namespace quoris::member {
 
 // Covers the commands that had arrived when it was opened.
 struct ReadBarrier {
-  uint64_t round = 0;       // the map check that was sent next
-  BatchId committed{0};     // the newest batch that was known to be committed
-  uint64_t agreements = 0;  // how many agreement reads had ended
-  uint64_t watched = 0;     // for the simulator
+  uint64_t round = 0;    // the map check that was sent next
+  BatchId committed{0};  // the newest batch that was known to be committed
+  uint64_t watched = 0;  // for the simulator
 };
 
 // How this node can serve reads of a partition, according to the map alone.

@@ -34,7 +34,7 @@ struct Timing {
   // is merely slow answers by itself.
   uint64_t read_silence_us = 80'000;
   // Reads stop waiting for a peer's answer to a barrier after `read_silence_us` plus twice the
-  // peer's last round trip, which counts up to this time.
+  // round trip of the fastest peer, which counts up to this time.
   uint64_t barrier_round_trip_max_us = 250'000;
   // A primary tells a replica what it has logged for one or two periods after that node's last map
   // check. With a shorter period, it repeats the positions of all partitions more often.

@@ -266,6 +266,10 @@ void Clients::dismiss() {
   dismissed_by_ns_ = runtime_.env().clock.monotonic_ns() + last_reply_ns(runtime_);
 }
 
+bool Clients::is_closing_connections() const {
+  return is_dismissing() || runtime_.turn_began_ns() < refuses_until_ns_;
+}
+
 bool Clients::finish_dismissal() {
   QUORIS_ASSERT(is_dismissing());
   if (close_answered() && runtime_.env().clock.monotonic_ns() < dismissed_by_ns_) return false;

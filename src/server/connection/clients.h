@@ -125,6 +125,9 @@ class Clients final : public StreamAcceptor {
 
   [[nodiscard]] bool is_dismissing() const { return dismissed_by_ns_ != 0; }
 
+  // Returns true while connections are being closed as soon as they have no command left to run.
+  [[nodiscard]] bool is_closing_connections() const;
+
   // Closes connections whose requests are answered. Called after the commands of each turn. True:
   // the dismissal is over, and the node waits for no client any more. REQUIRES: is_dismissing().
   [[nodiscard]] bool finish_dismissal();

@@ -282,6 +282,11 @@ class Session final : public StreamHandler, public Caller {
     return *read_barriers_;
   }
 
+  // Returns true if a barrier covers the command that runs next.
+  [[nodiscard]] bool has_read_barrier() {
+    return read_barriers_ != nullptr && read_barriers_->find(next_command()) != nullptr;
+  }
+
   // Call it when the session starts work whose effects its later reads must see in any partition.
   void drop_read_barriers();
 

@@ -35,6 +35,7 @@ bool CommandBatches::may_answer_while_busy(Session& session) const {
 void CommandBatches::serve_while_busy() {
   runtime_.edge().accept_now();
   for (Session* const session : connections_.clients().all()) {
+    session->awaits_barrier = false;  // no barrier is confirmed before the script ends
     if (!may_answer_while_busy(*session)) continue;
     const bool is_in_turn = session->progress.is_ready;
     const size_t executed = std::exchange(session->progress.executed, 0);

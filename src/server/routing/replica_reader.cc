@@ -24,8 +24,9 @@ namespace {
 // A key that expires within this time is left to the primary, whose clock may be slightly ahead.
 constexpr int64_t kExpiryMarginMs = 100;
 
-// Returns true if replicas with equal data could give replies that don't fit together: SCAN cursors,
-// times and encodings, or the orders of HKEYS and HVALS. TOUCH is meant for the primary's clocks.
+// Returns true if replicas with equal data could give replies that don't fit together: SCAN
+// cursors, times and encodings, or the orders of HKEYS and HVALS. TOUCH is meant for the primary's
+// clocks.
 bool depends_on_node(const command::Command& command) {
   const std::string_view name = command.full_name;
   return std::ranges::count(command.spec->tips, "nondeterministic_output") != 0 ||
@@ -132,6 +133,8 @@ const ReadBarriers::Entry* ReplicaReader::prepare(Session& session, const comman
 
 // A barrier delays the connection's later commands by a round trip, which a request does not.
 bool ReplicaReader::is_worth_a_barrier(Session& session) const {
+  // A busy client would always have commands that wait, and so be cut off with writes in flight.
+  if (parts_.connections.clients().is_closing_connections()) return false;
   if (is_split_) return true;  // as requests, its parts would hold the connection too
   const uint64_t number = session.next_command();
   // Otherwise each read between the transactions of a pipeline would add a round trip.
@@ -164,6 +167,7 @@ void ReplicaReader::open_barrier(Session& session) {
 }
 
 void ReplicaReader::cover_input(Session& session) {
+  if (parts_.connections.clients().is_closing_connections()) return;
   if (session.read_barriers().has_room_for(session.input_end())) open_barrier(session);
 }
 

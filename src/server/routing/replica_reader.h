@@ -96,7 +96,8 @@ class ReplicaReader {
   // Fills `keys_`. Returns false if a key has no local replica that can be read.
   [[nodiscard]] bool find_keys(const command::Command& command, Arguments arguments,
                                PlannedKey key);
-  // Returns the confirmed barrier of the session's next command, or null. The session may be paused.
+  // Returns the confirmed barrier of the session's next command, or null. The session may be
+  // paused.
   [[nodiscard]] const ReadBarriers::Entry* prepare(Session& session,
                                                    const command::Command& command,
                                                    Arguments arguments, PlannedKey key);

@@ -119,7 +119,13 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   // The command inside TRACE can't wait by itself.
   if (spec.has(command::traces) && !session.in_multi()) [[unlikely]]
     reader_.look_ahead(session, arguments.subspan(1));
-  if (spec.handler == nullptr) return session.awaits_barrier ? Routed::later : Routed::here;
+  if (spec.handler == nullptr) {
+    // A read behind SUBSCRIBE, for example, must show the writes whose messages it has missed.
+    if (!spec.has(command::traces | command::sets_levels) && session.has_read_barrier()) {
+      session.drop_read_barriers();
+    }
+    return session.awaits_barrier ? Routed::later : Routed::here;
+  }
   if (spec.routing == Routing::node_local) return Routed::here;
   if (session.drops_output() && only_replies(command)) [[unlikely]]
     return Routed::away;
@@ -341,9 +347,7 @@ void Router::look_ahead(Session& session, Arguments arguments) {
       !session.authenticated || session.in_multi() || session.drops_output()) {
     return;
   }
-  if (session.read_barriers().find(session.next_command()) == nullptr) {
-    reader_.look_ahead(session, arguments);
-  }
+  if (!session.has_read_barrier()) reader_.look_ahead(session, arguments);
 }
 
 bool Router::prefetch_if_local(const command::Command& command, DbIndex db) {

@@ -1,9 +1,9 @@
 // Router: decides from a command's entry in the command table how the command reaches its data.
 //
 // A command becomes a hint, reads the local replica, runs in place if this node is its primary, is
-// forwarded as one request, or gets a Plan. Later commands of the connection go on meanwhile, as far as the coordinator's
-// order table allows. A command with keys in several slots is split if it can be,
-// and otherwise goes to the sequencer, which runs transactions across partitions.
+// forwarded as one request, or gets a Plan. Later commands of the connection go on meanwhile, as
+// far as the coordinator's order table allows. A command with keys in several slots is split if it
+// can be, and otherwise goes to the sequencer, which runs transactions across partitions.
 #pragma once
 
 #include <cstdint>

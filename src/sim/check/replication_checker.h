@@ -167,9 +167,11 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   void on_agreement(const data::Coordinator& coordinator, const data::OpenRequest& read,
                     const topology::Partition& entry, NodeNumber last,
                     const data::Position& position_of_last) override;
-  void on_local_read(const data::Coordinator& coordinator, PartitionIndex index,
+  void on_local_read(const data::Coordinator& coordinator, NodeNumber reader, PartitionIndex index,
                      const topology::Partition& entry, const data::Position& position,
                      uint64_t barrier) override;
+  [[nodiscard]] bool is_vouched_for(PartitionIndex index, const topology::Partition& entry,
+                                    NodeNumber asker, uint64_t step);
   void note_shown(PartitionIndex index, const data::Position& position);
   void on_move_complete(PartitionIndex index, const topology::Partition& entry) override;
   void note_lease(Machine& machine);

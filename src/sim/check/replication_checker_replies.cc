@@ -60,6 +60,17 @@ uint64_t ReplicationChecker::on_read(NodeNumber primary) {
   return ++step_;
 }
 
+// A node can vouch for the epoch only if it was asked after `step`, and knew no later one then.
+bool ReplicationChecker::is_vouched_for(PartitionIndex index, const topology::Partition& entry,
+                                        NodeNumber asker, uint64_t step) {
+  const auto can_vouch = [&](NodeNumber node) {
+    const Replica& replica = states_[raw(index)].replicas[node];
+    const bool knew_later = replica.fence > entry.epoch && replica.fenced_at < step;
+    return node == asker || (received_at_[node] > step && !knew_later);
+  };
+  return can_vouch(entry.primary.node) && data::is_majority(entry.replicas, can_vouch);
+}
+
 void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partition& entry,
                                   const Reply& reply) {
   if (listener_ != nullptr) listener_->on_reply(reply);
@@ -70,14 +81,7 @@ void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partitio
   if (reply.level >= Level::quorum)
     note_shown(index, {.synced = entry.epoch, .count = reply.count});
   if (reply.read == 0 || reply.level < Level::quorum) return;
-  // A node can vouch for the epoch only if it was asked after the read, and knew no later one then.
-  const auto can_vouch = [&](NodeNumber node) {
-    const Replica& replica = state.replicas[node];
-    const bool knew_later = replica.fence > entry.epoch && replica.fenced_at < reply.read;
-    return node == entry.primary.node || (received_at_[node] > reply.read && !knew_later);
-  };
-  const auto vouching = static_cast<size_t>(std::ranges::count_if(entry.replicas, can_vouch));
-  if (vouching > entry.replicas.size() / 2) return;
+  if (is_vouched_for(index, entry, entry.primary.node, reply.read)) return;
   if (reply.level == Level::strong && has_lease(entry.primary.node)) return;
   complain_of(index, fmt::format("node {} answers a command without effect, but neither a lease "
                                  "nor a majority can vouch that epoch {} was the newest",
@@ -118,14 +122,17 @@ void ReplicationChecker::note_shown(PartitionIndex index, const data::Position& 
   if (shown.size() > kShownMax) shown.pop_front();
 }
 
-void ReplicationChecker::on_local_read(const data::Coordinator& coordinator, PartitionIndex index,
-                                       const topology::Partition& entry,
+void ReplicationChecker::on_local_read(const data::Coordinator& coordinator, NodeNumber reader,
+                                       PartitionIndex index, const topology::Partition& entry,
                                        const data::Position& position, uint64_t barrier) {
   if (raw(index) >= states_.size() || has_second_founder()) return;
   losses_.note_reply(index, entry);
   if (!is_on_majority(index, entry.replicas, position) ||
       (entry.is_moving() && !is_on_majority(index, entry.future, position))) {
     complain_of(index, "a local read shows " + position_text(position) + ", which no quorum has");
+  }
+  if (!is_vouched_for(index, entry, reader, barrier)) {
+    complain_of(index, "a local read runs before the primary and a majority can vouch for it");
   }
   data::Position due;
   if (const Requests* const requests = requests_of(coordinator, index)) {

@@ -1,9 +1,10 @@
 // Scenario: under an LRU or LFU policy, replicas learn that a key is read.
 //
 // The nodes exchange access clocks during the whole run. After the faults a key is written, left
-// alone, and read often. A little later it is as hot on each replica as on the primary.
+// alone, and read often. A little later it is equally hot on all replicas.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -63,11 +64,12 @@ class AccessClocksScenario final : public ClientScenario {
   void compare(Epoch epoch) {
     const std::optional<topology::Partition> entry = settled_entry();
     if (!entry || entry->epoch != epoch) return;
-    const std::optional<int64_t> wanted = heat_at(entry->primary.node);
+    std::optional<int64_t> wanted;
+    for (const NodeNumber node : entry->replicas) wanted = std::max(wanted, heat_at(node));
     for (const NodeNumber node : entry->replicas) {
       const std::optional<int64_t> heat = heat_at(node);
       if (!wanted || !heat || *heat + kTolerance >= *wanted) continue;
-      complain(fmt::format("a key has the heat {} on its primary, but {} on member {}", *wanted,
+      complain(fmt::format("a key has the heat {} on one replica, but {} on member {}", *wanted,
                            *heat, raw(node)));
     }
   }

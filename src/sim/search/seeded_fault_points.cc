@@ -15,7 +15,7 @@ namespace {
 
 constexpr uint64_t kEnabledPermille = 333;
 constexpr uint64_t kDisruptivePermille = 200;
-constexpr uint64_t kFavouredPermille = 120;
+constexpr uint64_t kFavouredPermille = 30;
 constexpr uint64_t kAlwaysPermille = 1'000;
 constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
 

@@ -1,21 +1,25 @@
-// Scenario: reads that could run on a local replica follow their connection's earlier work.
+// Scenario: reads that could run on a local replica, while the frames of single peers lag.
 //
-// Each pipeline begins with a read, whose barrier covers the rest. Reads behind a transaction show
-// its writes. A writer increments `first` and then `second`, so `first` is never the smaller one. A
-// read of `first` must agree if it comes behind an MGET of `second`, or behind a GET with strict
-// order. And every read shows the increments that were answered before it was sent.
+// One client takes these steps in turn, and another reads as soon as each is answered:
+//  - It increments `first` and then `second`. So `first` is never the smaller one, and a read of it
+//    must agree if it comes behind an MGET of `second`, or behind a GET with strict order.
+//  - It increments `left` and `right` in a transaction, and reads them in the same pipeline. An
+//    MGET always finds them equal.
+//  - It renews a key just as the key expires. If that succeeds, no read has found the key gone.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/text.h"
-#include "cluster/data/coordinator/coordinator.h"
+#include "base/units.h"
 #include "cluster/data/transport/peers.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
+#include "sim/search/swarm.h"
 
 namespace quoris::sim {
 
@@ -28,32 +32,35 @@ class LocalReadsScenario final : public TransactionScenario {
 
   void start() override {
     const Words quorum = {"CONSISTENCY", "QUORUM"};
-    for (ScriptedClient* client : {&writer_, &reader_, &transactor_}) client->set_setup({quorum});
+    for (ScriptedClient* one : {&writer_, &follower_, &reader_}) one->set_setup({quorum});
     strict_reader_.set_setup({quorum, {"CONSISTENCY", "ORDER", "STRICT"}});
     repeat(writer_, kPauseMaxUs, [this] {
       Counters& counters = current_counters();
-      if (writer_.is_idle()) increment(counters, kBurst);
-      if (transactor_.is_idle()) read_behind_transaction(counters);
       const Words& keys = counters.keys;
-      read_in_order(reader_, counters, {"MGET", keys[kSecond], keys[kOther]}, kBurst);
-      read_in_order(strict_reader_, counters, {"GET", keys[kSecond]}, kBurst);
+      if (writer_.is_idle()) write(counters);
+      read_in_order(strict_reader_, counters, {"GET", keys[kSecond]});
+      if (reader_.rng().chance(500)) return read_pair(counters);
+      // An MGET within one partition holds back no later command.
+      if (!spans_partitions({keys[kSecond], keys[kOther]})) return;
+      read_in_order(reader_, counters, {"MGET", keys[kSecond], keys[kOther]});
     });
   }
 
  private:
-  static constexpr uint64_t kPauseMaxUs = 600'000;
-  static constexpr size_t kBurst = 4;
+  static constexpr uint64_t kPauseMaxUs = 10'000;
+  static constexpr size_t kIncrements = 4;
 
   enum : uint8_t { kFirst, kSecond, kOther, kLeft, kRight, kKeys };
 
   struct Counters {
     Words keys;
-    int64_t second = 0;  // the highest value that the writer was told
     ActivePeriod period = {};
   };
 
-  [[nodiscard]] static int64_t number_in(const resp::Value& value) {
-    return parse_int64(value.items.empty() ? value.text : value.items.front().text).value_or(0);
+  // Returns the number that a GET shows, or one of those of an MGET.
+  [[nodiscard]] static int64_t number_in(const Reply& read, size_t index = 0) {
+    const resp::Value& value = read.value;
+    return parse_int64(value.items.empty() ? value.text : value.items[index].text).value_or(0);
   }
 
   [[nodiscard]] Counters& current_counters() {
@@ -66,6 +73,7 @@ class LocalReadsScenario final : public TransactionScenario {
   // Sends the pipeline, and calls `done` if all its commands have succeeded.
   void ask(ScriptedClient& client, Counters& counters, const std::vector<Words>& commands,
            ScriptedClient::Done done) {
+    if (is_finished()) return;
     send(client, commands, [&client, &counters, done = std::move(done)](const Replies& replies) {
       for (const Reply& reply : replies) counters.period.add(reply);
       if (std::ranges::all_of(replies, &Reply::is_ok)) done(replies);
@@ -73,80 +81,138 @@ class LocalReadsScenario final : public TransactionScenario {
     });
   }
 
-  void increment(Counters& counters, size_t times) {
-    if (times == 0 || is_finished()) return;
-    ask(writer_, counters, {{"INCR", counters.keys[kFirst]}}, [this, &counters, times](auto&) {
-      ask(writer_, counters, {{"INCR", counters.keys[kSecond]}},
-          [this, &counters, times](const Replies& replies) {
-            counters.second = std::max(counters.second, replies[0].value.integer);
-            increment(counters, times - 1);
-          });
-    });
-  }
-
-  void read_in_order(ScriptedClient& client, Counters& counters, const Words& read, size_t times) {
-    if (times == 0 || is_finished() || (times == kBurst && !client.is_idle())) return;
-    const auto check = [this, &client, &counters, read, times,
-                        answered = counters.second](const Replies& replies) {
-      expect_at_least(counters, replies[0], answered, "INCR");
-      expect_at_least(counters, replies[1], number_in(replies[0].value), read.front());
-      read_in_order(client, counters, read, times - 1);
-    };
-    // An MGET within one partition holds back no later command.
-    const Words keys(read.begin() + 1, read.end());
-    if (keys.size() > 1 && !spans_partitions(keys)) return;
-    ask(client, counters, {read, {"GET", counters.keys[kFirst]}}, check);
-  }
-
-  // PING waits for the transaction, so that the reads behind it are not held as requests.
-  void read_behind_transaction(Counters& counters) {
-    const Words& keys = counters.keys;
-    const std::vector<Words> commands = {{"GET", keys[kOther]},
-                                         {"MULTI"},
-                                         {"INCR", keys[kLeft]},
-                                         {"INCR", keys[kRight]},
-                                         {"EXEC"},
-                                         {"PING"},
-                                         {"GET", keys[kLeft]},
-                                         {"GET", keys[kRight]}};
-    ask(transactor_, counters, commands, [this, &counters](const Replies& replies) {
-      const auto& written = replies[4].value.items;
-      for (size_t i = 0; i < written.size(); ++i) {
-        expect_at_least(counters, replies[6 + i], written[i].integer, "EXEC");
-      }
-    });
-  }
-
-  void expect_at_least(const Counters& counters, const Reply& get, int64_t least,
+  void expect_at_least(const Counters& counters, const Reply& read, int64_t least,
                        std::string_view before) {
-    const int64_t shown = number_in(get.value);
-    if (shown >= least) return;
+    if (number_in(read) >= least) return;
     complain_unless_any_lost(counters.keys, counters.period,
-                             fmt::format("a read shows {}, but the {} before it {} ({})", shown,
-                                         before, least, describe(get)));
+                             fmt::format("a read shows {}, but the {} before it {} ({})",
+                                         number_in(read), before, least, describe(read)));
+  }
+
+  // --- the writer and its follower
+
+  void write(Counters& counters) {
+    const uint64_t step = writer_.rng().below(4);
+    if (step == 0) return increment(counters, kIncrements);
+    step == 1 ? renew(counters) : transact(counters);
+  }
+
+  void follow(Counters& counters, size_t key, int64_t written) {
+    ask(follower_, counters, {{"GET", counters.keys[key]}},
+        [this, &counters, written](const Replies& replies) {
+          expect_at_least(counters, replies[0], written, "write");
+        });
+  }
+
+  void increment(Counters& counters, size_t times) {
+    const auto on_second = [this, &counters, times](const Replies& replies) {
+      follow(counters, kSecond, replies[0].value.integer);
+      if (times > 1) increment(counters, times - 1);
+    };
+    ask(writer_, counters, {{"INCR", counters.keys[kFirst]}},
+        [this, &counters, on_second](const Replies& /*replies*/) {
+          ask(writer_, counters, {{"INCR", counters.keys[kSecond]}}, on_second);
+        });
+  }
+
+  // The first read opens a barrier. PING waits for the transaction, so that the reads behind it are
+  // not held as requests.
+  void transact(Counters& counters) {
+    const Words& keys = counters.keys;
+    std::vector<Words> commands = {
+        {"GET", keys[kOther]}, {"MULTI"}, {"INCR", keys[kLeft]}, {"INCR", keys[kRight]}, {"EXEC"}};
+    if (writer_.rng().chance(500))
+      commands.insert(commands.end(), {{"PING"}, {"GET", keys[kLeft]}});
+    ask(writer_, counters, commands, [this, &counters](const Replies& replies) {
+      const auto& written = replies[4].value.items;
+      if (replies.size() > 5) expect_at_least(counters, replies[6], written[0].integer, "EXEC");
+      follow(counters, kRight, written[1].integer);
+    });
+  }
+
+  void renew(Counters& counters) {
+    const uint64_t hop_us = context().options.link.latency_us;
+    const uint64_t ttl_ms = 2 + 10 * hop_us / kUsPerMs;
+    const std::string key = fmt::format("local-reads:ttl:{}", ++renewed_);
+    // One point for a successful renewal, and one for a read that finds the key gone.
+    const auto add_point = [this, key, &counters, points = std::make_shared<int>(0)](bool counts) {
+      if (!counts || ++*points < 2) return;
+      complain_unless_any_lost({key}, counters.period, key + " was found gone, but is renewed");
+    };
+    const auto send_renewal = [this, key, &counters, add_point] {
+      ask(writer_, counters, {{"PEXPIRE", key, "1000"}},
+          [add_point](const Replies& replies) { add_point(replies[0].value.integer == 1); });
+    };
+    const auto send_read = [this, key, &counters, add_point] {
+      const uint64_t sent_us = world().now_us();
+      ask(follower_, counters, {{"GET", key}}, [add_point, sent_us](const Replies& replies) {
+        // A late read may meet the end of the renewed TTL.
+        add_point(replies[0].is_null() && replies[0].ended_us < sent_us + kUsPerSecond / 2);
+      });
+    };
+    ask(writer_, counters, {{"SET", key, "v", "PX", std::to_string(ttl_ms)}},
+        [=, this](const Replies& /*replies*/) {
+          for (const Step& step : {Step(send_renewal), Step(send_read)}) {
+            writer_.after(ttl_ms * kUsPerMs - writer_.rng().below(6 * hop_us + kUsPerMs), step);
+          }
+        });
+  }
+
+  // --- the readers
+
+  void read_in_order(ScriptedClient& client, Counters& counters, const Words& read) {
+    if (!client.is_idle()) return;
+    ask(client, counters, {read, {"GET", counters.keys[kFirst]}},
+        [this, &counters, name = read.front()](const Replies& replies) {
+          expect_at_least(counters, replies[1], number_in(replies[0]), name);
+        });
+  }
+
+  void read_pair(Counters& counters) {
+    if (!reader_.is_idle()) return;
+    const Words pair = {counters.keys[kLeft], counters.keys[kRight]};
+    ask(reader_, counters, {{"MGET", pair[0], pair[1]}},
+        [this, &counters, pair](const Replies& got) {
+          if (number_in(got[0], 0) == number_in(got[0], 1)) return;
+          complain_unless_torn(
+              pair, counters.period,
+              fmt::format("MGET shows half of a transaction ({})", describe(got[0])));
+        });
   }
 
   ScriptedClient& writer_ = add_client();
+  ScriptedClient& follower_ = add_client();
   ScriptedClient& reader_ = add_client();
   ScriptedClient& strict_reader_ = add_client();
-  ScriptedClient& transactor_ = add_client();
   std::map<uint64_t, Counters> rounds_;
+  uint64_t renewed_ = 0;
 };
 
-// Most runs have three replicas, which may all be read, and frames that fall out of step.
+// Other scenarios read locally under all faults. Here most reads are local, and few fail.
 void configure_local_reads(SimRng& rng, SimOptions& options) {
-  configure_transactions(rng, options);
-  if (!options.is_given("replication-factor") && rng.chance(800)) options.replication_factor = 3;
+  if (!options.is_given("nodes")) options.nodes = rng.chance(800) ? 3 : 4;
+  if (!options.is_given("replication-factor")) options.replication_factor = 3;
+  if (!options.is_given("partitions")) options.partitions = 16;
+  if (!options.is_given("faults")) options.fault_kinds.clear();
+  if (rng.chance(400)) {
+    for (const FaultKind kind : {FaultKind::slow_disk, FaultKind::pause, FaultKind::kill}) {
+      add_fault(options, kind);
+    }
+  }
+  options.link.latency_us = rng.between(200, 2'000);
+  options.disk_latency_us = rng.between(200, 2'000);
+  options.settings.emplace_back("replica-reads", "yes");
+  options.has_fault_points = true;
   options.favoured_fault_points.push_back(data::kLateFramesPoint);
-  if (rng.chance(500)) options.favoured_fault_points.push_back(data::kEarlyAgreementPoint);
 }
 
 }  // namespace
 
 extern constexpr ScenarioRow kLocalReadsScenario = {
     .name = "local-reads",
-    .help = "reads behind a transaction, an MGET or a strict read show nothing older than it does",
-    .permille = 150,
+    .help = "reads from replicas whose frames lag: never stale, torn or out of order",
+    .permille = 100,
+    .is_exclusive = true,
     .configure = &configure_local_reads,
     .make = &make_scenario<LocalReadsScenario>};
 
