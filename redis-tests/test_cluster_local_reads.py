@@ -173,8 +173,8 @@ class Stopping(unittest.TestCase):
         cluster.start(3)
         cluster.wait_takes_streams()
         stopped, other = cluster.up[:2]
-        for node in cluster.up:
-            node.call("FAULT", "DELAY", 10, "TO", "*")
+        for node in cluster.others(stopped):
+            node.call("FAULT", "DELAY", 20, "TO", stopped.name)
         client, closed = stopped.client(), threading.Event()
         self.addCleanup(client.close)
 

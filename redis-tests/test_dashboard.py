@@ -23,9 +23,9 @@ FIRST_LINES = {
     "alone": "quoris is up. It is standalone: its data has no replica.",
     "healthy": "All 3 nodes are up. Tolerates 1 failure.",
     "two": "Both nodes are up. If one fails, the cluster stops.",
-    "two_dead": "node1 reaches no majority of the nodes: "
+    "two_dead": "node1 cannot reach a majority of the nodes: "
                 "its clients can read and write at level ANY only.",
-    "split": "node1 reaches no majority of the nodes: "
+    "split": "node1 cannot reach a majority of the nodes: "
              "its clients can read and write at level ANY only.",
     "moving": "All 4 nodes are up. Tolerates 1 failure.",
     "paused": "Rebalancing is paused: 260 partitions wait for CLUSTER REBALANCE RESUME.",
