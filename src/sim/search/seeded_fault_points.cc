@@ -15,9 +15,19 @@ namespace {
 
 constexpr uint64_t kEnabledPermille = 333;
 constexpr uint64_t kDisruptivePermille = 200;
-constexpr uint64_t kFavouredPermille = 30;
+constexpr uint64_t kFavouredPermille = 15;
 constexpr uint64_t kAlwaysPermille = 1'000;
 constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
+
+// Returns true for the points that make many requests fail, which hides other bugs.
+bool is_disruptive(std::string_view name) {
+  return name == data::kLateWritePoint || name == data::kNoResultsPoint;
+}
+
+// Returns true for the points that have several parts, all of which must fire.
+bool acts_together(std::string_view name) {
+  return is_disruptive(name) || name == data::kSlowMovePoint || name == data::kLostAnswerPoint;
+}
 
 }  // namespace
 
@@ -27,7 +37,9 @@ SeededFaultPoints::SeededFaultPoints(World& world, bool may_fire, bool has_tiny_
       may_fire_(may_fire),
       has_tiny_limits_(has_tiny_limits),
       before_(std::exchange(installed, this)) {
-  for (const std::string_view name : favoured) point(name).permille = kFavouredPermille;
+  for (const std::string_view name : favoured) {
+    point(name).permille = acts_together(name) ? kAlwaysPermille : kFavouredPermille;
+  }
 }
 
 SeededFaultPoints::~SeededFaultPoints() { installed = before_; }
@@ -36,14 +48,9 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
   const auto found = points_.find(name);
   if (found != points_.end()) return found->second;
   Point& made = points_.emplace(name, Point{.rng = world().rng_for(name)}).first->second;
-  // These make many requests fail, which hides other bugs.
-  const bool is_disruptive = name == data::kLateWritePoint || name == data::kNoResultsPoint;
-  if (made.rng.chance(is_disruptive ? kDisruptivePermille : kEnabledPermille)) {
+  if (made.rng.chance(is_disruptive(name) ? kDisruptivePermille : kEnabledPermille)) {
     made.permille = kFiringPermille[made.rng.below(kFiringPermille.size())];
-    // Their parts have to act together.
-    if (is_disruptive || name == data::kSlowMovePoint || name == data::kLostAnswerPoint) {
-      made.permille = kAlwaysPermille;
-    }
+    if (acts_together(name)) made.permille = kAlwaysPermille;
   }
   return made;
 }

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <memory>
 #include <string>
@@ -32,17 +33,21 @@ class LocalReadsScenario final : public TransactionScenario {
 
   void start() override {
     const Words quorum = {"CONSISTENCY", "QUORUM"};
-    for (ScriptedClient* one : {&writer_, &follower_, &reader_}) one->set_setup({quorum});
+    for (ScriptedClient* one : {&writer_, &follower_}) one->set_setup({quorum});
+    for (ScriptedClient* one : readers_) one->set_setup({quorum});
+    for (ScriptedClient* one : pollers_) one->set_setup({quorum});
     strict_reader_.set_setup({quorum, {"CONSISTENCY", "ORDER", "STRICT"}});
     repeat(writer_, kPauseMaxUs, [this] {
       Counters& counters = current_counters();
       const Words& keys = counters.keys;
       if (writer_.is_idle()) write(counters);
       read_in_order(strict_reader_, counters, {"GET", keys[kSecond]});
-      if (reader_.rng().chance(500)) return read_pair(counters);
       // An MGET within one partition holds back no later command.
-      if (!spans_partitions({keys[kSecond], keys[kOther]})) return;
-      read_in_order(reader_, counters, {"MGET", keys[kSecond], keys[kOther]});
+      const bool is_split = spans_partitions({keys[kSecond], keys[kOther]});
+      for (ScriptedClient* reader : readers_) {
+        if (!is_split || reader->rng().chance(500)) read_pair(*reader, counters);
+        if (is_split) read_in_order(*reader, counters, {"MGET", keys[kSecond], keys[kOther]});
+      }
     });
   }
 
@@ -55,6 +60,11 @@ class LocalReadsScenario final : public TransactionScenario {
   struct Counters {
     Words keys;
     ActivePeriod period = {};
+  };
+
+  struct Renewal {
+    bool is_renewed = false;
+    bool was_gone = false;
   };
 
   // Returns the number that a GET shows, or one of those of an MGET.
@@ -134,28 +144,31 @@ class LocalReadsScenario final : public TransactionScenario {
     const uint64_t hop_us = context().options.link.latency_us;
     const uint64_t ttl_ms = 2 + 10 * hop_us / kUsPerMs;
     const std::string key = fmt::format("local-reads:ttl:{}", ++renewed_);
-    // One point for a successful renewal, and one for a read that finds the key gone.
-    const auto add_point = [this, key, &counters, points = std::make_shared<int>(0)](bool counts) {
-      if (!counts || ++*points < 2) return;
+    const auto seen = std::make_shared<Renewal>();
+    const auto judge = [this, key, &counters, seen] {
+      if (!seen->is_renewed || !seen->was_gone) return;
       complain_unless_any_lost({key}, counters.period, key + " was found gone, but is renewed");
     };
-    const auto send_renewal = [this, key, &counters, add_point] {
-      ask(writer_, counters, {{"PEXPIRE", key, "1000"}},
-          [add_point](const Replies& replies) { add_point(replies[0].value.integer == 1); });
-    };
-    const auto send_read = [this, key, &counters, add_point] {
-      const uint64_t sent_us = world().now_us();
-      ask(follower_, counters, {{"GET", key}}, [add_point, sent_us](const Replies& replies) {
-        // A late read may meet the end of the renewed TTL.
-        add_point(replies[0].is_null() && replies[0].ended_us < sent_us + kUsPerSecond / 2);
-      });
-    };
-    ask(writer_, counters, {{"SET", key, "v", "PX", std::to_string(ttl_ms)}},
-        [=, this](const Replies& /*replies*/) {
-          for (const Step& step : {Step(send_renewal), Step(send_read)}) {
-            writer_.after(ttl_ms * kUsPerMs - writer_.rng().below(6 * hop_us + kUsPerMs), step);
-          }
+    const auto send_all = [=, this, &counters](const Replies& /*replies*/) {
+      const auto near_expiry = [&] {
+        return ttl_ms * kUsPerMs - writer_.rng().below(8 * hop_us + kUsPerMs);
+      };
+      writer_.after(near_expiry(), [=, this, &counters] {
+        ask(writer_, counters, {{"PEXPIRE", key, "60000"}}, [=](const Replies& replies) {
+          seen->is_renewed = replies[0].value.integer == 1;
+          judge();
         });
+      });
+      for (ScriptedClient* client : pollers_) {
+        writer_.after(near_expiry(), [=, this, &counters] {
+          ask(*client, counters, {{"GET", key}}, [=](const Replies& replies) {
+            seen->was_gone = seen->was_gone || replies[0].is_null();
+            judge();
+          });
+        });
+      }
+    };
+    ask(writer_, counters, {{"SET", key, "v", "PX", std::to_string(ttl_ms)}}, send_all);
   }
 
   // --- the readers
@@ -168,10 +181,10 @@ class LocalReadsScenario final : public TransactionScenario {
         });
   }
 
-  void read_pair(Counters& counters) {
-    if (!reader_.is_idle()) return;
+  void read_pair(ScriptedClient& client, Counters& counters) {
+    if (!client.is_idle()) return;
     const Words pair = {counters.keys[kLeft], counters.keys[kRight]};
-    ask(reader_, counters, {{"MGET", pair[0], pair[1]}},
+    ask(client, counters, {{"MGET", pair[0], pair[1]}},
         [this, &counters, pair](const Replies& got) {
           if (number_in(got[0], 0) == number_in(got[0], 1)) return;
           complain_unless_torn(
@@ -182,8 +195,9 @@ class LocalReadsScenario final : public TransactionScenario {
 
   ScriptedClient& writer_ = add_client();
   ScriptedClient& follower_ = add_client();
-  ScriptedClient& reader_ = add_client();
+  std::array<ScriptedClient*, 3> readers_ = {&add_client(), &add_client(), &add_client()};
   ScriptedClient& strict_reader_ = add_client();
+  std::array<ScriptedClient*, 3> pollers_ = {&add_client(), &add_client(), &add_client()};
   std::map<uint64_t, Counters> rounds_;
   uint64_t renewed_ = 0;
 };
