@@ -18,7 +18,7 @@ TEST_CASE("order: pipelines stay within their limits of round trips", "[sim]") {
   const SimReport report = run_simulation(options_of({"--scenario", "round-trips"}), 1);
   INFO(complaints_of(report));
   CHECK(report.passed());
-  CHECK(report.measurements.size() == 9);
+  CHECK(report.measurements.size() == 12);
 }
 
 TEST_CASE("order: connections keep their order under crashes and partitions", "[sim]") {
@@ -55,6 +55,35 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
   uint64_t seed = 1;
   while (seed <= 100 && !is_complaint_of(run_simulation(options, seed), scenario)) ++seed;
   CHECK(seed <= 100);
+}
+
+SimOptions local_reads() {
+  return options_of({"--search", "--scenario", "local-reads", "--faults", "none", "--nodes", "3",
+                     "--time", "10s"});
+}
+
+TEST_CASE("order: local reads are linearizable while the frames of single peers lag", "[sim]") {
+  const SimReport report = run_simulation(local_reads(), 1);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.reached.contains("server: a replica reads behind a barrier"));
+  CHECK(report.reached.contains("server: a primary reads behind a barrier"));
+}
+
+TEST_CASE("order: a local read that breaks a rule is reported", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  const auto [checker, bug] = GENERATE(table<std::string, std::string>({
+      {"local-reads", "reads: a barrier covers later input"},
+      {"local-reads", "reads: a replica with a prepare record is read"},
+      {"replication", "reads: a primary confirms its own barrier"},
+      {"replication", "reads: any majority confirms a barrier"},
+  }));
+  INFO(bug);
+  SimOptions options = local_reads();
+  options.plant = bug;
+  uint64_t seed = 1;
+  while (seed <= 20 && !is_complaint_of(run_simulation(options, seed), checker)) ++seed;
+  CHECK(seed <= 20);
 }
 
 }  // namespace
