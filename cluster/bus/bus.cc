@@ -186,7 +186,9 @@ bool Bus::deliver(Peer& peer, Connection& connection, Words words) {
     return true;
   }
   if (status.error().code != Errc::limit_exceeded && may_log("malformed " + peer.facts.identity)) {
-    env_.log.write(LogLevel::warning, "Node {} ({}) sent a malformed message: {}",
+    env_.log.write(LogLevel::warning,
+                   "Node {} ({}) sent a malformed message: {}. The link is opened "
+                   "again; if this repeats, check the network",
                    raw(peer.number()), peer.facts.identity, status.error().message);
   }
   return false;

@@ -291,9 +291,11 @@ Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
   const auto relayed = health_.on_message(from, words, *gossip_);
   if (!relayed) return relayed.error();
   if (!*relayed) return ok();
-  const std::optional<bus::PeerId> peer = links_.find((*relayed)->from);
+  const NodeNumber sender = (*relayed)->from;
+  const std::optional<bus::PeerId> member = links_.find(sender);
+  const std::optional<bus::PeerId> peer = member ? member : peers_.find_stranger(sender);
   if (!peer) return ok();
-  const bus::Sender origin{.peer = *peer, .number = (*relayed)->from};
+  const bus::Sender origin{.peer = *peer, .number = member ? sender : topology::kNoNode};
   std::visit([&](const auto& message) { dispatch(origin, message); }, (*relayed)->message);
   return ok();
 }

@@ -20,11 +20,6 @@ bool is_pair(const topology::ClusterMap& map) {
          });
 }
 
-std::string name_for_log(const topology::ClusterMap& map, NodeNumber node) {
-  const Member* member = map.find(node);
-  return member == nullptr ? fmt::format("node {}", raw(node)) : member->name;
-}
-
 // The reason is taken from what gossip says now.
 std::string why_stale(const Member& member, const membership::Gossip& gossip,
                       const Timekeeper& time) {
@@ -52,6 +47,11 @@ std::string_view why_degraded(topology::Degradation reason) {
 
 }  // namespace
 
+std::string name_for_log(const topology::ClusterMap& map, NodeNumber node) {
+  const Member* member = map.find(node);
+  return member == nullptr ? fmt::format("node {}", raw(node)) : member->name;
+}
+
 void log_member_changes(const Context& context, const topology::ClusterMap& before,
                         const membership::Gossip& gossip, const Timekeeper& time) {
   for (const Member& member : context.map.members) {
@@ -59,7 +59,7 @@ void log_member_changes(const Context& context, const topology::ClusterMap& befo
     if (old != nullptr && old->state == member.state && old->departs == member.departs) continue;
     context.log.write(LogLevel::notice, "cluster: {} (node {}) is {}{}{}", member.name,
                       raw(member.number), topology::state_name(member.state),
-                      member.departs ? " and being decommissioned" : "",
+                      member.departs ? ", and will be removed once its data has moved" : "",
                       why_stale(member, gossip, time));
   }
   for (const Member& old : before.members) {
@@ -94,7 +94,11 @@ void warn_if_two_members(const Context& context) {
 
 void log_leader(const Context& context, NodeNumber leader, Term term) {
   if (leader == raft::kNobody) {
-    context.log.write(LogLevel::notice, "cluster: there is no Raft leader (term {})", raw(term));
+    context.log.write(
+        LogLevel::notice,
+        "cluster: there is no Raft leader (term {}); if an election does not follow within "
+        "seconds, check that a majority of the nodes is up",
+        raw(term));
   } else {
     context.log.write(
         LogLevel::notice, "cluster: {} is the Raft leader (term {})",

@@ -1,9 +1,14 @@
 // The log lines that tell an operator about changes of members, leadership and gossip's opinion.
 #pragma once
 
+#include <string>
+
 #include "cluster/control/timekeeper.h"
 
 namespace quoris::control {
+
+// Returns the member's name, or "node 7" if the map lacks it.
+[[nodiscard]] std::string name_for_log(const topology::ClusterMap& map, NodeNumber node);
 
 // Logs how the members differ from those in `before`.
 void log_member_changes(const Context& context, const topology::ClusterMap& before,

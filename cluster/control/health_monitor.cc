@@ -5,6 +5,7 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "cluster/control/event_log.h"
 #include "cluster/topology/features.h"
 
 namespace quoris::control {
@@ -201,9 +202,9 @@ void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
     bypassed_.insert(member);
     if (before.contains(member)) continue;
     context_.log.write(LogLevel::warning,
-                       "cluster: the data link to node {} is open but delivers nothing; relaying "
-                       "through another node",
-                       raw(member));
+                       "cluster: the data link to {} is open but delivers nothing; relaying "
+                       "through another node. Check the network and its MTU",
+                       name_for_log(context_.map, member));
   }
   directory_.set_relays(std::move(relays));
 }
@@ -277,25 +278,26 @@ void HealthMonitor::on_probe(NodeNumber from, DataProbe message) {
   const bool is_timely =
       now - message.sent_us < kTimelyEchoRounds * context_.options.health.probe_us;
   if (is_timely && message.padding.size() >= kProbePaddingBytes && bypassed_.erase(from) > 0) {
-    context_.log.write(LogLevel::notice, "cluster: the data link to node {} works again",
-                       raw(from));
+    context_.log.write(LogLevel::notice, "cluster: the data link to {} works again",
+                       name_for_log(context_.map, from));
   }
 }
 
 Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_relayed(
     NodeNumber from, const Relayed& relayed, const membership::Gossip& gossip) {
   std::optional<Delivery> delivery;
-  if (!peers_.contains(from) || !peers_.contains(relayed.from)) return delivery;
+  if (!peers_.contains(from)) return delivery;
   if (relayed.to != context_.self.number) {
     // Only the original sender's messages are forwarded, so there is one relay at most.
     if (relayed.from == from && peers_.contains(relayed.to)) send(relayed.to, relayed);
     return delivery;
   }
+  // A leader that this node's map lacks gets no data link, and so relays the entries that name it.
   const membership::Member* const sender = gossip.find(relayed.from);
-  if (sender == nullptr || relayed.from_boot < sender->standing.boot ||
-      relayed.to_boot != context_.self.file.boot) {
-    return delivery;
-  }
+  const bool is_current = peers_.contains(relayed.from)
+                              ? sender != nullptr && relayed.from_boot >= sender->standing.boot
+                              : !QUORIS_PLANTED("health: a leader that the map lacks is not heard");
+  if (!is_current || relayed.to_boot != context_.self.file.boot) return delivery;
   std::optional<RelayedMessage> message = decode_fields<RelayedMessage>(relayed.message);
   if (!message) return Error{Errc::corrupt, "RELAYED holds no valid message"};
   delivery = Delivery{.from = relayed.from, .message = *std::move(message)};

@@ -116,6 +116,11 @@ void PeerDirectory::forget_stranger(bus::PeerId peer) {
   std::erase_if(strangers_, [peer](const auto& entry) { return entry.second == peer; });
 }
 
+std::optional<bus::PeerId> PeerDirectory::find_stranger(NodeNumber number) const {
+  const auto found = strangers_.find(number);
+  return found == strangers_.end() ? std::nullopt : std::optional(found->second);
+}
+
 // --- protocol versions --------------------------------------------------------------------------
 
 bool PeerDirectory::speaks(NodeNumber member, uint16_t protocol) const {

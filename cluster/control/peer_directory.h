@@ -10,6 +10,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -42,8 +43,8 @@ class PeerDirectory {
     }
     if (links_.find(to)) {
       static_cast<void>(channel_.send(to, message));
-    } else if (const auto stranger = strangers_.find(to); stranger != strangers_.end()) {
-      static_cast<void>(channel_.send(stranger->second, message));
+    } else if (const std::optional<bus::PeerId> stranger = find_stranger(to)) {
+      static_cast<void>(channel_.send(*stranger, message));
     }
   }
 
@@ -83,6 +84,7 @@ class PeerDirectory {
   // Records the number that a peer outside the map claims now.
   void note_stranger(bus::PeerId peer);
   void forget_stranger(bus::PeerId peer);
+  [[nodiscard]] std::optional<bus::PeerId> find_stranger(NodeNumber number) const;
 
   // --- protocol versions, as of each member's last handshake ----------------------------------
   void note_version(NodeNumber member, uint16_t protocol) { versions_[member] = protocol; }

@@ -241,9 +241,12 @@ void Replication::set_transaction_limit(size_t bytes) {
 
 // A node that hears a Raft leader is not cut off, because it gets a lease within two heartbeats.
 bool Replication::is_cut_off() const {
-  const NodeNumber leader = parts_.member.leader();
-  const bool hears_leader = leader != topology::kNoNode && leader != parts_.member.number();
-  return is_silent_ && !parts_.member.has_lease() && !parts_.member.is_held_back() && !hears_leader;
+  const Member& member = parts_.member;
+  if (!is_silent_ || member.has_lease() || member.is_held_back()) return false;
+  if (member.leader() == topology::kNoNode || member.leader() == member.number()) return true;
+  // A node that can receive but not send hears the leader, and learns from it that it is down.
+  const topology::Member* const own = member.map().find(member.number());
+  return own != nullptr && own->state == topology::MemberState::down && !member.reaches_majority();
 }
 
 // Returns when this node's lease expires, or 0 if the replicator has not applied the latest map yet
@@ -470,10 +473,10 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   auto message = bus::Channel<DataMessages>::decode(from, words);
   if (!message) return message.error();
   if (malformed_from_.erase(from.number) > 0) {
-    return Error{Errc::corrupt, "an earlier TURN message was lost or malformed"};
+    return Error{Errc::corrupt, "an earlier data message was lost or malformed"};
   }
   if (has_begun() && missed_.erase(from.number) > 0) {
-    return Error{Errc::limit_exceeded, "an earlier TURN message was dropped for lack of memory"};
+    return Error{Errc::limit_exceeded, "an earlier data message was dropped for lack of memory"};
   }
   if (auto* notification = std::get_if<Notification>(&*message)) {
     if (!has_begun()) return ok();
