@@ -129,6 +129,25 @@ TEST_CASE("health: if no node reaches all others, maps and leases are relayed", 
   CHECK(test.world.leader() == 0);
 }
 
+TEST_CASE("health: a returning node hears a relaying leader that its map lacks", "[health]") {
+  HealthWorld test(5);
+  ControlWorld& world = test.world;
+  world.node(4).kill();
+  REQUIRE(world.add_node().start());
+  REQUIRE(world.add_node().start());
+  world.advance_ms(10'000);
+  // Only the new nodes keep all their links, so one of them becomes the leader.
+  world.cut(0, 1);
+  world.cut(2, 3);
+  world.until([&] { return world.leader() == 5 || world.leader() == 6; }, 20'000, "a new leader");
+  world.cut(4, 5);
+  world.cut(4, 6);
+  REQUIRE(world.node(4).start());
+  world.advance_ms(3'000);
+  world.mend();
+  world.until([&] { return world.control(4).map().members.size() == 7; }, 10'000, "the new map");
+}
+
 TEST_CASE("health: without its rules, broken links cost leases or leaders", "[health]") {
   if (!kHasPlantedBugs) return;
   const std::string_view bug = GENERATE(as<std::string_view>(), "health: the map is not relayed",
