@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <utility>
 
 #include "base/vector_queue.h"
 #include "cluster/member/contract/local_read.h"
@@ -33,7 +32,7 @@ class ReadBarriers {
     return entries_.empty() || (entries_.back().end < end && entries_.size() < kEntriesMax);
   }
 
-  void add(Entry entry) { entries_.push_back(std::move(entry)); }
+  void add(const Entry& entry) { entries_.push_back(Entry(entry)); }
 
   // Drops all barriers, because later reads must follow work that has not ended yet.
   void clear(uint64_t input_end) {

@@ -78,7 +78,7 @@ Status Show::take_order(std::span<const std::string_view> words) {
     }
     return Error{Errc::invalid_argument, "SIM takes one of: " + known};
   }
-  const Status done = order->run(*this, words.size() == 1 ? std::string_view() : words[1]);
+  Status done = order->run(*this, words.size() == 1 ? std::string_view() : words[1]);
   edge_.wake();
   return done;
 }

@@ -55,7 +55,13 @@ class LocalReadsScenario final : public TransactionScenario {
   static constexpr uint64_t kPauseMaxUs = 10'000;
   static constexpr size_t kIncrements = 4;
 
-  enum : uint8_t { kFirst, kSecond, kOther, kLeft, kRight, kKeys };
+  // The keys' positions in Counters::keys.
+  static constexpr size_t kFirst = 0;
+  static constexpr size_t kSecond = 1;
+  static constexpr size_t kOther = 2;
+  static constexpr size_t kLeft = 3;
+  static constexpr size_t kRight = 4;
+  static constexpr size_t kKeys = 5;
 
   struct Counters {
     Words keys;
