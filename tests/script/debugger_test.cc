@@ -143,7 +143,7 @@ TEST_CASE("script debugger: code of the console runs, and its errors end nothing
   CHECK(world.ask("return 1", "e") == "<retval> nil\n");
   CHECK(world.ask("return 1", "e redis.call('refused')") == "<error> ERR not from here\n");
   CHECK(world.ask("return 1", "e error('own')") == "<error> ldb_eval:1: own\n");
-  CHECK(world.ask("return 1", "e \x1bLua") == "<error> compiled code is not loaded\n");
+  CHECK(world.ask("return 1", "e \x1bLua") == "<error> loading compiled code is not allowed\n");
 }
 
 TEST_CASE("script debugger: code of the console that has no end can be killed", "[script]") {
