@@ -212,6 +212,9 @@ bool ReplicaReader::read(Session& session, const command::Command& command, Argu
     parts_.tracer.note_local_read(entry->began_ns);
   run(session, command, arguments, key, reply);
   if (is_split_) session.read_barriers().note_split_read();
+  if (session.out().size() >= Replies::kCheckBytes) {
+    parts_.connections.replies().check_limit(session);
+  }
   ++reads_;
   parts_.driver.count(asked_at(session.consistency, false), member::Outcome::done,
                       parts_.exec.dispatcher().clock_ns() - entry->began_ns);

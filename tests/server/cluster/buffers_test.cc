@@ -84,6 +84,7 @@ TEST_CASE("buffers: only keys count against maxmemory, whatever else the heap ho
 TEST_CASE("buffers: large replies to a pipeline at another node wait for room", "[server]") {
   constexpr size_t kReads = 200;
   SmallBuffers members;
+  members.machine(0).set("replica-reads", "no");
   const std::string key = members.key_led_by(1);
   REQUIRE(members.ask(0, {"SETRANGE", key, fmt::format("{}", kLargeValue - 1), "v"})[0] == ':');
   const std::string reply = members.ask(1, {"GET", key});

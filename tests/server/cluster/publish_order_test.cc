@@ -21,7 +21,7 @@ TEST_CASE("publish order: a message waits for earlier writes, not for reads", "[
     for (const std::string_view publish : {"PUBLISH", "SPUBLISH"}) {
       INFO(publish << " behind " << key);
       DurableMachine::Client client = machine.connect();
-      machine.send(client, {"GET", key});
+      machine.send(client, {"TTL", key});  // a read that becomes a request
       static_cast<void>(machine.at_once(client, {publish, "news", "changed"}));
       CHECK(is_told());
       members.run(50);

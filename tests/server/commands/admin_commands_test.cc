@@ -84,7 +84,7 @@ TEST_CASE("CONFIG SET: what data or access depend on is logged, a password isn't
   CHECK(node.log().lines ==
         std::vector<std::string>{
             "CONFIG SET by client 127.0.0.1:50000: appendonly is now no",
-            "CONFIG SET by client 127.0.0.1:50000: requirepass is now another one"});
+            "CONFIG SET by client 127.0.0.1:50000: requirepass is now a new value (not logged)"});
 }
 
 TEST_CASE("MEMORY DOCTOR: near the limit it says what will happen to writes", "[server]") {

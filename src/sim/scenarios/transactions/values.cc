@@ -14,6 +14,8 @@
 #include <vector>
 
 #include "base/fault_point.h"
+#include "base/units.h"
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/replication.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/pins.h"
@@ -46,10 +48,14 @@ class RemoteValuesScenario final : public ClientScenario {
     }
   }
 
-  // The moves that follow an expiry must not fall into the final checks.
+  // The moves that follow an expiry must not fall into the final checks. A pin that expires soon is
+  // made again while the sequencer remembers the request for it.
   [[nodiscard]] bool is_idle() const override {
-    return ClientScenario::is_idle() &&
-           (!has_expiring_pins() || context().world.now_us() > active_us_ + kExpiryWaitUs);
+    const uint64_t idle_us = context().world.now_us() - active_us_;
+    const bool may_pin_again =
+        pins_expire_soon() && idle_us <= member::timing().pin_memory_report_us + kUsPerSecond;
+    return ClientScenario::is_idle() && !may_pin_again &&
+           (!has_expiring_pins() || idle_us > kExpiryWaitUs);
   }
 
  private:
@@ -265,10 +271,14 @@ class RemoteValuesScenario final : public ClientScenario {
     return reruns;
   }
 
+  [[nodiscard]] static bool pins_expire_soon() {
+    return QUORIS_LIMIT("data: pins expire soon", false, true);
+  }
+
   [[nodiscard]] bool has_expiring_pins() const {
     const topology::ClusterMap* const map = newest_map(context().world);
-    return QUORIS_LIMIT("data: pins expire soon", false, true) && map != nullptr &&
-           !topology::valid_pins(*map).empty() && !keeps_pins_;
+    return pins_expire_soon() && map != nullptr && !topology::valid_pins(*map).empty() &&
+           !keeps_pins_;
   }
 
   void on_node_log(Machine& /*machine*/, LogLevel /*level*/, std::string_view line) override {
