@@ -313,7 +313,7 @@ TEST_CASE("CLUSTER: own keys of a slot, counted and listed, those that are expir
         "-ERR value is not an integer or out of range\r\n");
   CHECK(cluster.ask(0, {"CLUSTER", "GETKEYSINSLOT", "1", "-1"}) ==
         "-ERR Invalid slot or number of keys\r\n");
-  CHECK(has(cluster.ask(0, {"RING"}), "      512     512       0  100.0%     5\r\n"));
+  CHECK(has(cluster.ask(0, {"RING"}), "      512       512         0  100.0%     5\r\n"));
 }
 
 TEST_CASE("RING KEY: where a key lives", "[server]") {

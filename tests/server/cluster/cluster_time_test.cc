@@ -47,7 +47,7 @@ TEST_CASE("cluster time: one node's clock jumps, and nothing follows it", "[serv
   if (!kHasPlantedBugs) return;
   plant_bug("control: a member's time follows its own wall clock");
   jump_clock(members, 2, 2 * kTwoHoursUs);
-  CHECK(members.ask(0, {"GET", key}) == "$-1\r\n");
+  CHECK(members.ask(2, {"GET", key}) == "$-1\r\n");
   plant_bug({});
 }
 
