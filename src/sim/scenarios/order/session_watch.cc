@@ -1,6 +1,7 @@
 #include "sim/scenarios/order/session_watch.h"
 
 #include "cluster/member/member.h"
+#include "cluster/member/replication.h"
 #include "server/connection/connections.h"
 
 namespace quoris::sim {
@@ -29,8 +30,11 @@ void SessionWatch::on_turn(Machine& machine) {
   uint64_t failures = stats.errors;
   for (const auto& ends : stats.levels.reads) failures += ends.refused + ends.uncertain;
   for (const auto& ends : stats.levels.writes) failures += ends.refused + ends.uncertain;
+  // A node that is cut off closes connections instead of starting their work.
+  const member::Replication* const replication = machine.node()->runtime().replication();
   if (std::exchange(failures_[{machine.index(), machine.lives()}], failures) != failures ||
-      machine.node()->runtime().formation_gate().is_closed()) {
+      machine.node()->runtime().formation_gate().is_closed() ||
+      (replication != nullptr && replication->is_cut_off())) {
     failed_us_ = world_.now_us();
   }
 }
