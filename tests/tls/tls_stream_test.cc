@@ -137,7 +137,7 @@ TEST_CASE("TLS: bytes that were changed on the way end the connection", "[tls]")
   CHECK(server.read.empty());
   CHECK(server.is_closed);
   CHECK(client.is_closed);
-  CHECK(world.lines.has("TLS connection with client failed:"));
+  CHECK(world.lines.has("TLS connection with client:"));
 }
 
 // Moves what one side has said to the other.
