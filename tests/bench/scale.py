@@ -313,7 +313,7 @@ def parse_options():
                         help="of one measurement (%(default)s)")
     parser.add_argument("--stages", action="store_true",
                         help="also print the cost of a request by stage; needs perf")
-    parser.add_argument("--chart", metavar="FILE", help="write the chart, as in docs/scale.svg")
+    parser.add_argument("--chart", metavar="FILE", help="write the chart as SVG")
     add_beside_option(parser)
     options = parser.parse_args()
     charted = {SETUPS[name] for line in CHART_LINES.values() for name in line}
