@@ -82,6 +82,15 @@ def anchors_of(page):
     return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
+def broken_links(page):
+    """Yields the relative links whose file or heading does not exist."""
+    for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", read(page)):
+        path, _, anchor = link.partition("#")
+        target = os.path.join(os.path.dirname(page), path) if path else page
+        if not os.path.exists(target) or (anchor and anchor not in anchors_of(target)):
+            yield link
+
+
 class DocsTest(unittest.TestCase):
     @unittest.skipIf(harness.quoris_is_oracle(), "the pages are about Quoris")
     @unittest.skipUnless(os.path.exists(harness.ORACLE), "no redis-cli: run scripts/peers")
@@ -114,12 +123,8 @@ class DocsTest(unittest.TestCase):
         readmes = subprocess.run(["git", "ls-files", "*.md"], cwd=harness.ROOT, text=True,
                                  capture_output=True).stdout.split()
         for page in sorted({*PAGES, *(os.path.join(harness.ROOT, name) for name in readmes)}):
-            for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", read(page)):
-                path, _, anchor = link.partition("#")
-                target = os.path.join(os.path.dirname(page), path) if path else page
-                with self.subTest(page=os.path.relpath(page, harness.ROOT), link=link):
-                    self.assertTrue(os.path.exists(target))
-                    self.assertTrue(not anchor or anchor in anchors_of(target))
+            with self.subTest(page=os.path.relpath(page, harness.ROOT)):
+                self.assertEqual(list(broken_links(page)), [])
 
 
 if __name__ == "__main__":

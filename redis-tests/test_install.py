@@ -6,7 +6,6 @@ are looked at, and nothing is compiled.
 
 import glob
 import os
-import re
 import shutil
 import subprocess
 import tempfile
@@ -14,6 +13,7 @@ import unittest
 
 from cluster import JOIN_S, ClusterTest
 from harness import QUORIS, ROOT, Server, free_port, need_quoris, quoris_is_oracle
+from test_docs import broken_links
 
 RUN_DEADLINE_S = 120
 
@@ -81,11 +81,10 @@ class Installed(ClusterTest):
         self.assertIn("--port", offered.split())
 
     def test_the_manual_links_only_to_installed_files(self):
-        for page in glob.glob(self.path("share/doc/quoris/**/*.md"), recursive=True):
-            folder = os.path.dirname(page)
-            with open(page, encoding="utf-8") as file:
-                for target in re.findall(r"\]\((?!https?:)([^)#]*)", file.read()):
-                    self.assertTrue(os.path.exists(os.path.join(folder, target)), (page, target))
+        pages = glob.glob(self.path("share/doc/quoris/**/*.md"), recursive=True)
+        for name in ("README.md", "CHANGELOG.md", "docs/install.md"):
+            self.assertIn(self.path("share/doc/quoris", name), pages)
+        self.assertEqual([(page, link) for page in pages for link in broken_links(page)], [])
 
     def test_one_node_with_the_settings_of_the_example(self):
         with open(self.path("share/doc/quoris/examples/quoris.conf"), encoding="utf-8") as file:
