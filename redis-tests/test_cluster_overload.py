@@ -63,7 +63,7 @@ class Overload(SharedCluster):
         reruns = self.counter("reruns")
         self.assertRegex(self.begin_restless().read().raw, b"^-ERR .*keeps finding new keys")
         self.assertLessEqual(self.counter("reruns") - reruns, 14)  # they take 2.1 s or more
-        self.assertIn("still accessed new keys", self.sequencer.output())
+        self.assertIn("accessed further keys", self.sequencer.output())
         self.assertEqual(self.values(), [None, None])
 
     def test_any_node_kills_a_script_between_its_runs(self):

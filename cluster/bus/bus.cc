@@ -187,8 +187,8 @@ bool Bus::deliver(Peer& peer, Connection& connection, Words words) {
   }
   if (status.error().code != Errc::limit_exceeded && may_log("malformed " + peer.facts.identity)) {
     env_.log.write(LogLevel::warning,
-                   "Node {} ({}) sent a malformed message: {}. Reconnecting; if this repeats, "
-                   "check the network",
+                   "Node {} (id {}) sent a malformed message on the cluster bus: {}. Reconnecting; "
+                   "if this repeats, check the network",
                    raw(peer.number()), peer.facts.identity, status.error().message);
   }
   return false;

@@ -25,6 +25,13 @@ std::string describe(const NodeFacts& facts, NodeNumber number, const std::strin
                      address);
 }
 
+std::string_view why_no_answer(EndReason reason) {
+  if (reason == EndReason::unreachable) return "it is unreachable";
+  if (reason == EndReason::silent) return "the handshake timed out";
+  if (reason == EndReason::gone) return "it closed the connection";
+  return "it does not speak the cluster protocol";
+}
+
 // Of clocks that may read anything.
 int64_t difference(int64_t a, int64_t b) {
   return static_cast<int64_t>(static_cast<uint64_t>(a) - static_cast<uint64_t>(b));
@@ -346,7 +353,9 @@ void Bus::report_refusal(const Connection& connection) {
     const bool is_told = report.notice.reason == Refusal::not_ready || is_own_seed ||
                          (report.notice.reason == Refusal::removed && report.by_peer);
     const LogLevel level = is_told ? LogLevel::verbose : LogLevel::warning;
-    env_.log.write(level, "{} {} in the cluster handshake: {}: {}",
+    env_.log.write(level,
+                   "{} {} in the cluster handshake: {}: {}. The two nodes cannot connect; if this "
+                   "repeats, check their cluster settings, versions and clocks",
                    report.by_peer ? "Refused by" : "Refusing", who, name_of(report.notice.reason),
                    quote_for_display(report.notice.text));
   }
@@ -366,9 +375,9 @@ void Bus::log_end(const Connection& connection, EndReason reason) {
     const std::string& address = connection.peer_address();
     if (is_noted && may_log("seed " + address)) {
       env_.log.write(LogLevel::warning,
-                     "The seed {} does not answer as a node ({}). Check that it is running, and "
+                     "The seed {} does not answer as a node: {}. Check that it is running, and "
                      "that the seed names its cluster port, not its client port",
-                     address, name_of(reason));
+                     address, why_no_answer(reason));
     }
     env_.log.topic(LogTopic::network,
                    "cluster: cannot open the {} connection with {}, will retry: {} {}",

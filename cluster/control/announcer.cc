@@ -28,10 +28,11 @@ void Announcer::save_secret() {
   if (!self_.old_secret || std::ranges::none_of(links_.links(), has_taken_it)) return;
   self_.old_secret.reset();
   const Status kept = self_.save(context_.env.disk);
-  context_.log.write(kept ? LogLevel::notice : LogLevel::warning,
-                     "cluster: the new cluster-secret was accepted by another member, and {}",
-                     kept ? "is now saved in the data directory"
-                          : "could not be saved in the data directory: " + kept.error().message);
+  context_.log.write(
+      kept ? LogLevel::notice : LogLevel::warning,
+      "cluster: another member has accepted this node's new cluster-secret, which {}",
+      kept ? "is now saved in the data directory"
+           : "could not be saved in the data directory: " + kept.error().message);
 }
 
 void Announcer::announce_self() {

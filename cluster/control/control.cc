@@ -83,8 +83,8 @@ Status Control::load(const StartConfig& config) {
   if (self_.old_secret) {
     context_.log.write(
         LogLevel::notice,
-        "cluster: cluster-secret differs from the one in the data directory; the new "
-        "one is saved once another member has accepted it");
+        "cluster: the configured cluster-secret differs from the one in the data directory; using "
+        "the configured one, which will be saved once another member accepts it");
   }
   if (Status usable = check_secret(self_.file.secret); !usable) return usable;
   if (Status usable = check_secret(config.alternate_secret.value_or("")); !usable) return usable;
@@ -461,8 +461,8 @@ void Control::on_persisted(uint64_t sequence) {
 void Control::on_storage_failed(const Error& error) {
   QUORIS_ASSERT(phase_ != Phase::newcomer);
   context_.log.write(LogLevel::warning,
-                     "raft: {}; this node doesn't vote until its disk can be written again. Check "
-                     "the disk and its free space",
+                     "raft: cannot write the Raft state to disk: {}. This node doesn't vote until "
+                     "the disk is writable again. Check the disk and its free space",
                      error.message);
   storage_due_us_ = now_us() + kStorageRetryUs;
   raft_->note_disk(true);

@@ -27,16 +27,22 @@ std::string why_stale(const Member& member, const membership::Gossip& gossip,
   if (member.state != topology::MemberState::stale) return {};
   const membership::Member* seen = gossip.find(member.number);
   if (seen == nullptr) return {};
-  if ((seen->notes.flags & membership::Notes::kDiskFailing) != 0) return ": its disk is failing";
-  if ((seen->notes.flags & membership::Notes::kStuck) != 0) return ": a script blocks it";
-  if ((seen->notes.flags & membership::Notes::kLoading) != 0) return ": it is loading its data";
+  if ((seen->notes.flags & membership::Notes::kDiskFailing) != 0) {
+    return ": its disk is failing, so it cannot be a primary";
+  }
+  if ((seen->notes.flags & membership::Notes::kStuck) != 0) {
+    return ": a long-running script blocks it, so it cannot be a primary";
+  }
+  if ((seen->notes.flags & membership::Notes::kLoading) != 0) {
+    return ": it is loading its data, so it cannot be a primary yet";
+  }
   int64_t offset_us = seen->notes.clock_offset_us;
   if ((seen->notes.flags & membership::Notes::kClockKnown) == 0) {
     const auto clock = gossip.clock(member.number, time.moment());
     if (!clock) return {};
     offset_us = time.against_cluster_time(clock->offset_us);
   }
-  return fmt::format(": its clock is off by {} ms", offset_us / 1000);
+  return fmt::format(": its clock is off by {} ms, so it cannot be a primary", offset_us / 1000);
 }
 
 // A node that has just started may have no measurement of its own.
@@ -130,9 +136,10 @@ void log_gossip_event(const Context& context, const membership::Event& event) {
           name);
       break;
     case EventKind::accused:
-      context.log.write(LogLevel::notice,
-                        "gossip: another node suspected this node of being down; announcing that "
-                        "it is alive. If this repeats, check this node's load and network");
+      context.log.write(
+          LogLevel::notice,
+          "gossip: another node wrongly suspected this node of being down; this node is announcing "
+          "that it is alive. If this repeats, check this node's load and network");
       break;
     case EventKind::suspected:
       context.log.topic(LogTopic::gossip, "gossip: {} is suspected of being down by node {}", name,

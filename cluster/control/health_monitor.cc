@@ -201,10 +201,11 @@ void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
     if (QUORIS_PLANTED("health: a stalled link is not bypassed")) continue;
     bypassed_.insert(member);
     if (before.contains(member)) continue;
-    context_.log.write(LogLevel::warning,
-                       "cluster: the data link to {} is open but delivers nothing; relaying "
-                       "through another node. Check the network and its MTU",
-                       name_for_log(context_.map, member));
+    context_.log.write(
+        LogLevel::warning,
+        "cluster: the replication connection to {} is open, but no data gets through; relaying its "
+        "traffic through another node. Check the network and its MTU",
+        name_for_log(context_.map, member));
   }
   directory_.set_relays(std::move(relays));
 }
@@ -278,7 +279,9 @@ void HealthMonitor::on_probe(NodeNumber from, DataProbe message) {
   const bool is_timely =
       now - message.sent_us < kTimelyEchoRounds * context_.options.health.probe_us;
   if (is_timely && message.padding.size() >= kProbePaddingBytes && bypassed_.erase(from) > 0) {
-    context_.log.write(LogLevel::notice, "cluster: the data link to {} works again",
+    context_.log.write(LogLevel::notice,
+                       "cluster: the direct replication connection to {} works again; its traffic "
+                       "is no longer relayed",
                        name_for_log(context_.map, from));
   }
 }

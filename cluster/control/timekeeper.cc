@@ -51,10 +51,11 @@ bool Timekeeper::adjust(membership::Gossip& gossip, const raft::Raft& raft,
     gossip.sample_clocks(*since_us, now);
   }
   if (step_us != 0) {
-    context_.log.write(LogLevel::warning,
-                       "cluster: adjusted the cluster time by {} ms to match the majority of the "
-                       "nodes' clocks. TTLs follow this jump; check NTP",
-                       step_us / int64_t{kUsPerMs});
+    context_.log.write(
+        LogLevel::warning,
+        "cluster: adjusted the cluster time by {} ms to match the majority of the nodes' clocks. "
+        "Keys with a TTL may expire that much earlier or later; check NTP on all nodes",
+        step_us / int64_t{kUsPerMs});
   }
   log_clock(now, raft.leader() != raft::kNobody);
   return !now.cluster_us && time_.is_known();
@@ -67,8 +68,8 @@ void Timekeeper::log_clock(const membership::Moment& now, bool has_leader) {
     if (now.monotonic_us < *time_warning_due_us_ || !has_leader) return;
     time_warning_due_us_ = UINT64_MAX;
     context_.log.write(LogLevel::warning,
-                       "cluster: no majority of the members' clocks agrees within {} ms; this node "
-                       "serves no data until they do. Check NTP",
+                       "cluster: this node serves no data, because the nodes' clocks disagree: a "
+                       "majority must be within {} ms of each other. Check NTP on all nodes",
                        context_.options.clock_limit_us / int64_t{kUsPerMs});
     return;
   }
@@ -79,7 +80,8 @@ void Timekeeper::log_clock(const membership::Moment& now, bool has_leader) {
   if (std::exchange(is_wall_clock_off_, is_off) == is_off) return;
   if (is_off) {
     context_.log.write(LogLevel::warning,
-                       "cluster: this node's wall clock is {} ms off the cluster time; check NTP",
+                       "cluster: this node's wall clock is {} ms off the cluster time, on which "
+                       "the majority of the nodes agrees; check NTP on this machine",
                        off_us / int64_t{kUsPerMs});
   } else {
     context_.log.write(LogLevel::notice,

@@ -390,8 +390,8 @@ void Replication::note_disk(bool is_well) {
   has_disk_failed_ = true;
   has_events_ = true;
   parts_.log.write(LogLevel::warning,
-                   "writes to the disk are failing: transferring this node's partitions to healthy "
-                   "replicas. Check the disk and its free space");
+                   "writes to the disk are failing: making healthy replicas the primaries of this "
+                   "node's partitions. Check the disk and its free space");
 }
 
 void Replication::run() {

@@ -132,7 +132,9 @@ void Listener::take(FileDescriptor socket, const sockaddr* peer) {
                                                    SocketAddress::from(peer))
                               : UvStream::open_unix(context_.loop, std::move(socket));
   if (!opened) {
-    context_.log.write(LogLevel::warning, "Closing a new connection that cannot be set up: {}",
+    context_.log.write(LogLevel::warning,
+                       "Closing a new client connection, because its socket cannot be set up: {}. "
+                       "If this repeats, check free memory and `ulimit -n`",
                        opened.error().message);
     return;
   }

@@ -222,8 +222,8 @@ void ClusterEdge::leave_functions() {
   const Status is_removed = context_.disk.remove(functions_path());
   if (!is_removed)
     log_.write(LogLevel::warning,
-               "the functions are now stored in the cluster, but their old file could not be "
-               "removed; delete it by hand: {}",
+               "the Redis functions (FUNCTION LOAD) are now stored in the cluster, but their "
+               "obsolete local file could not be removed: {}. Delete it by hand",
                is_removed.error().message);
 }
 
@@ -262,7 +262,8 @@ void ClusterEdge::mark_departure() {
       member_->control().has_left() ? DepartureMarker::left : DepartureMarker::removed);
   if (written) return;
   log_.write(LogLevel::warning,
-             "cannot record in the data directory that this node has left the cluster: {}",
+             "cannot record in the data directory that this node has left the cluster: {}. Empty "
+             "the directory before you start this node again",
              written.error().message);
 }
 

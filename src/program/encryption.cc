@@ -78,7 +78,8 @@ Status Encryption::load() {
   if (status) status = context_.load(options_of(values));
   if (!status && !is_used) {
     log_.write(LogLevel::warning,
-               "the TLS settings are not usable: {}; continuing, because TLS is not enabled",
+               "the TLS settings are not usable: {}; continuing, because TLS is not enabled. "
+               "Correct them before you enable it",
                status.error().message);
     return ok();
   }
@@ -86,10 +87,11 @@ Status Encryption::load() {
   const std::string warning = context_.warning();
   if (!warning.empty()) log_.write(LogLevel::warning, "{}", warning);
   if ((values.tls_cluster || values.tls_replication) && !context_.allows_client_auth()) {
-    log_.write(LogLevel::warning,
-               "the certificate in {} lacks clientAuth in its extendedKeyUsage: servers that ask "
-               "for a client certificate, such as other nodes, will refuse it",
-               values.tls_client_cert_file.empty() ? "tls-cert-file" : "tls-client-cert-file");
+    log_.write(
+        LogLevel::warning,
+        "the certificate in {} lacks clientAuth in its extendedKeyUsage: servers that ask for a "
+        "client certificate, such as other nodes, will refuse it. Reissue it with clientAuth",
+        values.tls_client_cert_file.empty() ? "tls-cert-file" : "tls-client-cert-file");
   }
   return ok();
 }

@@ -265,7 +265,8 @@ void Server::write_pid_file() {
   const Status written = net::write_pid_file(values().pidfile);
   owns_pid_file_ = written.has_value();
   if (!written)
-    log().write(LogLevel::warning, "{}; continuing without a pid file", written.error().message);
+    log().write(LogLevel::warning, "{}; continuing without a pid file. Check the setting pidfile",
+                written.error().message);
 }
 
 // SIGHUP. Before the node serves, and when it has stopped, "READY=1" would be a lie.
@@ -285,7 +286,9 @@ void Server::reload() {
   }
   if (values().tls_cert_file.empty()) return;
   if (const Status loaded = encryption_->load(); !loaded) {
-    log().write(LogLevel::warning, "SIGHUP: {}; the old certificates stay in use",
+    log().write(LogLevel::warning,
+                "SIGHUP: cannot reload the TLS certificates: {}; the old certificates stay in use. "
+                "Correct the files and send SIGHUP again",
                 loaded.error().message);
   } else {
     log().write(LogLevel::notice, "SIGHUP: reloaded the TLS certificates and keys");
@@ -299,7 +302,9 @@ void Server::schedule_tls_reload() {
   tls_reload_timer_ = timers_->schedule(interval_s * kUsPerSecond, [this] {
     tls_reload_timer_ = TimerId{0};
     if (const Status loaded = encryption_->load(); !loaded) {
-      log().write(LogLevel::warning, "TLS reload failed: {}; the old certificates stay in use",
+      log().write(LogLevel::warning,
+                  "TLS reload failed: {}; the old certificates stay in use. Check the certificate "
+                  "and key files",
                   loaded.error().message);
     }
     schedule_tls_reload();
@@ -407,9 +412,9 @@ void Server::announce() {
   }
   if (values().supervised == server::Supervised::systemd &&
       process_.facts().notify_socket.empty()) {
-    log().write(
-        LogLevel::warning,
-        "supervised is systemd, but $NOTIFY_SOCKET is not set: systemd will not be notified");
+    log().write(LogLevel::warning,
+                "the setting `supervised` is systemd, but $NOTIFY_SOCKET is not set: systemd will "
+                "not be notified. Use Type=notify in the unit, or set `supervised no`");
   }
   if (!directory_) {
     log().write(LogLevel::notice,

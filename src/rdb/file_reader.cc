@@ -126,7 +126,7 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
     case key_metadata:
       if (is_of_valkey()) return Found::key;
       if (!skip_key_metadata(reader_)) return Found::damage;
-      key.value.lacks = "a module's notes on a key";
+      key.value.lacks = "a module's key metadata";
       return Found::note_on_key;
     case slot_info:
       for (int i = 0; i < 3; ++i) static_cast<void>(read_length(reader_));

@@ -55,8 +55,9 @@ std::string help_text() {
          "  --dry-run        says what would be restored, and writes nothing; --to is optional\n"
          "  --users          also restores the users of a backup from `quoris backup`\n"
          "  --settings       also restores its cluster-wide settings\n"
-         "  --partial        restores what there is, if the directories don't hold all keys\n"
-         "  --newest         rolls no partition back, even if transactions are then not whole\n";
+         "  --partial        restores the available keys, even if the directories lack some\n"
+         "  --newest         keeps the newest writes, even if that restores part of a "
+         "transaction\n";
 }
 
 Result<Options> parse_options(std::span<const std::string> arguments) {

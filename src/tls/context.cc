@@ -274,11 +274,11 @@ std::string TlsContext::warning() const {
   if (certificate == nullptr) return {};
   if (X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0) {
     return "the certificate in tls-cert-file has expired: clients that verify it will refuse to "
-           "connect";
+           "connect. Renew it";
   }
   if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) {
     return "the certificate in tls-cert-file is not valid yet: clients that verify it will refuse "
-           "to connect";
+           "to connect. Check its start date and this machine's clock";
   }
   return {};
 }

@@ -54,10 +54,11 @@ void judge_node(const resp::Value& info, Report& report) {
 void judge_plan(const resp::Value& plan, Report& report) {
   const auto number = [&plan](std::string_view name) { return field_of(plan, name).integer; };
   if (field_of(plan, "state").text != "settled") {
-    report.add(
-        Health::degraded,
-        fmt::format("not settled (replicas down: {}, partitions behind: {}, to move: {})",
-                    number("copies-down"), number("behind"), number("moving") + number("to-move")));
+    report.add(Health::degraded,
+               fmt::format("not settled (replicas down: {}, partitions behind: {}, to move: {}, "
+                           "primaries to transfer: {}; see CLUSTER PLAN)",
+                           number("copies-down"), number("behind"),
+                           number("moving") + number("to-move"), number("to-hand-over")));
   }
   report.details.push_back(
       fmt::format("partitions: {}, replication factor: {}, failures tolerated: {}",

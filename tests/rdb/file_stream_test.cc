@@ -124,7 +124,7 @@ TEST_CASE("file stream: what only Redis 8 has is named and read over", "[rdb]") 
   }
   CHECK(lines == std::vector<std::string>{
                      "#!lua name=a\n: ", "vectors: a value of the module type vectorset",
-                     "array: an array", "plain: a module's notes on a key"});
+                     "array: an array", "plain: a module's key metadata"});
 }
 
 TEST_CASE("file stream: a dump that ends too early is an error", "[rdb]") {

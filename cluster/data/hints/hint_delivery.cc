@@ -54,8 +54,9 @@ void HintDelivery::restore(Tombstones&& tombstones, bool is_doubtful) {
 void HintDelivery::discard_hints(DbIndex keyspace) {
   if (store_.find(keyspace) == nullptr || store_.db(keyspace).size() == 0) return;
   context_.log(
-      "Discarding this node's hints: its log does not show whether they were delivered. Writes at "
-      "ANY or ONE that were stored as hints may be lost");
+      "Discarding this node's hints (hinted handoff) at startup, because its data files do not "
+      "show which were already delivered. Writes at consistency level ANY or ONE that existed only "
+      "as hints may be lost; repeat them if you need them");
   const store::Mutation flush{.kind = store::MutationKind::flush,
                               .db = keyspace,
                               .version = store_.versions().next(context_.now_ms()),

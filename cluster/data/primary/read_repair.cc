@@ -225,10 +225,10 @@ void ReadRepair::step_down(const Check& check, const std::vector<uint64_t>& winn
     fewest = count;
     outvoted_by_ = node;
   }
-  context_.log(fmt::format(
-      "Partition {}: a read found that a value in this node's memory differs from that of most "
-      "replicas; transferring the partition to another node. Check this machine's RAM",
-      raw(index_)));
+  context_.log(
+      fmt::format("Partition {}: a read found that a value in this node's memory differs from that "
+                  "of most replicas; making another node the primary. Check this machine's RAM",
+                  raw(index_)));
 }
 
 }  // namespace quoris::data

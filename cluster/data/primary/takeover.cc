@@ -176,10 +176,13 @@ void Takeover::choose_the_rest(size_t lacking) {
     ++context_.stats().losses;
     const bool is_partial =
         choice.best == NodeNumber{0} && context_.replica_store().size(index_) > 0;
-    context_.log(fmt::format(
-        "Partition {}: acknowledged writes may be lost; continuing with {}", raw(index_),
-        is_partial ? "a partial replica, which may hold only some keys of a transaction"
-                   : "the most up-to-date remaining replica"));
+    context_.log(
+        fmt::format("Partition {}: acknowledged writes may be lost, because most of its replicas "
+                    "have lost data or were removed; continuing with {}. Check the application's "
+                    "data, and restore a backup if needed",
+                    raw(index_),
+                    is_partial ? "a partial replica, which may hold only some keys of a transaction"
+                               : "the most up-to-date remaining replica"));
   }
   if (choice.best != NodeNumber{0}) return take(choice);
   // No replica has ever had data, or all data is gone.

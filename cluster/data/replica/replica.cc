@@ -542,7 +542,8 @@ void Replica::fail(NodeNumber primary) {
 
 void Replica::repair(NodeNumber primary, Divergence divergence) {
   context_.log(
-      fmt::format("Partition {}: this node's replica differs from the primary's; starting a resync",
+      fmt::format("Partition {}: this node's replica differs from the primary's; starting a resync "
+                  "to repair it. If this repeats, check this machine's RAM and disk",
                   raw(index_)));
   divergence_ = divergence;
   fail(primary);

@@ -215,10 +215,10 @@ bool Batch::stop_reruns() {
   }
   const uint64_t excused_us = runs_ < kSlowRunsMax ? busy_runs_us_ : 0;
   if (searched_us() <= context_.timeouts().key_search_us() + excused_us) return false;
-  context_.log(
-      fmt::format("A script across partitions was aborted, because it still accessed new keys "
-                  "after {} runs; pass its keys in KEYS. It delayed other transactions for {} ms",
-                  runs_, searched_us() / kUsPerMs));
+  context_.log(fmt::format(
+      "Aborted a cross-slot script: each of its {} attempts accessed further keys that it had not "
+      "declared, which delayed other transactions for {} ms. Pass all of the script's keys in KEYS",
+      runs_, searched_us() / kUsPerMs));
   exceed_limit(TransactionFailure::unstable_keys);
   return true;
 }

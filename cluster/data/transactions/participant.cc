@@ -190,7 +190,8 @@ void Participant::apply() {
   const auto is_record = [&](const auto& one) { return replica_store.layout().is_records(one.db); };
   if (!mutations || std::ranges::any_of(*mutations, is_record)) {
     return report_loss(
-        "its part of a committed transaction is lost, because the prepare record is damaged");
+        "the writes of a committed transaction to this partition are lost, because their two-phase "
+        "commit record is corrupt. Check this machine's RAM and disk, and the application's data");
   }
   std::vector<store::Mutation> failed;
   for (store::Mutation mutation : *mutations) {
@@ -202,10 +203,10 @@ void Participant::apply() {
     }
   }
   if (!failed.empty() && !QUORIS_PLANTED("values: a mutation that fails is not reported")) {
-    report_loss(
-        fmt::format("writes of a committed transaction are lost, because they cannot be applied to "
-                    "this node's data, which may be corrupt: {}",
-                    format_keys(failed)));
+    report_loss(fmt::format(
+        "writes of a committed transaction are lost, because they cannot be applied to this node's "
+        "data, which may be corrupt. Check this machine's RAM, and the values of these keys: {}",
+        format_keys(failed)));
   }
   context_.transactions().on_applied(*mutations);
 }

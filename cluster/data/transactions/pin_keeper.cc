@@ -99,8 +99,9 @@ void PinKeeper::tick() {
     if (!refusal.empty() && refusal != asked.refusal) {
       QUORIS_REACHED("data: a pin is refused");
       context_.log(
-          fmt::format("Partition {} has large values that transactions use, but cannot be pinned "
-                      "to the sequencer's node: {}",
+          fmt::format("Partition {} has large values that cross-slot transactions use, but cannot "
+                      "be pinned (moved) to the node that runs those transactions: {}. Until that "
+                      "changes, they must fetch the values over the network",
                       raw(partition), refusal));
     }
     asked.refusal = std::move(refusal);
@@ -144,10 +145,10 @@ PinKeeper::Room PinKeeper::release(PartitionIndex partition, topology::Pins& pin
   if (room != Room::lacking) return room;
   if (kept == kept_until_us_.end()) {
     QUORIS_REACHED("data: a pin is kept for lack of memory");
-    context_.log(
-        fmt::format("Partition {} stays pinned: rebalancing would take a node too close to its "
-                    "maxmemory",
-                    raw(partition)));
+    context_.log(fmt::format(
+        "Partition {} stays pinned to the nodes that run cross-slot transactions, because moving "
+        "it back would take another node too close to its maxmemory. Raise maxmemory or add a node",
+        raw(partition)));
   }
   kept_until_us_[partition] = now_us + member::timing().pin_memory_report_us;
   return room;

@@ -276,7 +276,9 @@ void Replies::check_limit(Session& session) {
   if (!close) return;
   ++runtime_.stats().output_buffer_limit_disconnections;
   runtime_.log().write(
-      LogLevel::warning, "closing client id={} addr={}: {} bytes of unread replies exceed {}",
+      LogLevel::warning,
+      "closing client id={} addr={}: {} bytes of unread replies exceed {}. The client reads too "
+      "slowly, or requests too much data at once",
       raw(session.id()), session.stream().peer_address(), pending,
       stranger ? "the limit for unauthenticated clients" : "client-output-buffer-limit");
   session.close_now();

@@ -86,18 +86,18 @@ void Session::parse(size_t count) {
   runtime().stats().lasting.recent_input.note(reader_.memory(), runtime().now_us() / 1'000'000);
   if (status == resp::ReadStatus::over_limit) {
     ++runtime().stats().query_buffer_limit_disconnections;
-    runtime().log().write(
-        LogLevel::warning,
-        "closing client id={} addr={}: its query buffer exceeded the limit of {} bytes", raw(id_),
-        stream_->peer_address(), limits.buffer_max);
+    runtime().log().write(LogLevel::warning,
+                          "closing client id={} addr={}: its query buffer exceeded the limit of {} "
+                          "bytes. Send smaller requests, or raise client-query-buffer-limit",
+                          raw(id_), stream_->peer_address(), limits.buffer_max);
     close_now();
     return;
   }
   if (reader_.error().ends_with("speak TLS") &&
       may_log_greeting(runtime().env().clock.monotonic_ns())) {
     runtime().log().write(LogLevel::warning,
-                          "refusing client addr={}: it tried TLS on a port without TLS (logged at "
-                          "most once a minute)",
+                          "refusing client addr={}: it tried TLS on a port without TLS. Point it "
+                          "at tls-port, or turn its TLS off (logged at most once a minute)",
                           stream_->peer_address());
   }
   if (!reader_.commands().empty() || !reader_.error().empty()) {

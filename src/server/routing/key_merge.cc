@@ -33,8 +33,8 @@ void KeyMerge::begin() {
   keys_ = replication_.standalone_keys().size();
   if (keys_ == 0) return;
   runtime_.log().write(LogLevel::notice,
-                       "cluster: merging this node's {} standalone keys into the cluster; data "
-                       "commands get -LOADING until all members have finished",
+                       "cluster: merging this node's {} pre-existing local keys into the cluster's "
+                       "keyspace; data commands get -LOADING until all members have finished",
                        keys_);
 }
 
@@ -133,11 +133,11 @@ void KeyMerge::declare() {
                          topology::state_name(member.state));
   }
   if (names.empty() || !awaited_.may_log(names, now_ns)) return;
-  runtime_.log().write(
-      LogLevel::notice,
-      "cluster: data commands get -LOADING until these nodes have merged their standalone keys: "
-      "{}. If one won't come back, use CLUSTER REMOVE <node> FORCE",
-      names);
+  runtime_.log().write(LogLevel::notice,
+                       "cluster: data commands get -LOADING until these nodes have merged their "
+                       "pre-existing local keys into the cluster's keyspace: {}. If one is down "
+                       "for good, use CLUSTER REMOVE <node> FORCE",
+                       names);
 }
 
 void KeyMerge::log_progress() {
@@ -145,7 +145,9 @@ void KeyMerge::log_progress() {
   if (now_ns < logged_ns_ + kLogProgressNs) return;
   logged_ns_ = now_ns;
   const uint64_t left = replication_.standalone_keys().size();
-  runtime_.log().write(LogLevel::notice, "cluster: merged {} of {} standalone keys",
+  runtime_.log().write(LogLevel::notice,
+                       "cluster: merged {} of this node's {} pre-existing local keys into the "
+                       "cluster's keyspace so far",
                        keys_ - std::min(left, keys_), keys_);
 }
 
@@ -157,8 +159,8 @@ void KeyMerge::end() {
   if (!has_begun_) return;
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - began_ns_;
   runtime_.log().write(LogLevel::notice,
-                       "cluster: merged the standalone keys of all members ({:.3f} seconds); every "
-                       "node now serves all keys",
+                       "cluster: all members have merged their pre-existing local keys into the "
+                       "cluster's keyspace ({:.3f} seconds); every node now serves all keys",
                        static_cast<double>(took_ns) / static_cast<double>(kNsPerSecond));
 }
 

@@ -106,17 +106,19 @@ void Durability::fail_start(const Error& error) {
 }
 
 void Durability::report_torn_tail(const Recovery::Report& report) {
-  runtime_.log().write(LogLevel::warning,
-                       "the append-only log had a torn tail: truncated {} bytes of writes that "
-                       "were in progress when the machine stopped{}{}",
-                       report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
-                       report.kept_tail);
+  runtime_.log().write(
+      LogLevel::warning,
+      "the append-only log had a torn tail (an incomplete last write): truncated {} bytes that "
+      "were being written when the server or its machine stopped{}{}",
+      report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
+      report.kept_tail);
   if (!report.log.torn_has_good) return;
-  runtime_.log().write(LogLevel::warning,
-                       "the truncated tail in {} has valid writes after damaged ones, and none of "
-                       "them was loaded. Unless the machine crashed or lost power, the log was "
-                       "corrupted: check the disk",
-                       report.kept_tail);
+  runtime_.log().write(
+      LogLevel::warning,
+      "the bytes truncated from the append-only log (saved in {}) contain valid writes after "
+      "damaged ones, and none of them was loaded. A crash or power cut can cause this; if there "
+      "was none, the log was corrupted: check the disk",
+      report.kept_tail);
 }
 
 void Durability::end_loading() {
@@ -133,8 +135,8 @@ void Durability::end_loading() {
   if (report.log.unused_bytes > 0) {
     runtime_.log().write(
         LogLevel::notice,
-        "ignoring the last {} bytes of the append-only log: they belong to a snapshot that is "
-        "incomplete or damaged. Writes in those bytes are not loaded",
+        "ignoring the last {} bytes of the append-only log: they can only be replayed on top of a "
+        "snapshot that is incomplete or damaged, so the writes in them are not loaded",
         report.log.unused_bytes);
   }
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - load_began_ns_;
@@ -195,7 +197,8 @@ void Durability::note_awaited() {
     awaited_marked_ = awaited_least_;
   } else {
     runtime_.log().write(LogLevel::warning,
-                         "cannot record the fsync policy in the data directory: {}. Check the disk",
+                         "cannot record the current fsync policy in the data directory, where "
+                         "crash recovery reads it: {}. Check the disk",
                          marked.error().message);
   }
 }
@@ -205,10 +208,10 @@ void Durability::note_format() {
     return;
   const Status noted = directory_->raise_format(storage_.store().format());
   if (!noted)
-    runtime_.log().write(
-        LogLevel::warning,
-        "cannot record the new data format in the data directory: {}. Check the disk",
-        noted.error().message);
+    runtime_.log().write(LogLevel::warning,
+                         "cannot update the data directory's format version, which stops older "
+                         "releases from loading newer data: {}. Check the disk",
+                         noted.error().message);
 }
 
 persistence::Recovery::Progress Durability::load_progress() const {
@@ -268,9 +271,10 @@ Status Durability::end_log() {
   }
   if (Status begun = saving_.begin_anew(end); !begun) return begun;
   log_start_ = {.end = end, .segments = {}};
-  runtime_.log().write(LogLevel::notice,
-                       "the append-only log can't be written, and clients have deleted all keys: "
-                       "the log and snapshots are removed to free disk space");
+  runtime_.log().write(
+      LogLevel::notice,
+      "the append-only log can't be written, but the database is now empty and its files are no "
+      "longer needed: the log and snapshots are removed to free disk space");
   return ok();
 }
 
@@ -399,7 +403,7 @@ void Durability::look_after_waiting() {
   gives_up_ = true;
   runtime_.log().write(LogLevel::warning,
                        "recent writes are not on disk and may be lost, so their clients get an "
-                       "-UNCERTAIN error: {}. Check the disk and its free space",
+                       "-UNCERTAIN error. The cause: {}. Check the disk and its free space",
                        disk_problem());
   storage_.owner().release_replies();
 }
@@ -525,10 +529,10 @@ void Durability::mark_clean(Position end) {
   Status marked = ceiling_ ? ceiling_->settle(storage_.store().versions().last()) : ok();
   if (marked) marked = directory_->mark_clean(end);
   if (!marked)
-    runtime_.log().write(
-        LogLevel::warning,
-        "cannot record the clean shutdown, so the next start will recover as after a crash: {}",
-        marked.error().message);
+    runtime_.log().write(LogLevel::warning,
+                         "cannot record the clean shutdown, so the next start will recover as "
+                         "after a crash: {}. Check the disk",
+                         marked.error().message);
 }
 
 void Durability::tick() {

@@ -114,7 +114,9 @@ void Retention::trim(uint64_t bytes_to_free) {
         LogLevel::warning,
         "an earlier FLUSHALL or FLUSHDB can no longer be undone with `quoris restore`; removed the "
         "files needed to undo it, because {}",
-        bytes_to_free > 0 ? "the disk is almost full" : "they exceed restore-retention-size");
+        bytes_to_free > 0
+            ? "the disk is almost full. Free some disk space"
+            : "they exceed restore-retention-size. Raise it to keep such files longer");
   }
   removing_.insert(removal.snapshots.begin(), removal.snapshots.end());
   ++removals_;

@@ -71,7 +71,7 @@ TEST_CASE("control: two members that start with different clocks wait until they
   world.advance_ms(7'000);
   for (const size_t i : {0, 1}) {
     CHECK(world.control(i).lease_left_us() == 0);
-    CHECK(world.node(i).has_logged("no majority of the members' clocks agrees"));
+    CHECK(world.node(i).has_logged("because the nodes' clocks disagree"));
   }
   CHECK(world.node(world.leader()).has_logged("is STALE: its clock is off by "));
   world.node(1).clock().jump_wall_us(-kClockJumpUs);

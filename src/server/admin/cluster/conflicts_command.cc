@@ -94,7 +94,7 @@ void handle_conflicts_help(NodeContext& context) {
       "GET [<count>]",
       "    Lists this node's newest conflicts (10 by default): writes that lost to newer ones, or",
       "    that a resync discarded. Each has the key and both writes: the start of the value, its",
-      "    version, and the node and time (in milliseconds since 1970) that stamped it.",
+      "    version, and the node and time (in milliseconds since 1970) at which it was made.",
       "LEN",
       "    Returns the number of logged conflicts.",
       "RESET",

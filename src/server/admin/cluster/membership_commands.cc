@@ -184,7 +184,7 @@ void handle_cluster_remove(NodeContext& context) {
     if (!is_forced) return context.reply().error(removal_needs_force(member->name, *cost));
     node.runtime.log().write(
         LogLevel::warning,
-        "cluster: removing {} by force, as requested with CLUSTER REMOVE FORCE, although {}",
+        "cluster: removing {} by force, as requested with CLUSTER REMOVE FORCE. As a result, {}",
         member->name, *cost);
   }
   change_map(context, removal_steps(cluster->map(), number, is_forced),

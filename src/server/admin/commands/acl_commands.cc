@@ -204,7 +204,10 @@ void handle_acl_save(NodeContext& context) {
   for (const auto& [name, user] : node.exec.rights().users()) text += access::line_of(*user) + '\n';
   const Status written = node.runtime.edge().replace_file(path, text);
   if (written) return context.reply().ok();
-  node.runtime.log().write(LogLevel::warning, "ACL SAVE failed: {}", written.error().message);
+  node.runtime.log().write(LogLevel::warning,
+                           "ACL SAVE failed: {}. The users were not saved; check the permissions "
+                           "of aclfile and the disk",
+                           written.error().message);
   context.reply().error(errors::kAclNotSaved);
 }
 

@@ -24,10 +24,11 @@ void warn_of_low_maxmemory(Modules& node) {
   if (limit == 0) return;
   const uint64_t used = node.storage.counted_memory();
   if (used <= limit) return;
-  node.runtime.log().write(LogLevel::warning,
-                           "maxmemory is now {} bytes, but {} are in use: writes that need memory "
-                           "are refused until enough keys are deleted",
-                           limit, used);
+  node.runtime.log().write(
+      LogLevel::warning,
+      "maxmemory is now {} bytes, but {} are in use: depending on maxmemory-policy, keys are "
+      "evicted or writes that need memory are refused. Raise maxmemory or delete keys",
+      limit, used);
 }
 
 // A person who wonders later where the data went finds the reason in the log.
@@ -143,7 +144,10 @@ void handle_config_rewrite(NodeContext& context) {
     return;
   }
   const auto failed = [&](const Error& error) {
-    node.runtime.log().write(LogLevel::warning, "CONFIG REWRITE failed: {}", error.message);
+    node.runtime.log().write(LogLevel::warning,
+                             "CONFIG REWRITE failed: {}. The current settings were not saved; "
+                             "check the config file's permissions and the disk",
+                             error.message);
     context.reply().error("ERR Rewriting config file: " + error.message);
   };
   // A file that is gone is written anew, as Redis does.

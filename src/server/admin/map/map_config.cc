@@ -50,8 +50,9 @@ void MapConfig::apply(const std::string& name, const std::string& value) {
   if (!status) {
     failures_[name] = status.error().message;
     log.write(LogLevel::warning,
-              "CLUSTER CONFIG: cannot apply {} on this node, which keeps its old value: {}", name,
-              status.error().message);
+              "CLUSTER CONFIG: cannot apply {} on this node, which keeps its old value: {}. "
+              "Correct the cause, or set another value",
+              name, status.error().message);
   } else if (changed != nullptr) {
     log.write(changed->has(protects) ? LogLevel::warning : LogLevel::notice,
               "CLUSTER CONFIG: {} is now {}", name, shown_word(value));

@@ -84,11 +84,11 @@ void Functions::start() {
   const Result<std::string> file = runtime_.edge().read_file(path());
   if (runtime_.cluster() != nullptr) {
     if (!file) return;
-    return runtime_.log().write(LogLevel::warning,
-                                "the functions that this node had as a standalone server are not "
-                                "loaded into the cluster; to "
-                                "load them, pass the content of {} to FUNCTION RESTORE",
-                                path());
+    return runtime_.log().write(
+        LogLevel::warning,
+        "the Redis functions that this node had as a standalone server are not loaded into the "
+        "cluster; to load them, pass the content of {} to FUNCTION RESTORE",
+        path());
   }
   if (!file) {
     if (file.error().code == Errc::not_found) return;
@@ -103,8 +103,10 @@ void Functions::start() {
   // The next FUNCTION LOAD writes the file anew.
   const std::string kept = path() + ".damaged";
   const Status is_kept = runtime_.edge().replace_file(kept, *file);
-  runtime_.log().write(LogLevel::warning, "cannot load the saved functions: {} is damaged ({}){}",
-                       path(), error, is_kept ? "; a copy is kept as " + kept : "");
+  runtime_.log().write(
+      LogLevel::warning,
+      "cannot load the saved functions: {} is damaged ({}){}. Load them again with FUNCTION LOAD",
+      path(), error, is_kept ? "; a copy is kept as " + kept : "");
 }
 
 Status Functions::replace(script::LibrarySet next) {

@@ -330,10 +330,11 @@ void ScriptRun::tell_cluster(std::optional<uint64_t> overdue_ms) {
   const auto delay_ms = static_cast<uint64_t>(runtime_.values().busy_failover_delay_ms);
   if (!has_written_ || is_killed_ || delay_ms == 0 || overdue_ms.value_or(0) < delay_ms) return;
   if (!busy.fail_over()) return;
-  runtime_.log().write(LogLevel::warning,
-                       "a script that has written is still running: failing this node's partitions "
-                       "over to other nodes. SCRIPT KILL FORCE stops the script, and SHUTDOWN "
-                       "NOSAVE the process. Both discard the script's writes");
+  runtime_.log().write(
+      LogLevel::warning,
+      "a script that has modified data is still blocking this node after busy-failover-delay: "
+      "failing this node's partitions over to other nodes. SCRIPT KILL FORCE stops the script, and "
+      "SHUTDOWN NOSAVE stops the server. Both discard the script's writes");
 }
 
 }  // namespace quoris::server

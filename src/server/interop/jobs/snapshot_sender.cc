@@ -65,7 +65,9 @@ void SnapshotSender::retry(std::string_view error) {
 
 void SnapshotSender::fail(std::string_view error) {
   runtime().log().write(LogLevel::warning,
-                        "cannot send a snapshot to a client (SYNC, backup or export): {}", error);
+                        "cannot send a snapshot to a client (SYNC, backup or export): {}. The "
+                        "client must start again",
+                        error);
   if (!has_begun_) return stop(fmt::format("-{}\r\n", error));
   file_.fail(error);
   flush();

@@ -41,7 +41,7 @@ std::string command_name(std::string_view word) {
     return (lower(c) >= 'a' && lower(c) <= 'z') || (c >= '0' && c <= '9') || c == '_' || c == '.';
   };
   const bool is_name = word.size() <= kNameMax && std::ranges::all_of(word, is_plain);
-  return is_name ? to_upper(word) : "with a strange name";
+  return is_name ? to_upper(word) : "with an invalid name";
 }
 
 }  // namespace

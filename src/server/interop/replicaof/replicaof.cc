@@ -155,7 +155,7 @@ void Replicaof::begin(bool may_resume) {
                       .on_refused =
                           [this](const Parcel& parcel) {
                             const size_t code = parcel.error.find(' ');
-                            leave_out(fmt::format("what is refused with {}",
+                            leave_out(fmt::format("a command that failed with {}",
                                                   parcel.error.substr(0, code)),
                                       parcel.first_words());
                           }});
@@ -167,9 +167,10 @@ void Replicaof::begin(bool may_resume) {
   is_resuming_ = sequencer_ && may_resume;
   if (is_resuming_) add_probe(LinkMarker());
   if (source_->generation != source_->origin) {
-    return runtime_.log().write(
-        LogLevel::notice, "this node is taking over the REPLICAOF link to {} from another node",
-        address);
+    return runtime_.log().write(LogLevel::notice,
+                                "this node now replicates from {} (REPLICAOF) on behalf of the "
+                                "cluster, taking over from the node that did so before",
+                                address);
   }
   runtime_.log().write(LogLevel::notice,
                        "now replicating from {} (REPLICAOF): its data replaces all existing data",
@@ -241,7 +242,9 @@ void Replicaof::on_ended(const std::string& why) {
   pause_ns_ = std::clamp(pause_ns_ * 2, kPauseNs, kPauseMaxNs);
   retry_ns_ = now_ns + pause_ns_;
   if (std::exchange(problem_, why) != why) {
-    runtime_.log().write(LogLevel::warning, "the REPLICAOF link to {} is down, reconnecting: {}",
+    runtime_.log().write(LogLevel::warning,
+                         "the REPLICAOF link to {} is down, reconnecting: {}. If this persists, "
+                         "check that server and the network",
                          format_host_port(source_->address), why);
   }
 }
@@ -370,8 +373,8 @@ void Replicaof::leave_out(const std::string& kind, std::string_view name) {
   if (!left_out_.add(kind, name)) return;
   constexpr size_t kNameShown = 80;
   runtime_.log().write(LogLevel::warning,
-                       "REPLICAOF skipped data that Quoris cannot apply, so it is missing here; "
-                       "copy it another way if you need it. NOT TAKEN from {}: {}{}",
+                       "REPLICAOF skipped data from {} that Quoris cannot apply, so it is missing "
+                       "here; copy it another way if you need it. NOT TAKEN: {}{}",
                        format_host_port(source_->address), kind,
                        name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
 }
