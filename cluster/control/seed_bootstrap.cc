@@ -203,7 +203,7 @@ bool SeedBootstrap::promise(const std::string& identity) {
   log_once(LogLevel::warning,
            "cannot bootstrap a new cluster, because this node cannot save its vote in the data "
            "directory: " +
-               saved.error().message);
+               saved.error().message + ". Check the disk and its free space");
   return false;
 }
 

@@ -125,7 +125,10 @@ bool Server::has_service_manager() const {
 
 void Server::tell_service_manager(std::string_view news) {
   const Status told = net::tell_service_manager(process_.facts().notify_socket, news);
-  if (!told) log().write(LogLevel::warning, "{}", told.error().message);
+  if (!told) {
+    log().write(LogLevel::warning, "{}. Check NOTIFY_SOCKET and the systemd unit",
+                told.error().message);
+  }
 }
 
 void Server::set_busy(bool is_busy) {

@@ -209,8 +209,8 @@ void Durability::note_format() {
   const Status noted = directory_->raise_format(storage_.store().format());
   if (!noted)
     runtime_.log().write(LogLevel::warning,
-                         "cannot update the data directory's format version, which stops older "
-                         "releases from loading newer data: {}. Check the disk",
+                         "cannot mark the data directory as holding a newer data format: {}. Check "
+                         "the disk and its free space",
                          noted.error().message);
 }
 
