@@ -75,7 +75,7 @@ class Moves(ClusterTest):
         supposed = self.plan(second, "LEAVE", "n4")
         self.assertGreater(supposed["copies-to-make"], 300)
         self.assertGreaterEqual(supposed["seconds-left"], 1)
-        self.assertRegex(supposed["nodes"]["n4"], r"^\d+ -> 0 replicas$")
+        self.assertRegex(supposed["nodes"]["n4"], r"^\d+ -> 0 copies$")
         self.assertEqual(self.plan(second)["to-move"], 0)
         self.assertEqual(second.ask("CONFIG", "SET", "moves-per-second", "50"), "OK")
         self.assertEqual(first.ask("CLUSTER", "LEAVE", "n4"), "OK")

@@ -95,10 +95,10 @@ TEST_CASE("CLUSTER PLAN: a node that joins, takes another one's place, or is giv
   const auto plan = [&](std::initializer_list<std::string_view> words) {
     return members.ask(1, words);
   };
-  CHECK(has(plan({"CLUSTER", "PLAN", "JOIN", "n4"}), "n4\r\n$15\r\n0 -> 6 replicas"));
+  CHECK(has(plan({"CLUSTER", "PLAN", "JOIN", "n4"}), "n4\r\n$13\r\n0 -> 6 copies"));
   CHECK(has(plan({"CLUSTER", "PLAN", "JOIN", "n4", "JOIN", "n5", "WEIGHT", "n5", "3"}),
-            "n5\r\n$15\r\n0 -> 8 replicas"));
-  CHECK(has(plan({"CLUSTER", "PLAN", "REMOVE", "n3"}), "n3\r\n$15\r\n8 -> 0 replicas"));
+            "n5\r\n$13\r\n0 -> 8 copies"));
+  CHECK(has(plan({"CLUSTER", "PLAN", "REMOVE", "n3"}), "n3\r\n$13\r\n8 -> 0 copies"));
   // How many failures are borne afterwards.
   const auto tolerated = [&](std::initializer_list<std::string_view> words) {
     const std::string reply = plan(words);
@@ -120,8 +120,8 @@ TEST_CASE("CLUSTER PLAN: a node that joins, takes another one's place, or is giv
   members.kill(2);
   members.run(5'000);
   const std::string replaced = plan({"CLUSTER", "PLAN", "JOIN", "n3"});
-  CHECK(has(replaced, "n3#3\r\n$15\r\n8 -> 0 replicas"));
-  CHECK(has(replaced, "n3\r\n$15\r\n0 -> 8 replicas"));
+  CHECK(has(replaced, "n3#3\r\n$13\r\n8 -> 0 copies"));
+  CHECK(has(replaced, "n3\r\n$13\r\n0 -> 8 copies"));
   CHECK_FALSE(has(members.ask(1, {"NODES"}), "n3#"));
 }
 

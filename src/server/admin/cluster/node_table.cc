@@ -63,7 +63,7 @@ void write_changes(resp::ReplyWriter& reply, const ClusterMap& map, const topolo
   for (size_t i = 0; i < counts.size(); ++i) {
     const auto [now, planned] = counts[i];
     if (now == planned) continue;
-    fields.text(map.members[i].name, fmt::format("{} -> {} replicas", now, planned));
+    fields.text(map.members[i].name, fmt::format("{} -> {} copies", now, planned));
   }
 }
 
