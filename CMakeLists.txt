@@ -11,12 +11,26 @@ option(QUORIS_TESTS "Build the unit tests" ON)
 option(QUORIS_PLANTED_BUGS "Compile the planted bugs in, also without the unit tests" OFF)
 option(QUORIS_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 set(QUORIS_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
+option(QUORIS_GROUPS "Compile groups of modules together; needs a unity build" OFF)
 option(QUORIS_UBSAN_TRAP "Report undefined behaviour by a stack trace, without a description" OFF)
 # With sanitizers -Og compiles in about half the time of -O1, and the code runs more slowly.
 set(QUORIS_OG_MODULES "" CACHE STRING "Modules that take longer to compile than to test: built -Og")
 set(QUORIS_PROFILE "" CACHE STRING "Step of profile-guided optimisation: generate or use")
 
 include(QuorisTargets)
+
+# Groups only shorten the build. Names in anonymous namespaces must not clash within a group.
+quoris_group(core MODULES base resp store persistence topology fault bus contract)
+quoris_group(commands MODULES rdb command types script access)
+quoris_group(replication MODULES data member)
+# These files have the commands of `admin` that applications send at a high rate.
+set(hot_commands connection function pubsub quoris script transaction)
+list(TRANSFORM hot_commands REPLACE "(.+)" "src/server/admin/commands/\\1_commands.cc")
+quoris_group(requests MODULES stats runtime storage connection exec routing interop node
+                      SOURCES ${hot_commands})
+quoris_group(operations COLD MODULES admin)
+quoris_group(consensus COLD MODULES raft membership control)
+quoris_group(utilities COLD MODULES settings restore importing tools http)
 
 # The rooms. DEPS is the architecture: an edge that is not written here does not exist.
 quoris_library(base DIR src/base DEPS)
@@ -73,34 +87,35 @@ quoris_library(net DIR src/net DEPS base)
 quoris_library(tls DIR src/tls DEPS base)
 
 # All modules of the server, for tests and fuzz targets.
-add_library(quoris_server ALIAS quoris_node)
+add_library(quoris_server ALIAS ${node_library})
 
-target_link_libraries(quoris_base PUBLIC PkgConfig::xxhash fmt::fmt)
-target_link_libraries(quoris_types PRIVATE PkgConfig::simdjson PkgConfig::re2)
+target_link_libraries(${base_library} PUBLIC PkgConfig::xxhash fmt::fmt)
+target_link_libraries(${types_library} PRIVATE PkgConfig::simdjson PkgConfig::re2)
 # The store declares the lookup of record types, and src/types/all.cc defines it. This edge is for
 # the linker only, which may need several passes over the cycle.
-target_link_libraries(quoris_store INTERFACE $<LINK_ONLY:quoris_types>)
-set_target_properties(quoris_store PROPERTIES LINK_INTERFACE_MULTIPLICITY 4)
-target_link_libraries(quoris_bus PRIVATE PkgConfig::libcrypto)
-target_link_libraries(quoris_access PRIVATE PkgConfig::libcrypto)
-target_link_libraries(quoris_importing PRIVATE PkgConfig::zlib)
-target_link_libraries(quoris_tools PRIVATE PkgConfig::zstd)
-target_link_libraries(quoris_tls PRIVATE PkgConfig::libssl PkgConfig::libcrypto)
-target_link_libraries(quoris_script PRIVATE PkgConfig::libcrypto quoris_lua)
-target_link_libraries(quoris_http PRIVATE Boost::headers PkgConfig::libcrypto)
+target_link_libraries(${store_library} INTERFACE $<LINK_ONLY:${types_library}>)
+set_target_properties(${store_library} PROPERTIES LINK_INTERFACE_MULTIPLICITY 4)
+target_link_libraries(${bus_library} PRIVATE PkgConfig::libcrypto)
+target_link_libraries(${access_library} PRIVATE PkgConfig::libcrypto)
+target_link_libraries(${importing_library} PRIVATE PkgConfig::zlib)
+target_link_libraries(${tools_library} PRIVATE PkgConfig::zstd)
+target_link_libraries(${tls_library} PRIVATE PkgConfig::libssl PkgConfig::libcrypto)
+target_link_libraries(${script_library} PRIVATE PkgConfig::libcrypto quoris_lua)
+target_link_libraries(${http_library} PRIVATE Boost::headers PkgConfig::libcrypto)
 # Boost.Beast's headers are slow to compile, so no other file shares a translation unit with them.
 set_source_files_properties(src/http/request_parser.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set_target_properties(quoris_sim PROPERTIES UNITY_BUILD_BATCH_SIZE 24)
+set_target_properties(${sim_library} PROPERTIES UNITY_BUILD_BATCH_SIZE 48)
 # In a large unity file g++ reaches its limit of growth by inlining early, and then even moves a
 # std::string by a call. Every request of a cluster passes through these modules.
 foreach(module data routing connection)
-  target_compile_options(quoris_${module} PRIVATE
+  target_compile_options(${${module}_library} PRIVATE
                          $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
 endforeach()
 quoris_page(http src/http/page)
-target_link_libraries(quoris_settings PUBLIC cxxopts::cxxopts)
-target_compile_definitions(quoris_settings PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")
-target_link_libraries(quoris_net PUBLIC PkgConfig::libuv spdlog::spdlog PRIVATE quoris_allocator)
+target_link_libraries(${settings_library} PUBLIC cxxopts::cxxopts)
+target_compile_definitions(${settings_library} PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")
+target_link_libraries(${net_library} PUBLIC PkgConfig::libuv spdlog::spdlog
+                                     PRIVATE quoris_allocator)
 
 add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster_edge.cc
                       src/program/encryption.cc src/program/http_edge.cc src/program/ports.cc

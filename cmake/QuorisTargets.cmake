@@ -30,6 +30,17 @@ find_path(DYGRAPHS_DIR dygraph.min.js PATHS /usr/share/javascript/dygraphs REQUI
 # Header files without a target of their own.
 find_path(NLOHMANN_HEADERS nlohmann/json.hpp REQUIRED)
 
+# A compiler takes up to 3 GiB for a group of modules, and half as much for one module.
+cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+if(memory_mib LESS 7000)
+  set(QUORIS_GROUPS OFF)
+endif()
+if(QUORIS_GROUPS)
+  math(EXPR compilers "${memory_mib} / 3072")
+  set_property(GLOBAL PROPERTY JOB_POOLS compilers=${compilers})
+  set(CMAKE_JOB_POOL_COMPILE compilers)
+endif()
+
 add_library(quoris_options INTERFACE)
 target_include_directories(quoris_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/src)
 target_compile_options(quoris_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
@@ -39,6 +50,8 @@ target_compile_options(quoris_options INTERFACE -fmacro-prefix-map=${CMAKE_SOURC
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_UNITY_BUILD)
   # g++ collects its garbage only above 768 MiB, instead of 128.
   target_compile_options(quoris_options INTERFACE --param=ggc-min-heapsize=786432)
+  # Otherwise it inlines the recursive destructor of each std::map and std::set eight levels deep.
+  target_compile_options(quoris_options INTERFACE --param=max-inline-recursive-depth-auto=0)
 endif()
 if(QUORIS_SANITIZE)
   # g++ 12 takes members of std::regex (by way of cxxopts) for uninitialized under a sanitizer.
@@ -84,8 +97,43 @@ if(NOT QUORIS_SANITIZE)
   target_compile_definitions(quoris_allocator INTERFACE QUORIS_JEMALLOC=1)
 endif()
 
-# quoris_library(<room> DIR <folder> [COLD] DEPS <rooms>...): a static library of each .cc below
-# DIR, but for those of rooms that lie within it and were declared before.
+function(quoris_add_library library is_cold first_module)
+  add_library(${library} STATIC)
+  target_link_libraries(${library} PRIVATE quoris_options)
+  set_property(GLOBAL APPEND PROPERTY QUORIS_LIBRARIES ${library})
+  if(is_cold)
+    # At -O1 g++ 12 takes members of std::optional for uninitialized.
+    target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O1 -Wno-maybe-uninitialized>)
+  else()
+    set_property(GLOBAL APPEND PROPERTY QUORIS_HOT_OBJECTS $<TARGET_OBJECTS:${library}>)
+  endif()
+  if(first_module IN_LIST QUORIS_OG_MODULES)
+    target_compile_options(${library} PRIVATE -Og)
+  endif()
+endfunction()
+
+# quoris_group(<name> [COLD] MODULES <modules>... [SOURCES <files>...]): with QUORIS_GROUPS, these
+# modules are one library and one translation unit, so that their common headers and templates are
+# compiled once. SOURCES are taken from other modules. The first module decides about -Og.
+function(quoris_group name)
+  cmake_parse_arguments(ARG "COLD" "" "MODULES;SOURCES" ${ARGN})
+  if(NOT QUORIS_GROUPS)
+    return()
+  endif()
+  list(GET ARG_MODULES 0 first_module)
+  quoris_add_library(quoris_${name} ${ARG_COLD} ${first_module})
+  foreach(module ${ARG_MODULES})
+    set(${module}_library quoris_${name} PARENT_SCOPE)
+  endforeach()
+  foreach(source ${ARG_SOURCES})
+    target_sources(quoris_${name} PRIVATE ${source})
+    set_property(GLOBAL APPEND PROPERTY QUORIS_TAKEN_SOURCES ${CMAKE_SOURCE_DIR}/${source})
+  endforeach()
+endfunction()
+
+# quoris_library(<room> DIR <folder> [COLD] DEPS <rooms>...): the target quoris_<room>, of each .cc
+# below DIR, but for those of rooms that lie within it and were declared before. The variable
+# <room>_library names the library that compiles them, which may be that of a group.
 # COLD: requests spend little time in it, so it is built with -O1, which takes a third less time.
 # Headers are included by their path from the repository's root or from src.
 function(quoris_library room)
@@ -99,20 +147,21 @@ function(quoris_library room)
   if(NOT sources)
     message(FATAL_ERROR "room ${room} has no sources in ${ARG_DIR}")
   endif()
-  add_library(quoris_${room} STATIC ${sources})
-  target_link_libraries(quoris_${room} PRIVATE quoris_options)
-  if(ARG_COLD)
-    # At -O1 g++ 12 takes members of std::optional for uninitialized.
-    target_compile_options(quoris_${room} PRIVATE
-                           $<$<CONFIG:Release>:-O1 -Wno-maybe-uninitialized>)
+  get_property(taken GLOBAL PROPERTY QUORIS_TAKEN_SOURCES)
+  list(REMOVE_ITEM sources ${taken})
+  if(DEFINED ${room}_library)
+    set(library ${${room}_library})
+    add_library(quoris_${room} ALIAS ${library})
   else()
-    set_property(GLOBAL APPEND PROPERTY QUORIS_HOT_OBJECTS $<TARGET_OBJECTS:quoris_${room}>)
+    set(library quoris_${room})
+    set(${room}_library ${library} PARENT_SCOPE)
+    quoris_add_library(${library} ${ARG_COLD} ${room})
   endif()
-  if(room IN_LIST QUORIS_OG_MODULES)
-    target_compile_options(quoris_${room} PRIVATE -Og)
-  endif()
+  target_sources(${library} PRIVATE ${sources})
   foreach(dep ${ARG_DEPS})
-    target_link_libraries(quoris_${room} PUBLIC quoris_${dep})
+    if(NOT ${dep}_library STREQUAL library)
+      target_link_libraries(${library} PUBLIC ${${dep}_library})
+    endif()
   endforeach()
 endfunction()
 
@@ -122,10 +171,31 @@ function(quoris_link_hot_modules_first target)
   target_sources(${target} PRIVATE ${objects})
 endfunction()
 
+# quoris_objects_of(<variable> <targets>...): the objects of our libraries among these targets, and
+# of all that they depend on.
+function(quoris_objects_of variable)
+  get_property(libraries GLOBAL PROPERTY QUORIS_LIBRARIES)
+  set(pending ${ARGN})
+  set(objects "")
+  while(pending)
+    list(POP_FRONT pending library)
+    string(REGEX REPLACE "^quoris_" "" module ${library})
+    if(DEFINED ${module}_library)
+      set(library ${${module}_library})
+    endif()
+    if(library IN_LIST libraries AND NOT $<TARGET_OBJECTS:${library}> IN_LIST objects)
+      list(PREPEND objects $<TARGET_OBJECTS:${library}>)
+      get_target_property(dependencies ${library} LINK_LIBRARIES)
+      list(APPEND pending ${dependencies})
+    endif()
+  endwhile()
+  set(${variable} ${objects} PARENT_SCOPE)
+endfunction()
+
 # quoris_page(<room> <folder>): the page in the folder becomes a string of the room's program.
 function(quoris_page room folder)
   join_page(${CMAKE_SOURCE_DIR}/${folder} ${DYGRAPHS_DIR} QUORIS_PAGE)
   set(source ${CMAKE_BINARY_DIR}/generated/${room}_page.cc)
   configure_file(${CMAKE_SOURCE_DIR}/${folder}/page.cc.in ${source} @ONLY)
-  target_sources(quoris_${room} PRIVATE ${source})
+  target_sources(${${room}_library} PRIVATE ${source})
 endfunction()

@@ -14,15 +14,17 @@ if(QUORIS_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # The same checks as calls instead of inline code, which leaves much less to compile.
   target_compile_options(quoris_test_options INTERFACE
                          --param=asan-instrumentation-with-call-threshold=0)
+  # Those calls are direct if the runtime is linked statically.
+  target_link_options(quoris_test_options INTERFACE -static-libasan)
 endif()
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 24)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 48)
 
 add_library(quoris_optimised_std OBJECT optimised_std.cc)
 target_link_libraries(quoris_optimised_std PRIVATE quoris_options)
 target_compile_options(quoris_optimised_std PRIVATE -O1)
 
 # quoris_test(<room> [DIR <folder>] LIBS <targets>...): the folder is named as the room by default.
-# Tests are not optimised: compiling them is most of the time that they take. Two dozen sources are
+# Tests are not optimised: compiling them is most of the time that they take. Up to 48 sources are
 # compiled at once: helpers of one name stand in namespaces that are named after their files.
 function(quoris_test room)
   cmake_parse_arguments(ARG "" "DIR" "LIBS" ${ARGN})
@@ -33,7 +35,9 @@ function(quoris_test room)
   if(NOT sources)
     return()
   endif()
-  add_executable(${room}_tests $<TARGET_OBJECTS:quoris_optimised_std> ${sources})
+  # The linker keeps the first definition of an inline function, so optimised objects come first.
+  quoris_objects_of(optimised ${ARG_LIBS})
+  add_executable(${room}_tests $<TARGET_OBJECTS:quoris_optimised_std> ${optimised} ${sources})
   target_link_libraries(${room}_tests PRIVATE ${ARG_LIBS} quoris_options quoris_test_options
                                               Catch2::Catch2WithMain)
   target_compile_options(${room}_tests PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/optimised_std.h)
@@ -56,9 +60,9 @@ quoris_test(data DIR cluster/data LIBS quoris_data)
 target_sources(data_tests PRIVATE ${CMAKE_SOURCE_DIR}/src/sim/check/linearizability.cc
                                   ${CMAKE_SOURCE_DIR}/src/sim/history.cc)
 quoris_test(membership DIR cluster/membership LIBS quoris_membership quoris_sim_env)
-quoris_test(server LIBS quoris_server quoris_sim_env)
+quoris_test(server LIBS quoris_node quoris_sim_env)
 target_sources(server_tests PRIVATE cluster/control/control_world.cc)
-quoris_test(http LIBS quoris_http quoris_server quoris_sim_env)
+quoris_test(http LIBS quoris_http quoris_node quoris_sim_env)
 quoris_test(restore LIBS quoris_restore quoris_sim_env)
 quoris_test(importing LIBS quoris_importing quoris_sim_env)
 quoris_test(tools LIBS quoris_tools)

@@ -1,6 +1,5 @@
 #include "cluster/data/transactions/grant.h"
 
-#include <ranges>
 #include <utility>
 
 #include "base/fault_point.h"
