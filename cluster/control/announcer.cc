@@ -32,7 +32,9 @@ void Announcer::save_secret() {
       kept ? LogLevel::notice : LogLevel::warning,
       "cluster: another member has accepted this node's new cluster-secret, which {}",
       kept ? "is now saved in the data directory"
-           : "could not be saved in the data directory: " + kept.error().message);
+           : "must stay in its configuration, because it could not be saved in the data "
+             "directory: " +
+                 kept.error().message);
 }
 
 void Announcer::announce_self() {

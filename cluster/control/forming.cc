@@ -50,8 +50,9 @@ void Forming::add_merge(std::vector<topology::MapChange>& changes) {
   std::vector<std::string_view> names;
   for (const NodeNumber node : step.awaited) names.push_back(context_.map.find(node)->name);
   const std::string line = fmt::format(
-      "cluster: replication is not enabled yet, so each node serves only its own keys until all "
-      "members are upgraded to this version; waiting for {}",
+      "cluster: the upgrade from a build without replication is not finished: until all members "
+      "are upgraded and running, each node serves only the keys that it stores itself, with no "
+      "replicas (see docs/upgrade.md). Still waiting for {}",
       join_strings(names, ", "));
   if (awaited_.may_log(line, context_.env.clock.monotonic_ns())) {
     context_.log.write(LogLevel::notice, "{}", line);

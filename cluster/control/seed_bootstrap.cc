@@ -102,8 +102,9 @@ std::string SeedBootstrap::find_list_problem(const std::vector<std::string>& add
         join_strings(silent, ", "));
   }
   if (addresses.size() >= kSeedsMin) return {};
-  return "the only seed has no cluster. List at least two nodes as seeds on all nodes, or start "
-         "one node without seed";
+  return "the seed list names only one node, which is not in a cluster yet, and a single seed "
+         "cannot create one. List at least two nodes as seeds on all nodes, or start the first "
+         "node with no seed setting";
 }
 
 std::string SeedBootstrap::find_objection(const std::string& address,
@@ -123,16 +124,16 @@ std::string SeedBootstrap::find_objection(const std::string& address,
   }
   if (!answer->caller.empty()) {
     return fmt::format(
-        "{} belongs to an existing cluster, which has a member at {}. To join that cluster, add "
-        "one of its running members to the seeds. To create a new one, stop the old nodes or set "
-        "another cluster-name",
+        "{} belongs to an existing cluster, which still expects one of its members at the seed "
+        "address {}. To join that cluster, add one of its running members to the seeds. To create "
+        "a new one, stop the old nodes or set another cluster-name",
         quote_for_display(answer->caller), address);
   }
   if (answer->promised_to.empty() || answer->promised_to == seeds_.at(first).identity) return {};
   return fmt::format(
-      "the seed {} has agreed to a bootstrap by a node that has since lost its data directory or "
-      "been replaced. If that cluster exists, add one of its members to the seeds. Otherwise "
-      "restart all seeds with empty data directories",
+      "the seed {} agreed to let another node create the cluster, but that node has since lost its "
+      "data directory or been replaced. If the cluster was created, add one of its members to the "
+      "seeds. Otherwise restart all seeds with empty data directories",
       address);
 }
 

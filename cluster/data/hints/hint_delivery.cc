@@ -56,7 +56,8 @@ void HintDelivery::discard_hints(DbIndex keyspace) {
   context_.log(
       "Discarding this node's hints (hinted handoff) at startup, because its data files do not "
       "show which were already delivered. Writes at consistency level ANY or ONE that existed only "
-      "as hints may be lost; repeat them if you need them");
+      "as hints may be lost. Verify the writes that were made at those levels during an outage, "
+      "and repeat the missing ones");
   const store::Mutation flush{.kind = store::MutationKind::flush,
                               .db = keyspace,
                               .version = store_.versions().next(context_.now_ms()),

@@ -167,10 +167,11 @@ void Leadership::on_contents(NodeNumber from, const ScrubHashes& held) {
   };
   if (!is_majority(entry_.replicas, agrees)) return;
   outvoted_by_ = from;
-  context_.log(fmt::format(
-      "Partition {}: anti-entropy found that a value in this node's memory differs from that of "
-      "most replicas; making node {} the primary. Check this machine's RAM",
-      raw(index_), raw(from)));
+  context_.log(
+      fmt::format("Partition {}: anti-entropy found that a value in this node's memory differs "
+                  "from that of most replicas; making node {} the primary. The majority's value is "
+                  "kept, and this node's copy will be repaired; check this machine's RAM",
+                  raw(index_), raw(from)));
   // Pause requests at once: a write would replicate the damaged value.
   hand_over(from);
 }

@@ -227,7 +227,8 @@ void ReadRepair::step_down(const Check& check, const std::vector<uint64_t>& winn
   }
   context_.log(
       fmt::format("Partition {}: a read found that a value in this node's memory differs from that "
-                  "of most replicas; making another node the primary. Check this machine's RAM",
+                  "of most replicas; making another node the primary. The majority's value is "
+                  "kept, and this node's copy will be repaired; check this machine's RAM",
                   raw(index_)));
 }
 

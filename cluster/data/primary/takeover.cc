@@ -178,8 +178,9 @@ void Takeover::choose_the_rest(size_t lacking) {
         choice.best == NodeNumber{0} && context_.replica_store().size(index_) > 0;
     context_.log(
         fmt::format("Partition {}: acknowledged writes may be lost, because most of its replicas "
-                    "have lost data or were removed; continuing with {}. Check the application's "
-                    "data, and restore a backup if needed",
+                    "have lost data or were removed; continuing with {}. Keys of this partition "
+                    "may be missing or outdated (EXPLAIN <key> shows a key's partition): write "
+                    "them again, or restore them from a backup (docs/backup.md)",
                     raw(index_),
                     is_partial ? "a partial replica, which may hold only some keys of a transaction"
                                : "the most up-to-date remaining replica"));

@@ -191,7 +191,9 @@ void Participant::apply() {
   if (!mutations || std::ranges::any_of(*mutations, is_record)) {
     return report_loss(
         "the writes of a committed transaction to this partition are lost, because their two-phase "
-        "commit record is corrupt. Check this machine's RAM and disk, and the application's data");
+        "commit record is corrupt. The transaction may be half applied, and its keys are unknown: "
+        "verify the latest cross-slot writes, and repeat what is missing. Check this machine's RAM "
+        "and disk");
   }
   std::vector<store::Mutation> failed;
   for (store::Mutation mutation : *mutations) {
@@ -203,10 +205,11 @@ void Participant::apply() {
     }
   }
   if (!failed.empty() && !QUORIS_PLANTED("values: a mutation that fails is not reported")) {
-    report_loss(fmt::format(
-        "writes of a committed transaction are lost, because they cannot be applied to this node's "
-        "data, which may be corrupt. Check this machine's RAM, and the values of these keys: {}",
-        format_keys(failed)));
+    report_loss(
+        fmt::format("writes of a committed transaction are lost, because they cannot be applied to "
+                    "this node's data, which may be corrupt. Check this machine's RAM, and write "
+                    "these keys again or restore them from a backup: {}",
+                    format_keys(failed)));
   }
   context_.transactions().on_applied(*mutations);
 }
@@ -217,9 +220,10 @@ void Participant::on(const Call& call, ApplyStep& /*step*/) {
   if (!is_prepared_ || !record.is_prepared || record.prepared != call.batch) {
     if (record.applied < call.batch) {
       report_loss(
-          "the writes of a committed transaction to this partition are lost, because a majority "
-          "of its replicas lost recent data, as in a power cut. Other partitions may have applied "
-          "the transaction; check the application's data");
+          "the writes of a committed transaction to this partition are lost, because a majority of "
+          "its replicas lost recent data, as in a power cut. The transaction may be half applied, "
+          "and its keys are unknown: verify the cross-slot writes made just before the failure, "
+          "and repeat what is missing");
     }
     return confirm(call);
   }

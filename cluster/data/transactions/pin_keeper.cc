@@ -98,11 +98,11 @@ void PinKeeper::tick() {
     std::string refusal = try_to_pin(partition, asked.bytes, pins);
     if (!refusal.empty() && refusal != asked.refusal) {
       QUORIS_REACHED("data: a pin is refused");
-      context_.log(
-          fmt::format("Partition {} has large values that cross-slot transactions use, but cannot "
-                      "be pinned (moved) to the node that runs those transactions: {}. Until that "
-                      "changes, they must fetch the values over the network",
-                      raw(partition), refusal));
+      context_.log(fmt::format(
+          "Partition {} has large values that cross-slot transactions use, but cannot be pinned "
+          "(moved) to the node that runs those transactions: {}. Until that changes, they fetch "
+          "the values over the network, which is slower and is bounded by transaction-size-limit",
+          raw(partition), refusal));
     }
     asked.refusal = std::move(refusal);
   }
@@ -256,10 +256,10 @@ std::string PinKeeper::try_to_pin(PartitionIndex partition, uint64_t bytes, topo
   const Room room = pins.contains(partition) ? Room::enough : make_room(pins);
   if (room != Room::enough) return room == Room::lacking ? "too many partitions are pinned" : "";
   QUORIS_REACHED("data: a partition is pinned");
-  context_.log(
-      fmt::format("Partition {} has large values that cross-slot transactions use: moving it to "
-                  "the nodes that run those transactions, to avoid copying the values each time",
-                  raw(partition)));
+  context_.log(fmt::format(
+      "Partition {} has large values that cross-slot transactions use: moving it to the nodes that "
+      "run those transactions, to avoid copying the values each time. No action is needed",
+      raw(partition)));
   pins[partition] = std::move(*replicas);
   used_us_[partition] = context_.now_us();
   memory_known_us_ = context_.now_us() + member::timing().pin_memory_report_us;

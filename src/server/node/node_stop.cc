@@ -29,19 +29,20 @@ void Node::begin_stop(const Shutdown& how) {
   if (!runtime_.knows_copies()) return leave(how.now);
   const bool disk_fails = durability.log_fails();
   if (disk_fails && !how.force && how.save.value_or(true)) {
-    runtime_.log().write(LogLevel::warning,
-                         "shutdown cancelled: the disk is not writable, so the final snapshot "
-                         "can't be saved. SHUTDOWN NOSAVE stops the server without one");
+    runtime_.log().write(
+        LogLevel::warning,
+        "shutdown cancelled: the disk is not writable, so the final snapshot can't be saved. Fix "
+        "the disk and try again, or use SHUTDOWN NOSAVE, which loses any data that is not on disk");
     return go_on();
   }
   if (disk_fails || !how.save.value_or(!runtime_.values().save.empty())) return leave(how.now);
   auto saved = [this, how](const Error* error) {
     if (!abort_stop_ && (error == nullptr || how.force)) return leave(how.now);
-    runtime_.log().write(LogLevel::warning, "{}",
-                         abort_stop_
-                             ? "shutdown aborted by SHUTDOWN ABORT: the server keeps running"
-                             : "shutdown cancelled: the final snapshot failed. SHUTDOWN "
-                               "NOSAVE stops the server without one");
+    runtime_.log().write(
+        LogLevel::warning, "{}",
+        abort_stop_ ? "shutdown aborted by SHUTDOWN ABORT: the server keeps running"
+                    : "shutdown cancelled: the final snapshot failed. Fix the disk and try again, "
+                      "or use SHUTDOWN NOSAVE, which loses any data that is not on disk");
     go_on();
   };
   if (durability.saving().is_running()) {

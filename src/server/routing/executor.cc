@@ -467,8 +467,9 @@ void Executor::take_writes(RemoteRequestReader& request, PartitionIndex partitio
   if (runtime_.replication()->standalone_keys().take(partition, request.word())) return;
   reply = "no writes";
   runtime_.log().write(LogLevel::warning,
-                       "cluster: another node has sent malformed writes for partition {}; they "
-                       "were rejected. Check that all nodes run the same release",
+                       "cluster: another node has sent malformed writes for partition {} while "
+                       "merging its local keys into the cluster. They were rejected; that node "
+                       "keeps the keys and will retry. Check that all nodes run the same release",
                        raw(partition));
 }
 

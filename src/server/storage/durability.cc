@@ -95,7 +95,7 @@ void Durability::load_slice() {
 
 // What needs room comes after all was read.
 void Durability::fail_start(const Error& error) {
-  runtime_.log().write(LogLevel::warning, "{}: {}",
+  runtime_.log().write(LogLevel::warning, "{}: {}. See docs/troubleshooting.md",
                        error.code == Errc::no_space
                            ? "cannot start: the data is intact, but the disk is too full"
                            : "cannot start: the data cannot be read, and no file was changed",
@@ -109,15 +109,17 @@ void Durability::report_torn_tail(const Recovery::Report& report) {
   runtime_.log().write(
       LogLevel::warning,
       "the append-only log had a torn tail (an incomplete last write): truncated {} bytes that "
-      "were being written when the server or its machine stopped{}{}",
+      "were being written when the server or its machine stopped{}{}. The writes in them are not "
+      "loaded, but all earlier ones are; no repair is needed",
       report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
       report.kept_tail);
   if (!report.log.torn_has_good) return;
   runtime_.log().write(
       LogLevel::warning,
       "the bytes truncated from the append-only log (saved in {}) contain valid writes after "
-      "damaged ones, and none of them was loaded. A crash or power cut can cause this; if there "
-      "was none, the log was corrupted: check the disk",
+      "damaged ones, and this node has started without them. They cannot be loaded, but you can "
+      "list them and repeat them by hand: see \"What a start cuts\" in docs/durability.md. If "
+      "there was no crash or power cut, check the disk",
       report.kept_tail);
 }
 
@@ -126,18 +128,20 @@ void Durability::end_loading() {
   recovery_.reset();
   const Recovery::Report& report = *report_;
   for (const std::string& dropped : report.dropped) {
-    runtime_.log().write(
-        LogLevel::warning,
-        "skipping a damaged snapshot: {}. The data was loaded from older files; check the disk",
-        dropped);
+    runtime_.log().write(LogLevel::warning,
+                         "skipping a damaged snapshot: {}. No data is lost by this: all that it "
+                         "held was rebuilt from the append-only log and any older snapshot. Check "
+                         "the disk, and run BGSAVE to write a new snapshot",
+                         dropped);
   }
   if (report.log.torn_bytes > 0) report_torn_tail(report);
   if (report.log.unused_bytes > 0) {
-    runtime_.log().write(
-        LogLevel::notice,
-        "ignoring the last {} bytes of the append-only log: they can only be replayed on top of a "
-        "snapshot that is incomplete or damaged, so the writes in them are not loaded",
-        report.log.unused_bytes);
+    runtime_.log().write(LogLevel::notice,
+                         "ignoring the last {} bytes of the append-only log: they belong to a "
+                         "snapshot that was never finished. This node has loaded the data as last "
+                         "saved; later writes, made while appendonly was off or still being turned "
+                         "on, are not loaded and cannot be recovered from its files",
+                         report.log.unused_bytes);
   }
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - load_began_ns_;
   runtime_.log().write(LogLevel::notice, "DB loaded from disk: {:.3f} seconds, {} keys",
@@ -198,7 +202,8 @@ void Durability::note_awaited() {
   } else {
     runtime_.log().write(LogLevel::warning,
                          "cannot record the current fsync policy in the data directory, where "
-                         "crash recovery reads it: {}. Check the disk",
+                         "crash recovery reads it: {}. The node keeps retrying; if it crashes "
+                         "first, it may not notice that it has lost recent writes. Check the disk",
                          marked.error().message);
   }
 }
@@ -209,8 +214,9 @@ void Durability::note_format() {
   const Status noted = directory_->raise_format(storage_.store().format());
   if (!noted)
     runtime_.log().write(LogLevel::warning,
-                         "cannot mark the data directory as holding a newer data format: {}. Check "
-                         "the disk and its free space",
+                         "cannot mark the data directory as holding a newer data format: {}. The "
+                         "node will retry; the mark only keeps older releases from opening data "
+                         "that they cannot read. Check the disk and its free space",
                          noted.error().message);
 }
 
@@ -283,9 +289,11 @@ void Durability::end_closing() {
   // On a disk that is full of data that was flushed it would never become idle.
   if (!log_->is_idle() && (!log_->is_stuck() || !is_empty())) return;
   if (const Status ended = end_log(); !ended) {
-    runtime_.log().write(LogLevel::warning,
-                         "cannot close the append-only log cleanly: {}. Check the disk",
-                         ended.error().message);
+    runtime_.log().write(
+        LogLevel::warning,
+        "cannot close the append-only log after appendonly was turned off: {}. The data in memory "
+        "is not affected, and the node keeps retrying. Check the disk",
+        ended.error().message);
     return;  // until the next tick
   }
   log_.reset();

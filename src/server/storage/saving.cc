@@ -345,7 +345,9 @@ void Saving::conclude(const Error* error) {
   } else {
     retry_at_ns_ = runtime_.env().clock.monotonic_ns() + kRetryAfterNs;
     runtime_.log().write(LogLevel::warning,
-                         "the snapshot failed: {}. Check the disk and its free space",
+                         "the snapshot failed: {}. The data in memory and earlier snapshots are "
+                         "not affected, but stop-writes-on-bgsave-error may block writes until a "
+                         "snapshot succeeds. Check the disk and its free space",
                          error->message);
   }
   for (const Waiter& waiter : std::exchange(waiters_, {})) {

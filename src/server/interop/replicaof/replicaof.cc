@@ -329,7 +329,12 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
     runtime_.log().write(
         LogLevel::notice, "full sync: received {} from {}{}; now streaming its changes",
         counted(keys_, "key"), address,
-        left_out_.empty() ? "" : fmt::format(", NOT TAKEN: {}", left_out_.counts()));
+        left_out_.empty()
+            ? ""
+            : fmt::format(
+                  ", but skipped data that Quoris cannot store, which is missing here (NOT TAKEN, "
+                  "with a count for each kind: {}; the warnings above give examples)",
+                  left_out_.counts()));
     applier_->note_offset(place.offset);
     feed_->select_database(snapshot->stream_database());
     feed_->set_major_version(snapshot->major_version());
