@@ -9,6 +9,19 @@
 
 namespace quoris::persistence {
 
+namespace {
+
+// The buffer never holds more than one file.
+size_t buffer_bytes(const LogFiles& files) {
+  uint64_t largest = 0;
+  for (const LogFile& file : files.chain) {
+    largest = std::max(largest, distance(file.head.begin, file.end));
+  }
+  return std::min<uint64_t>(LogCursor::kReadAhead, largest);
+}
+
+}  // namespace
+
 void LogCursor::seek(LogPosition position) {
   at_ = position;
   open_file(files_.index_of(position));
@@ -39,7 +52,7 @@ bool LogCursor::fill() {
     }
     file_ = std::move(file).value();
   }
-  if (buffer_ == nullptr) buffer_.reset(new char[kReadAhead]);
+  if (buffer_ == nullptr) buffer_.reset(new char[buffer_bytes(files_)]);
   const std::string_view left = ahead();
   std::memmove(buffer_.get(), left.data(), left.size());
   buffer_begin_ = at_;

@@ -33,7 +33,7 @@ class LogCursor {
     failed,  // the disk could not be read
   };
 
-  // `files` outlives this.
+  // `files` outlives this, and doesn't change meanwhile.
   LogCursor(Disk& disk, const LogFiles& files) : disk_(disk), files_(files) {}
 
   // REQUIRES: the log has files and doesn't begin after `position`.

@@ -32,7 +32,7 @@ std::string_view SnapshotReader::ahead() const {
 Status SnapshotReader::fill() {
   const uint64_t buffered = buffer_begin_ + buffer_size_;
   if (buffered == size_ || buffered - offset_ >= kFrameMax) return ok();
-  if (buffer_ == nullptr) buffer_.reset(new char[kReadAhead]);
+  if (buffer_ == nullptr) buffer_.reset(new char[std::min<uint64_t>(kReadAhead, size_)]);
   const std::string_view left = ahead();
   std::memmove(buffer_.get(), left.data(), left.size());
   buffer_begin_ = offset_;
