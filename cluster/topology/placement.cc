@@ -22,6 +22,7 @@ Placement::Placement(const ClusterMap& map, size_t limit)
 
 std::vector<NodeNumber> Placement::numbers(size_t partition) const {
   std::vector<NodeNumber> numbers;
+  numbers.reserve(holders_[partition].size());
   for (const size_t node : holders_[partition]) numbers.push_back(nodes_[node].number);
   return numbers;
 }
@@ -73,7 +74,9 @@ void Placement::take_table() {
   holders_.resize(map_.partitions.size());
   fates_.resize(map_.partitions.size(), Fate::kept);
   for (size_t partition = 0; partition < holders_.size(); ++partition) {
-    for (const NodeNumber number : map_.partitions[partition].settled()) {
+    const std::vector<NodeNumber>& settled = map_.partitions[partition].settled();
+    holders_[partition].reserve(settled.size() + 1);
+    for (const NodeNumber number : settled) {
       const size_t node = index_of(number);
       if (node != kNone) add(partition, node);
     }
