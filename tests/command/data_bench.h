@@ -73,7 +73,7 @@ class Bench : Breather {
 
   static void dispatch(DataContext& context) {
     const Command* command = data_command_table().find(context.argument(0));
-    REQUIRE(command != nullptr);
+    if (command == nullptr) FAIL("unknown command " << context.argument(0));
     if (command->is_container()) {
       REQUIRE(context.count() > 1);
       command = data_command_table().find_subcommand(*command, context.argument(1));
@@ -84,7 +84,7 @@ class Bench : Breather {
     if (arity > 0 ? count != arity : count < -arity) {
       return context.reply().error(errors::wrong_arity(command->full_name));
     }
-    REQUIRE(command->spec->handler != nullptr);
+    if (command->spec->handler == nullptr) FAIL("no handler for " << command->full_name);
     command->spec->handler(context);
   }
 
@@ -94,11 +94,14 @@ class Bench : Breather {
     std::string bytes;
     for (const std::string_view piece : pieces) bytes += piece;
     std::string text;
-    for (size_t i = 0; i < bytes.size(); ++i) {
-      const bool line_end = bytes.compare(i, 2, "\r\n") == 0;
-      text += line_end ? ' ' : bytes[i];
-      if (line_end) ++i;
+    text.reserve(bytes.size());
+    size_t from = 0;
+    for (size_t end = bytes.find("\r\n"); end != std::string::npos;
+         end = bytes.find("\r\n", from)) {
+      text.append(bytes, from, end - from) += ' ';
+      from = end + 2;
     }
+    text.append(bytes, from);
     if (!text.empty()) text.pop_back();
     return text;
   }

@@ -26,10 +26,11 @@ using testing::Draw;
 using testing::Words;
 using testing::write_generators;
 
-// Keeps what is emitted.
+// Keeps what is emitted once it is switched on.
 class Recorder final : public store::MutationSink {
  public:
   void emit(const Mutation& mutation) override {
+    if (!is_on) return;
     bytes_.emplace_back(mutation.key);
     bytes_.emplace_back(mutation.value);
     Mutation kept = mutation;
@@ -43,11 +44,7 @@ class Recorder final : public store::MutationSink {
     mutations.push_back(kept);
   }
 
-  void clear() {
-    mutations.clear();
-    bytes_.clear();
-  }
-
+  bool is_on = false;
   std::vector<Mutation> mutations;
 
  private:
@@ -70,7 +67,8 @@ class Scene {
   }
 
   void begin_walk(size_t piece_bytes) {
-    log_.clear();
+    log_.is_on = true;
+    snapshot_.is_on = true;
     walk_.emplace(bench.store, piece_bytes);
   }
 
@@ -233,14 +231,19 @@ constexpr size_t kPieceBytes = 64;
 
 // A large value of every type, a string and a few small ones.
 void fill(Scene& scene) {
-  for (size_t i = 0; i < kElements; ++i) {
-    const std::string n = std::to_string(i);
-    scene.bench.run({"HSET", "hash", "field" + n, n});
-    scene.bench.run({"SADD", "set", "member" + n});
-    scene.bench.run({"ZADD", "zset", n, "member" + n});
-    scene.bench.run({"RPUSH", "list", "item" + n});
-    scene.bench.run({"XADD", "stream", n + "-1", "field" + std::to_string(i / 7), "value" + n});
-  }
+  static const std::vector<Words> requests = [] {
+    std::vector<Words> all;
+    for (size_t i = 0; i < kElements; ++i) {
+      const std::string n = std::to_string(i);
+      all.push_back({"HSET", "hash", "field" + n, n});
+      all.push_back({"SADD", "set", "member" + n});
+      all.push_back({"ZADD", "zset", n, "member" + n});
+      all.push_back({"RPUSH", "list", "item" + n});
+      all.push_back({"XADD", "stream", n + "-1", "field" + std::to_string(i / 7), "value" + n});
+    }
+    return all;
+  }();
+  for (const Words& request : requests) scene.bench.run(request);
   scene.bench("XGROUP CREATE stream g 0");
   scene.bench("XGROUP CREATE stream idle $");
   scene.bench("XREADGROUP GROUP g ann COUNT 20 STREAMS stream >");

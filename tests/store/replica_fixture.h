@@ -12,6 +12,7 @@
 #include "store/collections/hash/hash_value.h"
 #include "store/collections/packed.h"
 #include "store/write/writer.h"
+#include "tests/store/elements_hash.h"
 #include "tests/store/test_rng.h"
 
 namespace quoris::store::testing {
@@ -54,6 +55,22 @@ inline std::map<std::string, std::vector<std::string>> contents_of(Keyspace& key
   return contents;
 }
 
+// Hashes all that contents_of() returns, in a fraction of its time.
+inline uint64_t contents_hash(Keyspace& keyspace) {
+  uint64_t sum = 0;
+  keyspace.for_each([&sum](Entry& entry) {
+    uint64_t hash = std::hash<std::string_view>{}(entry.key());
+    for (const uint64_t part :
+         {elements_hash(entry), raw(entry.version()), static_cast<uint64_t>(entry.encoding()),
+          static_cast<uint64_t>(entry.expire_at_ms())}) {
+      hash = chained(hash, part);
+    }
+    sum += hash;
+    return true;
+  });
+  return sum;
+}
+
 class Replicated : MutationSink {
  public:
   static constexpr int64_t kNowMs = 1'800'000'000'000;
@@ -70,7 +87,9 @@ class Replicated : MutationSink {
   Entry* find(std::string_view name) { return db().find(key(name)); }
 
   void check_equal() {
-    REQUIRE(contents_of(db()) == contents_of(replica.db(kDb)));
+    if (contents_hash(db()) != contents_hash(replica.db(kDb))) {
+      REQUIRE(contents_of(db()) == contents_of(replica.db(kDb)));
+    }
     REQUIRE(memory_by_parts(db()) == db().memory());
     REQUIRE(memory_by_parts(replica.db(kDb)) == replica.db(kDb).memory());
   }

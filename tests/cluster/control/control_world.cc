@@ -158,14 +158,19 @@ bool ControlWorld::is_settled() {
   const size_t leading = leader();
   if (leading == nodes_.size()) return false;
   const Control& first = control(leading);
-  return std::ranges::all_of(nodes_, [&first](const auto& node) {
+  const auto has_joined = [&first](const auto& node) {
     if (!node->is_up()) return true;
     const Control& control = node->control();
     const topology::Member* self = first.map().find(control.number());
     return control.is_member() && control.leader() == first.number() &&
-           control.map() == first.map() && self != nullptr &&
+           control.map().version == first.map().version && self != nullptr &&
            self->state == topology::MemberState::up && self->boot == control.boot();
-  });
+  };
+  const auto has_same_map = [&first](const auto& node) {
+    return !node->is_up() || &node->control() == &first || node->control().map() == first.map();
+  };
+  // Comparing whole maps is slow, so it comes last.
+  return std::ranges::all_of(nodes_, has_joined) && std::ranges::all_of(nodes_, has_same_map);
 }
 
 void ControlWorld::cut(size_t a, size_t b) {

@@ -108,8 +108,12 @@ class SharedWorld {
   }
 
   [[nodiscard]] bool is_at_rest(size_t members) {
-    return world.is_settled() && map().members.size() == members && !is_moving() &&
-           topology::without_primary(map()).empty() && topology::make_plan(map()).is_settled();
+    if (world.leader() == world.size() || map().version == busy_version_) return false;
+    if (map().members.size() != members || !world.is_settled()) return false;
+    const bool is_done = !is_moving() && topology::without_primary(map()).empty() &&
+                         topology::make_plan(map()).is_settled();
+    if (!is_done) busy_version_ = map().version;
+    return is_done;
   }
 
   [[nodiscard]] bool is_moving() {
@@ -162,6 +166,7 @@ class SharedWorld {
 
  private:
   std::vector<std::unique_ptr<StandIn>> stand_ins_;
+  LogIndex busy_version_{0};  // of the last map that left work to do; planning it again is slow
 };
 
 }  // namespace quoris::control::testing

@@ -56,6 +56,13 @@ struct DataWorld::Machine : store::BatchListener, Journal, Network, Executor {
     store::Outbox outbox;
     store::KeyspaceStats stats;
     std::unique_ptr<Replicator> replicator;
+
+    // The position and the values with which each replica was last compared with the others.
+    struct Compared {
+      uint64_t synced = 0;
+      uint64_t count = 0;
+      std::string values;
+    } compared[kPartitions];
   };
 
   Machine(DataWorld& of, size_t position)

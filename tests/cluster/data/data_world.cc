@@ -11,6 +11,23 @@
 
 namespace quoris::data::testing {
 
+namespace {
+
+// Returns all keys that clients use in a partition. They are read after every turn.
+const std::vector<std::string>& key_names(uint16_t partition) {
+  static const auto names = [] {
+    std::vector<std::vector<std::string>> all(kPartitions);
+    for (uint16_t i = 0; i < kPartitions; ++i) {
+      for (size_t k = 0; k < kKeys; ++k) all[i].push_back(key_name(i, k));
+      for (size_t k = 0; k < kKeys; ++k) all[i].push_back(hinted_key_name(i, k));
+    }
+    return all;
+  }();
+  return names[partition];
+}
+
+}  // namespace
+
 // --- the world ----------------------------------------------------------------------------------
 
 DataWorld::DataWorld(const WorldOptions& options) : options_(options), rng_(options.seed) {
@@ -42,14 +59,16 @@ DataWorld::DataWorld(const WorldOptions& options) : options_(options), rng_(opti
 DataWorld::~DataWorld() = default;
 
 void DataWorld::at(uint64_t delay_us, std::function<void()> event) {
-  events_.push({.at_us = now_us_ + delay_us, .order = ++order_, .run = std::move(event)});
+  ++order_;
+  events_.emplace(now_us_ + delay_us, std::move(event));
 }
 
 void DataWorld::run_until(uint64_t time_us) {
-  while (!events_.empty() && events_.top().at_us <= time_us && complaint_.empty()) {
-    now_us_ = std::max(now_us_, events_.top().at_us);
-    const std::function<void()> event = events_.top().run;
-    events_.pop();
+  while (!events_.empty() && events_.begin()->first <= time_us && complaint_.empty()) {
+    const auto next = events_.begin();
+    now_us_ = std::max(now_us_, next->first);
+    const std::function<void()> event = std::move(next->second);
+    events_.erase(next);
     event();
   }
   now_us_ = std::max(now_us_, time_us);
@@ -575,15 +594,30 @@ void DataWorld::start_anti_entropy(size_t node) {
   for (uint16_t i = 0; i < kPartitions; ++i) {
     const ReplicaState& state = life.replicator->partition(PartitionIndex{i}).replica().state();
     if (!state.is_complete()) continue;
-    std::string values;
-    for (size_t k = 0; k < 2 * kKeys; ++k) {
-      const std::string key = k < kKeys ? key_name(i, k) : hinted_key_name(i, k - kKeys);
-      store::Keyspace& keyspace = life.store.db(DbIndex{i});
+    std::string& values = scratch_;
+    values.clear();
+    store::Keyspace& keyspace = life.store.db(DbIndex{i});
+    char digits[kInt64TextMax + 1];
+    for (const std::string& key : key_names(i)) {
       const store::Entry* entry = keyspace.find(keyspace.hashed(key));
-      values += entry == nullptr ? "-," : Machine::text_of(*entry) + ",";
+      if (entry == nullptr) {
+        values += '-';
+      } else {
+        const std::string_view text = entry->string().text(digits);
+        values.append(text.data(), text.size());
+      }
+      values += ',';
     }
+    Machine::Life::Compared& last = life.compared[i];
+    if (last.synced == raw(state.position.synced) && last.count == state.position.count &&
+        last.values == values) {
+      continue;
+    }
+    last.synced = raw(state.position.synced);
+    last.count = state.position.count;
+    last.values = values;
     const auto position = std::tuple(i, raw(state.position.synced), state.position.count);
-    const auto [known, is_new] = values_at_.emplace(position, values);
+    const auto [known, is_new] = values_at_.try_emplace(position, values);
     if (!is_new && known->second != values) {
       complain(fmt::format("copies differ: partition {} at ({}, {}) on node {}: {} instead of {}",
                            i, raw(state.position.synced), state.position.count, node, values,

@@ -12,7 +12,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <queue>
 #include <set>
 #include <string>
 #include <vector>
@@ -124,27 +123,18 @@ class DataWorld {
 
   [[nodiscard]] bool chance(unsigned per_mille) { return rng_.next() % 1000 < per_mille; }
 
-  struct Event {
-    uint64_t at_us = 0;
-    uint64_t order = 0;
-    std::function<void()> run;
-
-    bool operator<(const Event& other) const {
-      return std::tie(other.at_us, other.order) < std::tie(at_us, order);
-    }
-  };
-
   WorldOptions options_;
   store::testing::TestRng rng_;
-  std::priority_queue<Event> events_;
+  std::multimap<uint64_t, std::function<void()>> events_;  // by time, then first in, first out
   uint64_t now_us_ = 1;
-  uint64_t order_ = 0;
+  uint64_t order_ = 0;  // counts events, and gives numbers to connections and writes
   topology::ClusterMap map_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::vector<std::vector<bool>> cut_;
   std::vector<sim::Operation> history_;
   std::map<std::tuple<uint16_t, uint64_t, uint64_t>, std::string> values_at_;
+  std::string scratch_;
   std::map<uint64_t, KnownWrite> stamped_;
   std::string complaint_;
   size_t answered_ = 0;

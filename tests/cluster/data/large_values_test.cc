@@ -43,7 +43,6 @@ void write(Bench& bench, const Change& change) {
 // Elements from the one number up to the other behind those that are there.
 void add(Bench& bench, Kind kind, size_t from, size_t to) {
   std::vector<std::string> names;
-  std::vector<std::string> all;
   for (size_t i = from; i < to; ++i) names.push_back(name_of(i));
   const std::vector<std::string_view> elements(names.begin(), names.end());
   write(bench, [&](store::Writer& writer, const store::HashedKey& key, store::Entry* entry) {
@@ -52,10 +51,15 @@ void add(Bench& bench, Kind kind, size_t from, size_t to) {
     std::string text;
     store::StreamRecords records;
     for (size_t i = 0; i < elements.size(); ++i) {
-      pairs.insert(pairs.end(), {elements[i], "value"});
-      scored.push_back({.score = static_cast<double>(i % 7), .member = elements[i]});
-      text += elements[i];
-      records.added(from + i + 1, {.ms = from + i + 1}, std::vector{elements[i], elements[i]});
+      const std::string_view element = elements[i];
+      if (kind == Kind::hash) pairs.insert(pairs.end(), {element, "value"});
+      if (kind == Kind::zset) {
+        scored.push_back({.score = static_cast<double>(i % 7), .member = element});
+      }
+      if (kind == Kind::string) text += element;
+      if (kind == Kind::stream) {
+        records.added(from + i + 1, {.ms = from + i + 1}, std::vector{element, element});
+      }
     }
     switch (kind) {
       case Kind::string:

@@ -105,27 +105,38 @@ TEST_CASE("data: while partitions move, everything is answered", "[data]") {
   }
 }
 
-// Wrong turns that few worlds survive. stories_test.cc tells one for each, and for the others.
-constexpr std::string_view kPlanted[] = {
-    "data: a place is known by its count", "data: a copy out of line takes changes",
-    "data: one copy decides a takeover",   "data: a reply does not wait for a quorum",
-    "data: a write is sent twice",
+struct PlantedBug {
+  std::string_view name;
+  uint64_t likely_seed = 0;  // is tried first, which only saves time
 };
+
+// Wrong turns that few worlds survive. stories_test.cc tells one for each, and for the others.
+constexpr PlantedBug kPlanted[] = {
+    {.name = "data: a place is known by its count", .likely_seed = 3},
+    {.name = "data: a copy out of line takes changes", .likely_seed = 9},
+    {.name = "data: one copy decides a takeover", .likely_seed = 46},
+    {.name = "data: a reply does not wait for a quorum", .likely_seed = 4},
+    {.name = "data: a write is sent twice", .likely_seed = 9},
+};
+
+std::string complaint_about(std::string_view bug, uint64_t seed) {
+  DataWorld world({.seed = seed});
+  plant_bug(bug);
+  world.run();
+  plant_bug({});
+  return world.complaint();
+}
 
 // DATA_PLANTED: up to so many seeds for each.
 TEST_CASE("data: planted bugs are found", "[data]") {
   if (!kHasPlantedBugs) return;
   const uint64_t last = number_of("DATA_PLANTED", 150);
-  for (const std::string_view planted : kPlanted) {
-    std::string found;
+  for (const PlantedBug& planted : kPlanted) {
+    std::string found = complaint_about(planted.name, planted.likely_seed);
     for (uint64_t seed = 1; found.empty() && seed <= last; ++seed) {
-      DataWorld world({.seed = seed});
-      plant_bug(planted);
-      world.run();
-      plant_bug({});
-      found = world.complaint();
+      found = complaint_about(planted.name, seed);
     }
-    INFO(planted);
+    INFO(planted.name);
     CHECK(found != "");
   }
 }

@@ -22,21 +22,26 @@ class Planted {
   Planted& operator=(const Planted&) = delete;
 };
 
+std::string run_seed(uint64_t seed) {
+  SimulatedCluster cluster(random_setup(seed, seed % 2 == 0 ? 3 : 5));
+  return cluster.run(15'000'000);
+}
+
 // The number of the first seed that finds it; 0: none did.
 uint64_t seeds_until_found(uint64_t seeds_max, std::string& violation) {
   for (uint64_t seed = 1; seed <= seeds_max; ++seed) {
-    SimulatedCluster cluster(random_setup(seed, seed % 2 == 0 ? 3 : 5));
-    violation = cluster.run(15'000'000);
+    violation = run_seed(seed);
     if (!violation.empty()) return seed;
   }
   return 0;
 }
 
-void require_found(std::string_view bug, uint64_t seeds_max) {
+// `likely_seed` is tried first, which only saves time.
+void require_found(std::string_view bug, uint64_t seeds_max, uint64_t likely_seed) {
   if (!kHasPlantedBugs) return;
   const Planted planted(bug);
-  std::string violation;
-  const uint64_t seed = seeds_until_found(seeds_max, violation);
+  std::string violation = run_seed(likely_seed);
+  const uint64_t seed = violation.empty() ? seeds_until_found(seeds_max, violation) : likely_seed;
   INFO(bug << ": " << violation << " (seed " << seed << ")");
   REQUIRE(seed != 0);
 }
@@ -312,13 +317,13 @@ TEST_CASE("planted: an older term's entry that is committed by counting is found
 TEST_CASE("planted: an ack before the fsync is found", "[raft]") {
   const char* bug = "raft: an ack doesn't wait for the disk";
   require_found_by(bug, acks_say_what_is_durable);
-  require_found(bug, 100);
+  require_found(bug, 100, 44);
 }
 
 TEST_CASE("planted: a leader that counts what its disk lacks is found", "[raft]") {
   const char* bug = "raft: a leader counts what its disk lacks";
   require_found_by(bug, leader_counts_what_is_durable);
-  require_found(bug, 30);
+  require_found(bug, 30, 17);
 }
 
 TEST_CASE("planted: an ack of more than was verified is found", "[raft]") {
@@ -334,13 +339,13 @@ TEST_CASE("planted: a change of a member before the term has begun is found", "[
 TEST_CASE("planted: a new leader that doesn't wait for leases is found", "[raft]") {
   const char* bug = "raft: a new leader doesn't wait for leases";
   require_found_by(bug, hand_over_overlaps_no_lease);
-  require_found(bug, 30);
+  require_found(bug, 30, 2);
 }
 
 TEST_CASE("planted: a deposed leader that keeps its lease is found", "[raft]") {
   const char* bug = "raft: a deposed leader keeps its lease";
   require_found_by(bug, deposed_leader_has_no_lease);
-  require_found(bug, 30);
+  require_found(bug, 30, 2);
 }
 
 TEST_CASE("planted: a vote within the lease is found", "[raft]") {

@@ -71,9 +71,10 @@ TEST_CASE("figures: shares and movement as nodes join one after another", "[topo
 
 TEST_CASE("figures: any node leaves", "[topology]") {
   for (const Shape& shape : shapes()) {
+    ShapedCluster grown(shape);
     for (const size_t count : {4, 5, 10, 50}) {
-      ShapedCluster cluster(shape);
-      cluster.grow_to(count);
+      grown.grow_to(count);
+      ShapedCluster cluster = grown;
       const ClusterMap before = cluster.map;
       // Of many nodes every seventh: all weights and racks are among them.
       for (size_t i = 0; i < count; i += count < 50 ? 1 : 7) {
@@ -92,10 +93,11 @@ TEST_CASE("figures: any node leaves", "[topology]") {
 
 TEST_CASE("figures: twenty random joins and leaves in a row", "[topology]") {
   for (const Shape& shape : shapes()) {
+    ShapedCluster grown(shape);
     for (const size_t count : {5, 10, 20}) {
       sim::SimRng rng(count);
-      ShapedCluster cluster(shape);
-      cluster.grow_to(count);
+      grown.grow_to(count);
+      ShapedCluster cluster = grown;
       for (int change = 0; change < 20; ++change) {
         const ClusterMap before = cluster.map;
         NodeNumber who{0};

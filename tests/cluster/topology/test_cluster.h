@@ -68,11 +68,11 @@ class TestCluster {
 
   // Proposes a change that may be refused.
   Result<Applied, Refused> propose(const MapChange& change) {
-    const ClusterMap before = map;
+    before_ = map;
     const LogIndex index = static_cast<LogIndex>(raw(map.version) + 1);
     Result<Applied, Refused> result = apply(map, index, change);
     expect(check(map));
-    expect(check_succession(before, map));
+    expect(check_succession(before_, map));
     return result;
   }
 
@@ -176,6 +176,8 @@ class TestCluster {
     if (!status) std::fprintf(stderr, "%s\n", status.error().message.c_str());
     QUORIS_ASSERT(status.has_value());
   }
+
+  ClusterMap before_;  // a member, so that each copy reuses the memory of the last one
 };
 
 }  // namespace quoris::topology::testing

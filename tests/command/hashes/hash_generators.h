@@ -17,7 +17,7 @@ inline Words hash_pairs_request(Draw& draw, std::string_view name) {
   Words words = {std::string(name), draw.key()};
   // Now and then more fields than a block may hold.
   size_t pairs = draw.one_in(25) ? 150 : 1 + draw.below(3);
-  while (pairs-- > 0) words = with(words, {hash_field(draw), draw.value()});
+  while (pairs-- > 0) words = with(std::move(words), {hash_field(draw), draw.value()});
   if (draw.one_in(20)) words.emplace_back("odd");
   return words;
 }
@@ -53,7 +53,8 @@ inline Words hsetex_request(Draw& draw) {
   if (!draw.one_in(4)) words = with(words, draw.one_in(4) ? Words{"KEEPTTL"} : draw.ttl_option());
   const size_t count = draw.one_in(25) ? 150 : 1 + draw.below(3);
   words = with(words, {"FIELDS", std::to_string(count)});
-  for (size_t i = 0; i < count; ++i) words = with(words, {hash_field(draw), draw.value()});
+  for (size_t i = 0; i < count; ++i)
+    words = with(std::move(words), {hash_field(draw), draw.value()});
   return words;
 }
 

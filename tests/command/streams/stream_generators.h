@@ -57,7 +57,8 @@ inline Words xadd_request(Draw& draw) {
   if (draw.one_in(4)) words = with(words, stream_trim(draw));
   words.push_back(draw.one_in(100) ? "*" : draw.one_in(9) ? stream_id(draw) : "5-*");
   if (draw.one_in(3)) return with(words, {"a field", draw.value(), "another", draw.value()});
-  for (size_t i = 1 + draw.below(3); i > 0; --i) words = with(words, {draw.value(), "v"});
+  for (size_t i = 1 + draw.below(3); i > 0; --i)
+    words = with(std::move(words), {draw.value(), "v"});
   return words;
 }
 

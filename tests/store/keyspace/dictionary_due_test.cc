@@ -1,7 +1,6 @@
 // Dictionary: the search for what is due finds all of it, and nothing early.
 #include <algorithm>
 #include <catch2/catch.hpp>
-#include <unordered_set>
 #include <vector>
 
 #include "store/keyspace/dictionary.h"
@@ -19,6 +18,8 @@ using testing::TestRng;
 
 // A dictionary whose items fall due, and the items that are in it.
 struct Timed {
+  static constexpr uint64_t kTaken = ~uint64_t{0};  // replaces the key of an item that was taken
+
   TestRng rng;
   ItemPool pool;
   Dictionary dictionary{kItemTraits, 0};
@@ -45,22 +46,36 @@ struct Timed {
   }
 
   [[nodiscard]] size_t due_at(uint32_t now) const {
-    return static_cast<size_t>(std::count_if(items.begin(), items.end(),
-                                             [now](const Item* item) { return item->due <= now; }));
+    size_t count = 0;
+    Item* const* const end = items.data() + items.size();
+    for (Item* const* at = items.data(); at != end; ++at) count += (*at)->due <= now ? 1 : 0;
+    return count;
+  }
+
+  // Keeps the order of the others. Plain pointers are much quicker than iterators at -O0.
+  void drop_taken() {
+    Item** kept = items.data();
+    Item** const end = kept + items.size();
+    for (Item** at = kept; at != end; ++at) {
+      if ((*at)->key != kTaken) *kept++ = *at;
+    }
+    items.resize(static_cast<size_t>(kept - items.data()));
   }
 
   // One call; checks what it takes.
   Dictionary::DueResult take_due(uint32_t now, size_t work_max) {
-    std::unordered_set<const Item*> taken;
+    size_t taken = 0;
     const Dictionary::DueResult result = dictionary.take_due(now, work_max, [&](void* at) {
       auto* item = static_cast<Item*>(at);
       REQUIRE(item->due <= now);
-      REQUIRE(taken.insert(item).second);
+      REQUIRE(item->key != kTaken);
+      item->key = kTaken;
+      ++taken;
       dictionary.erase(item->hash, item);
     });
-    REQUIRE(taken.size() == result.removed);
+    REQUIRE(taken == result.removed);
     REQUIRE(result.removed <= result.looked_at);
-    std::erase_if(items, [&taken](const Item* item) { return taken.contains(item); });
+    if (taken > 0) drop_taken();
     REQUIRE(items.size() == dictionary.size());
     if (result.finished) REQUIRE(due_at(now) == 0);
     return result;

@@ -57,7 +57,8 @@ void require_same(const Entry& entry, const std::string& key, const Expected& ex
 
 std::string random_bytes(TestRng& rng, size_t size) {
   std::string bytes(size, '\0');
-  for (char& c : bytes) c = static_cast<char>(rng.next());
+  char* const data = bytes.data();  // iterators are slow at -O0
+  for (size_t i = 0; i < size; ++i) data[i] = static_cast<char>(rng.next());
   return bytes;
 }
 

@@ -273,7 +273,9 @@ void check_reloaded(const HashSecret& secret, size_t piece_bytes) {
   Loader loader(to);
   StoreWalk walk(from.primary, piece_bytes);
   while (!walk.step(loader, 10)) continue;
-  REQUIRE(unordered_contents_of(from.db()) == unordered_contents_of(to.db(kDb)));
+  if (testing::contents_hash(from.db()) != testing::contents_hash(to.db(kDb))) {
+    REQUIRE(unordered_contents_of(from.db()) == unordered_contents_of(to.db(kDb)));
+  }
   // Tables are as large as they would be otherwise, or nearly.
   CHECK(to.db(kDb).memory() < from.db().memory() * 11 / 10);
   size_t memory = to.db(kDb).table_memory();

@@ -41,12 +41,11 @@ struct Record {
 };
 
 std::string described(const Entry& entry) {
-  std::string text = std::to_string(raw(entry.version())) + " " +
-                     std::to_string(entry.expire_at_ms()) + " " +
-                     std::to_string(static_cast<int>(entry.encoding())) + ": ";
+  const std::string text = std::to_string(raw(entry.version())) + " " +
+                           std::to_string(entry.expire_at_ms()) + " " +
+                           std::to_string(static_cast<int>(entry.encoding())) + ": ";
   if (entry.type() == Type::string) return text + std::string(entry.string().bytes);
-  for (const std::string& element : testing::elements_of(entry)) text += element + ",";
-  return text;
+  return text + "elements with the hash " + std::to_string(testing::elements_hash(entry));
 }
 
 Entry* find(Store& store) { return store.db(kDb).find(store.db(kDb).hashed("k")); }

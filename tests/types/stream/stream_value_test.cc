@@ -27,6 +27,19 @@ Fields fields_of(const StreamEntry& entry) {
   return fields;
 }
 
+// Compares without copying: some values are long.
+bool has_fields(const StreamEntry& entry, const Fields& fields) {
+  size_t next = 0;
+  bool is_equal = true;
+  char digits[21];
+  entry.for_each([&](const StringView& field, const StringView& value) {
+    is_equal = is_equal && next + 1 < fields.size() && field.text(digits) == fields[next] &&
+               value.text(digits) == fields[next + 1];
+    next += 2;
+  });
+  return is_equal && next == fields.size();
+}
+
 void put(StreamValue& stream, StreamId id, const Fields& fields) {
   std::vector<StringView> elements;
   for (const std::string& field : fields) elements.push_back(packed::best_element(field));
@@ -68,7 +81,7 @@ void check_equal(const StreamValue& stream, const Model& model, TestRng& rng) {
   auto at = model.begin();
   stream.forward({}, kStreamIdMax, [&](const StreamEntry& entry) {
     REQUIRE(entry.id == at->first);
-    REQUIRE(fields_of(entry) == at->second);
+    if (!has_fields(entry, at->second)) REQUIRE(fields_of(entry) == at->second);
     ++at;
     return true;
   });
