@@ -24,7 +24,7 @@ quoris_group(core MODULES base resp store persistence topology fault bus contrac
 quoris_group(commands MODULES rdb command types script access)
 quoris_group(replication MODULES data member)
 # These files have the commands of `admin` that applications send at a high rate.
-set(hot_commands connection function pubsub quoris script transaction)
+set(hot_commands admin connection function pubsub quoris script transaction)
 list(TRANSFORM hot_commands REPLACE "(.+)" "src/server/admin/commands/\\1_commands.cc")
 quoris_group(requests MODULES stats runtime storage connection exec routing interop node
                       SOURCES ${hot_commands})
