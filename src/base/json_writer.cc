@@ -129,7 +129,11 @@ void JsonWriter::append_quoted(std::string_view bytes) {
       out_ += '\\';
       out_ += character;
     } else {
-      append_format(out_, "\\u{:04x}", static_cast<unsigned>(character[0]));
+      constexpr std::string_view kHexDigits = "0123456789abcdef";
+      const size_t byte = static_cast<unsigned char>(character[0]);
+      out_ += "\\u00";
+      out_ += kHexDigits[byte / 16];
+      out_ += kHexDigits[byte % 16];
     }
   }
   out_ += '"';
