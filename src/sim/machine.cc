@@ -72,7 +72,20 @@ Machine::Machine(World& world, Options options)
   });
 }
 
-Machine::~Machine() { life_.reset(); }
+Machine::~Machine() { end_life(); }
+
+void Machine::update_shown() {
+  shown_ = {};
+  if (!life_ || is_second_founder_) return;
+  shown_.node = &*life_->node;
+  shown_.member = life_->member.get();
+  if (shown_.member != nullptr) shown_.control = &shown_.member->control();
+}
+
+void Machine::end_life() {
+  shown_ = {};
+  life_.reset();
+}
 
 std::string Machine::name() const { return fmt::format("node {}", options_.index + 1); }
 
@@ -123,6 +136,7 @@ void Machine::start() {
                           .directory = life->directory.get(),
                           .cluster = life->member.get()});
   life_ = std::move(life);
+  update_shown();
   life_->node->storage().outbox().add_listener(*this);
   world_.network().listen(host_, kClientPort, life_->node->connections().clients());
   loop_.set_turn_handler(this);
@@ -210,7 +224,7 @@ void Machine::end_process() {
   world_.network().stop_listening(host_);
   world_.network().still(host_, false);
   loop_.set_turn_handler(nullptr);
-  life_.reset();
+  end_life();
   timers_.cancel_all();
   loop_.clear();
   disk_.kill();
@@ -319,6 +333,7 @@ void Machine::wipe() {
   disk_.heal();
   ++wipes_;
   is_second_founder_ = false;
+  update_shown();
   is_leaving_ = false;
 }
 

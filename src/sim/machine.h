@@ -101,7 +101,10 @@ class Machine final : private server::NodeEdge,
 
   // Until the disk is emptied again, its process gets no seeds and so founds a second cluster.
   // Only clients see such a process: node(), member() and control() are null, and it never serves.
-  void start_without_seeds() { is_second_founder_ = true; }
+  void start_without_seeds() {
+    is_second_founder_ = true;
+    update_shown();
+  }
 
   [[nodiscard]] bool is_second_founder() const { return is_second_founder_; }
 
@@ -148,15 +151,13 @@ class Machine final : private server::NodeEdge,
   [[nodiscard]] HostId host() const { return host_; }
 
   // Null while no process runs.
-  [[nodiscard]] server::Node* node() { return is_shown() ? &*life_->node : nullptr; }
+  [[nodiscard]] server::Node* node() { return shown_.node; }
 
   // Null while no process runs, and where there is no cluster.
-  [[nodiscard]] member::Member* member() { return is_shown() ? life_->member.get() : nullptr; }
+  [[nodiscard]] member::Member* member() { return shown_.member; }
 
   // Its control; null as above.
-  [[nodiscard]] control::Control* control() {
-    return member() == nullptr ? nullptr : &member()->control();
-  }
+  [[nodiscard]] control::Control* control() { return shown_.control; }
 
   // What `look` tells of it, looked at from outside. REQUIRES: there is one.
   template <class Look>
@@ -217,6 +218,13 @@ class Machine final : private server::NodeEdge,
     std::optional<LongScript> script;
   };
 
+  // Checkers ask for these dozens of times after each turn.
+  struct Shown {
+    server::Node* node = nullptr;
+    member::Member* member = nullptr;
+    control::Control* control = nullptr;
+  };
+
   enum class Armed : uint8_t { nothing, power, kill };
 
   // --- NodeEdge ----------------------------------------------------------------------------------
@@ -245,7 +253,10 @@ class Machine final : private server::NodeEdge,
                     std::string_view bytes) override;
   void on_disk_stopped() override;
 
-  [[nodiscard]] bool is_shown() const { return life_ && !is_second_founder_; }
+  [[nodiscard]] bool is_shown() const { return shown_.node != nullptr; }
+
+  void update_shown();
+  void end_life();
 
   void fail_start(const Error& error);
   [[nodiscard]] Status open_member(Life& life);
@@ -274,6 +285,7 @@ class Machine final : private server::NodeEdge,
   State state_ = State::idle;
   Armed armed_ = Armed::nothing;
   std::unique_ptr<Life> life_;
+  Shown shown_;  // follows life_ and is_second_founder_
   uint64_t lives_ = 0;
   bool is_ready_ = false;
   uint64_t ready_at_us_ = 0;

@@ -85,7 +85,7 @@ class DurableMachine {
     const std::string request = TestClient::request_of(words);
     const std::span<char> room = client.handler->read_buffer();
     REQUIRE(room.size() >= request.size());
-    std::ranges::copy(request, room.begin());
+    request.copy(room.data(), request.size());
     client.handler->on_read(request.size());
   }
 

@@ -28,7 +28,7 @@ Error stopped_at(const std::string& path) {
 
 void put_bytes(std::string& content, uint64_t offset, std::string_view bytes) {
   if (bytes.empty()) return;
-  if (content.size() < offset + bytes.size()) content.resize(offset + bytes.size(), '\0');
+  if (content.size() < offset) content.resize(offset, '\0');
   content.replace(offset, bytes.size(), bytes);
 }
 
@@ -260,6 +260,9 @@ Status SimDisk::write(Inode& inode, const std::string& path, uint64_t offset,
   if (stopped()) return stopped_at(path);
   Status status = begin(Operation::write, path);
   std::string bytes;
+  size_t size = 0;
+  for (const std::string_view piece : pieces) size += piece.size();
+  bytes.reserve(size);
   for (const std::string_view piece : pieces) bytes += piece;
   if (!status) bytes.resize(bytes.size() / 2);
   const uint64_t end = offset + bytes.size();

@@ -39,12 +39,16 @@ void SimLoop::iterate() {
   if (clock_.now_us() > queue_.now_us()) return wake();  // it is still at work
   if (std::exchange(yields_, false)) return wake();
   clock_.spend_us(kIterationUs);
-  for (const auto& source : std::exchange(ready_, {})) {
-    source->queued_ = false;
-    if (source->on_poll()) poll(source);
+  if (!ready_.empty()) {
+    for (const auto& source : std::exchange(ready_, {})) {
+      source->queued_ = false;
+      if (source->on_poll()) poll(source);
+    }
   }
   if (handler_ != nullptr) handler_->run_turn();
-  for (const std::function<void()>& each : std::exchange(deferred_, {})) each();
+  if (!deferred_.empty()) {
+    for (const std::function<void()>& each : std::exchange(deferred_, {})) each();
+  }
   if (handler_ != nullptr && handler_->wants_turn()) wake();
   if (next_ == EventId{0}) {
     busy_since_us_.reset();

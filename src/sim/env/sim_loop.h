@@ -8,7 +8,6 @@
 // it is paused; what concerns its life (clear(), pause()) comes from events outside both.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -85,7 +84,7 @@ class SimLoop {
   SimClock& clock_;
   TurnHandler* handler_ = nullptr;
   std::function<void()> after_turn_;
-  std::deque<std::shared_ptr<LoopSource>> ready_;
+  std::vector<std::shared_ptr<LoopSource>> ready_;
   std::vector<std::function<void()>> deferred_;
   EventId next_{0};
   bool paused_ = false;

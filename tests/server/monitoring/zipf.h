@@ -28,8 +28,19 @@ class ZipfKeys {
     constexpr unsigned kFractionBits = 53;
     const double drawn = std::ldexp(
         static_cast<double>(next_xoshiro(random_) >> (64 - kFractionBits)), -int{kFractionBits});
-    const auto found = std::ranges::lower_bound(sums_, drawn * sums_.back());
-    return name(static_cast<size_t>(found - sums_.begin()));
+    // This is std::lower_bound, which is many times slower without optimization.
+    const double wanted = drawn * sums_.back();
+    const double* const sums = sums_.data();
+    size_t low = 0;
+    for (size_t high = sums_.size(); low < high;) {
+      const size_t middle = low + (high - low) / 2;
+      if (sums[middle] < wanted) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return name(low);
   }
 
  private:
