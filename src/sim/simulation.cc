@@ -93,6 +93,10 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .disk_latency_us = options.disk_latency_us};
 }
 
+std::string complaint_of(const Checker& checker, std::string_view text) {
+  return fmt::format("{}: {}", checker.name(), text);
+}
+
 class Counter final : public Observer {
  public:
   explicit Counter(SimReport& report) : report_(report) {}
@@ -117,11 +121,12 @@ class Run {
   [[nodiscard]] SimReport run();
 
  private:
-  // The director has given it up.
+  // The director has given it up, or the complaint that ends it has been made.
   [[nodiscard]] bool is_over_early() { return world_.queue().is_closed(); }
 
   void add_clients();
   void start();
+  [[nodiscard]] bool reports_complaint(const ComplaintPattern& pattern);
   void end();
   void make_report();
   [[nodiscard]] bool clients_are_idle() const;
@@ -133,6 +138,7 @@ class Run {
   const SimOptions& options_;
   Director* director_;
   SimReport report_;
+  size_t complaints_seen_ = 0;
   World world_;
   SeededFaultPoints fault_points_;
   Workload workload_;
@@ -269,15 +275,17 @@ void Run::wait_for_clients() {
 void Run::stop_and_start(const std::function<void(Machine&)>& stop, std::string_view what) {
   if (is_over_early()) return;
   world_.queue().run_until(world_.now_us() + kSettleUs);
+  if (is_over_early()) return;
   convergence_.remember();
   for (size_t i = 0; i < world_.nodes(); ++i) {
     if (world_.machine(i).is_deployed()) stop(world_.machine(i));
   }
   world_.queue().run_until(world_.now_us() + 1);
+  if (is_over_early()) return;
   for (size_t i = 0; i < world_.nodes(); ++i) world_.machine(i).heal();
   world_.queue().run_until(world_.now_us() + kServesAgainUs);
   come_to_rest();
-  convergence_.compare(what);
+  if (!is_over_early()) convergence_.compare(what);
 }
 
 void Run::come_to_rest() {
@@ -289,6 +297,7 @@ void Run::come_to_rest() {
           !copies_apart(world_).empty() || !spread_.violation().empty())) {
     world_.queue().run_until(world_.now_us() + kRestLookUs);
   }
+  if (is_over_early()) return;
   for (Observer* observer : world_.observers()) observer->on_rest();
 }
 
@@ -313,15 +322,34 @@ void Run::start() {
   faults_.start();
   for (const Act& act : options_.acts) faults_.add_act(act);
   if (options_.is_cluster()) operator_.start();
-  if (director_ == nullptr) return;
-  director_->on_start(world_, faults_);
-  world_.queue().set_gate([this] { return director_->may_go_on(); });
+  if (director_ != nullptr) {
+    director_->on_start(world_, faults_);
+    world_.queue().set_gate([this] { return director_->may_go_on(); });
+  } else if (options_.ends_at) {
+    world_.queue().set_gate(
+        [this, pattern = *options_.ends_at] { return !reports_complaint(pattern); });
+  }
+}
+
+// Puts the first such complaint into the report. Returns false if there is none yet.
+bool Run::reports_complaint(const ComplaintPattern& pattern) {
+  if (complaints_seen_ == world_.complaints()) return false;
+  complaints_seen_ = world_.complaints();
+  for (const Checker* checker : checkers_) {
+    for (const std::string& text : checker->complaints()) {
+      std::string complaint = complaint_of(*checker, text);
+      if (!pattern.matches(complaint)) continue;
+      report_.complaints.push_back(std::move(complaint));
+      return true;
+    }
+  }
+  return false;
 }
 
 SimReport Run::run() {
   start();
   world_.queue().run_until(options_.time_us);
-  end();
+  if (!is_over_early()) end();
   if (is_over_early()) return report_;
   make_report();
   if (director_ != nullptr) director_->on_end(report_);
@@ -335,6 +363,7 @@ void Run::end() {
   for (const auto& scenario : scenarios_) scenario->finish();
   wait_for_clients();
   come_to_rest();
+  if (is_over_early()) return;
   for (const auto& scenario : scenarios_) scenario->audit();
   wait_for_clients();
   stop_and_start([](Machine& machine) { machine.kill(); }, "a killed process");
@@ -347,7 +376,7 @@ void Run::make_report() {
   for (Observer* observer : world_.observers()) observer->on_end();
   for (const Checker* checker : checkers_) {
     for (const std::string& text : checker->complaints()) {
-      report_.complaints.push_back(fmt::format("{}: {}", checker->name(), text));
+      report_.complaints.push_back(complaint_of(*checker, text));
     }
     report_.undecided += checker->undecided();
   }
@@ -415,6 +444,11 @@ std::string_view name_of(server::AppendFsync policy) {
       break;
   }
   return "no";
+}
+
+bool ComplaintPattern::matches(std::string_view complaint) const {
+  const bool is_of_checker = checker.empty() || complaint.starts_with(std::string(checker) + ": ");
+  return is_of_checker && complaint.find(words) != std::string_view::npos;
 }
 
 size_t SimOptions::machines() const {

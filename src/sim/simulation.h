@@ -26,6 +26,14 @@
 
 namespace quoris::sim {
 
+// Describes complaints of the form "checker: ... words ...". An empty field matches all.
+struct ComplaintPattern {
+  std::string_view checker{};
+  std::string_view words{};
+
+  [[nodiscard]] bool matches(std::string_view complaint) const;
+};
+
 struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordered for readers
   // Bounds of what may be asked for.
   static constexpr uint64_t kTimeMinUs = 10'000'000;
@@ -73,6 +81,9 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   std::vector<std::string_view> favoured_fault_points{};  // enabled in every run that has any
   bool has_tiny_limits = false;  // the seed may shrink the limits named "overload: ..."
   std::vector<std::pair<std::string_view, uint64_t>> durations;  // changed fields of member::Timing
+
+  // A run without a director ends at the first such complaint, and its report then tells only that.
+  std::optional<ComplaintPattern> ends_at{};
 
   [[nodiscard]] bool is_given(std::string_view option) const { return given.contains(option); }
 

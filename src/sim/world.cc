@@ -38,7 +38,9 @@ std::string_view name_of(ProcessEvent event) {
 }
 
 void Checker::complain(std::string text) {
-  if (complaints_.size() < kComplaintsMax) complaints_.push_back(std::move(text));
+  if (complaints_.size() >= kComplaintsMax) return;
+  complaints_.push_back(std::move(text));
+  world_.note_complaint();
 }
 
 World::World(const Options& options) : options_(options), network_(queue_, rng_for("network")) {

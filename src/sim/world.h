@@ -83,8 +83,13 @@ class World final : private NetworkWatcher {
   // The last moment at which a node's map said that the cluster was forming.
   [[nodiscard]] uint64_t forming_until_us() const { return forming_until_us_; }
 
+  // How many the checkers have recorded.
+  [[nodiscard]] size_t complaints() const { return complaints_; }
+
   // --- told by the parts -------------------------------------------------------------------------
   void note_forming() { forming_until_us_ = now_us(); }
+
+  void note_complaint() { ++complaints_; }
 
   void note_process(Machine& machine, ProcessEvent event);
   void note_disk_step(Machine& machine, SimDisk::Operation operation, const std::string& path,
@@ -99,6 +104,7 @@ class World final : private NetworkWatcher {
   Options options_;
   size_t scripted_clients_ = 0;
   uint64_t forming_until_us_ = 0;
+  size_t complaints_ = 0;
   EventQueue queue_;
   SimNetwork network_;
   RunHash hash_;

@@ -68,11 +68,7 @@ TEST_CASE("liveness: errors and delays that a sick node causes are reported", "[
       GENERATE(table<std::string, std::string>({{"mtu", "fails with"}, {"slow", "former rate"}}));
   SimOptions options = liveness_options(kind);
   options.plant = "health: a sick node keeps its partitions";
-  bool is_found = false;
-  for (uint64_t seed = 1; seed <= 10 && !is_found; ++seed) {
-    is_found = is_complaint_of(run_simulation(options, seed), "liveness", words);
-  }
-  CHECK(is_found);
+  CHECK(seed_that_finds(options, {.checker = "liveness", .words = words}, {.count = 10}));
 }
 
 TEST_CASE("timing: a violated relation is named", "[sim]") {

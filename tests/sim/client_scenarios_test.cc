@@ -100,11 +100,7 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
   INFO(scenario);
   const SimOptions options = small_cluster_with(
       scenario, {"--faults", faults, "--partitions", partitions, "--plant", bug});
-  bool is_found = false;
-  for (uint64_t seed = 1; seed <= 60 && !is_found; ++seed) {
-    is_found = is_complaint_of(run_simulation(options, seed), scenario);
-  }
-  CHECK(is_found);
+  CHECK(seed_that_finds(options, {.checker = scenario}, {.count = 60}));
 }
 
 TEST_CASE("client scenarios: values of every type survive crashes", "[sim]") {
@@ -133,15 +129,9 @@ TEST_CASE("client scenarios: faults of record types are reported", "[sim]") {
 
 TEST_CASE("client scenarios: a flush that recovery skips is reported", "[sim]") {
   if (!kHasPlantedBugs) return;
-  SimOptions options = small_cluster_with("flushes", {"--faults", "kill", "--partitions", "1"});
-  options.plant = "data: recovery skips a flush with a lower version";
-  uint64_t seed = 1;
-  while (seed <= 20 && run_simulation(options, seed).passed()) ++seed;
-  REQUIRE(seed <= 20);
-  options.plant.clear();
-  const SimReport report = run_simulation(options, seed);
-  INFO(complaints_of(report));
-  CHECK(report.passed());
+  check_fails_only_with({{"data: recovery skips a flush with a lower version", {.likely = 5}}},
+                        small_cluster_with("flushes", {"--faults", "kill", "--partitions", "1"}),
+                        {});
 }
 
 TEST_CASE("client scenarios: a batched read that skips a partition's quorum is reported", "[sim]") {
@@ -149,11 +139,7 @@ TEST_CASE("client scenarios: a batched read that skips a partition's quorum is r
   const SimOptions options =
       small_cluster_with("batched-reads", {"--faults", "kill", "--partitions", "8", "--plant",
                                            "data: a batched read waits for one partition"});
-  bool is_found = false;
-  for (uint64_t seed = 1; seed <= 20 && !is_found; ++seed) {
-    is_found = is_complaint_of(run_simulation(options, seed), "replication");
-  }
-  CHECK(is_found);
+  CHECK(seed_that_finds(options, {.checker = "replication"}, {.count = 20}));
 }
 
 TEST_CASE("client scenarios: faults of two-phase commit are reported at once", "[sim]") {
@@ -166,11 +152,7 @@ TEST_CASE("client scenarios: faults of two-phase commit are reported at once", "
   INFO(bug);
   const SimOptions options = small_cluster_with(
       "transaction-lists", {"--faults", "kill", "--partitions", "4", "--plant", bug});
-  bool is_found = false;
-  for (uint64_t seed = 1; seed <= 20 && !is_found; ++seed) {
-    is_found = is_complaint_of(run_simulation(options, seed), "commits", words);
-  }
-  CHECK(is_found);
+  CHECK(seed_that_finds(options, {.checker = "commits", .words = words}, {.count = 20}));
 }
 
 TEST_CASE("client scenarios: faults of local votes and early runs are reported", "[sim]") {
@@ -187,11 +169,7 @@ TEST_CASE("client scenarios: faults of local votes and early runs are reported",
       options_of({"--search", "--scenario", "transaction-lists", "--time", "12s", "--clients", "1",
                   "--partitions", "4", "--nodes", nodes, "--replication-factor", nodes,
                   "--appendfsync", "always", "--faults", "slow_disk,slow_link", "--plant", bug});
-  bool is_found = false;
-  for (uint64_t seed = 1; seed <= 20 && !is_found; ++seed) {
-    is_found = is_complaint_of(run_simulation(options, seed), checker);
-  }
-  CHECK(is_found);
+  CHECK(seed_that_finds(options, {.checker = checker}, {.count = 20}));
 }
 
 TEST_CASE("client scenarios: a leaver that is dropped while it is down is reported", "[sim]") {
@@ -199,11 +177,8 @@ TEST_CASE("client scenarios: a leaver that is dropped while it is down is report
   const SimOptions options =
       small_cluster_with("ready-nodes", {"--faults", "leave_and_fail", "--partitions", "4",
                                          "--plant", "control: a leaver that is down is dropped"});
-  bool is_found = false;
-  for (uint64_t seed = 1; seed <= 60 && !is_found; ++seed) {
-    is_found = is_complaint_of(run_simulation(options, seed), "map changes", "without a REMOVE");
-  }
-  CHECK(is_found);
+  CHECK(seed_that_finds(options, {.checker = "map changes", .words = "without a REMOVE"},
+                        {.count = 60, .likely = 5}));
 }
 
 }  // namespace

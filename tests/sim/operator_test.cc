@@ -26,11 +26,8 @@ TEST_CASE("careless operator: a leaving node that is given up is found", "[sim]"
   if (!kHasPlantedBugs) return;
   SimOptions options = careless_options("leave_and_fail", "1");
   options.plant = "data: a leaving node that is down is given up";
-  bool is_found = false;
-  for (uint64_t seed = 1; seed <= 10 && !is_found; ++seed) {
-    is_found = is_complaint_of(run_simulation(options, seed), "losses", "no fault explains");
-  }
-  CHECK(is_found);
+  CHECK(
+      seed_that_finds(options, {.checker = "losses", .words = "no fault explains"}, {.count = 10}));
 }
 
 }  // namespace

@@ -52,9 +52,7 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
   INFO(bug);
   SimOptions options = three_nodes_with(scenario, "slow_link,cut_pair,lossy_link");
   options.plant = bug;
-  uint64_t seed = 1;
-  while (seed <= 100 && !is_complaint_of(run_simulation(options, seed), scenario)) ++seed;
-  CHECK(seed <= 100);
+  CHECK(seed_that_finds(options, {.checker = scenario}, {.count = 100}));
 }
 
 SimOptions local_reads() {
@@ -72,19 +70,17 @@ TEST_CASE("order: local reads are linearizable while the frames of single peers 
 
 TEST_CASE("order: a local read that breaks a rule is reported", "[sim]") {
   if (!kHasPlantedBugs) return;
-  const auto [checker, bug] = GENERATE(table<std::string, std::string>({
-      {"invariants", "reads: a replica stays readable after a change"},
-      {"local-reads", "reads: a barrier covers later input"},
-      {"local-reads", "reads: a replica with a prepare record is read"},
-      {"replication", "reads: a primary confirms its own barrier"},
-      {"replication", "reads: any majority confirms a barrier"},
+  const auto [checker, bug, likely_seed] = GENERATE(table<std::string, std::string, uint64_t>({
+      {"invariants", "reads: a replica stays readable after a change", 1},
+      {"local-reads", "reads: a barrier covers later input", 1},
+      {"local-reads", "reads: a replica with a prepare record is read", 6},
+      {"replication", "reads: a primary confirms its own barrier", 1},
+      {"replication", "reads: any majority confirms a barrier", 1},
   }));
   INFO(bug);
   SimOptions options = local_reads();
   options.plant = bug;
-  uint64_t seed = 1;
-  while (seed <= 20 && !is_complaint_of(run_simulation(options, seed), checker)) ++seed;
-  CHECK(seed <= 20);
+  CHECK(seed_that_finds(options, {.checker = checker}, {.count = 20, .likely = likely_seed}));
 }
 
 }  // namespace

@@ -30,12 +30,9 @@ void check_shows(const Rule& rule) {
   arguments.insert(arguments.end(), rule.more.begin(), rule.more.end());
   SimOptions options = options_of(arguments);
   options.plant = rule.bug;
-  bool is_found = false;
-  for (uint64_t i = 0; i < kSeedsMax && !is_found; ++i) {
-    is_found = is_complaint_of(run_simulation(options, rule.first_seed + i), rule.checker);
-  }
   INFO(rule.bug);
-  CHECK(is_found);
+  CHECK(seed_that_finds(options, {.checker = rule.checker},
+                        {.first = rule.first_seed, .count = kSeedsMax}));
 }
 
 TEST_CASE("rules: one for copies that is taken out of whole nodes shows", "[sim]") {

@@ -114,11 +114,7 @@ TEST_CASE("search: the replication invariants find bugs before clients see them"
   }));
   const SimOptions options = options_of(
       {"--shared", "--time", "10s", "--partitions", "4", "--faults", faults, "--plant", bug});
-  bool is_found = false;
-  for (uint64_t seed = 1; seed <= 10 && !is_found; ++seed) {
-    is_found = is_complaint_of(run_simulation(options, seed), "replication", words);
-  }
-  CHECK(is_found);
+  CHECK(seed_that_finds(options, {.checker = "replication", .words = words}, {.count = 10}));
 }
 
 TEST_CASE("search: slow moves let agreement reads meet new replicas that are behind", "[sim]") {
@@ -128,9 +124,9 @@ TEST_CASE("search: slow moves let agreement reads meet new replicas that are beh
                   "--appendfsync", "always", "--faults", "cancel_wish", "--scenario", "pipelines",
                   "--time", "10s", "--plant", "data: newcomers are not asked for a read"});
   // These enable the fault point; that depends only on the seed and on the point's name.
-  const std::vector<uint64_t> seeds = {9, 24, 28, 43, 69, 18, 74, 75, 79, 94};
+  const std::vector<uint64_t> seeds = {28, 9, 24, 43, 69, 18, 74, 75, 79, 94};
   CHECK(std::ranges::any_of(seeds, [&](uint64_t seed) {
-    return is_complaint_of(run_simulation(options, seed), "replication", "of the new replicas");
+    return finds(options, seed, {.checker = "replication", .words = "of the new replicas"});
   }));
 }
 

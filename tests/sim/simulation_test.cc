@@ -88,7 +88,7 @@ bool is_found(const std::string& bug, size_t enough, std::vector<std::string> ar
   const SimOptions options = options_of(arguments);
   size_t found = 0;
   for (uint64_t seed = options.first_seed; seed <= options.last_seed && found < enough; ++seed) {
-    if (!run_simulation(options, seed, {}, plan).passed()) ++found;
+    if (finds(options, seed, {}, plan)) ++found;
   }
   return found == enough;
 }
@@ -241,7 +241,7 @@ TEST_CASE("simulation: an ack that doesn't wait for the disk is found", "[sim]")
     options.plant.clear();
     CHECK(run_simulation(options, seed, {}, plan).passed());
     options.plant = "raft: an ack doesn't wait for the disk";
-    is_found = is_complaint_of(run_simulation(options, seed, {}, plan), "raft");
+    is_found = finds(options, seed, {.checker = "raft"}, plan);
   }
   CHECK(is_found);
 }
