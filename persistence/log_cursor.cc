@@ -52,13 +52,17 @@ bool LogCursor::fill() {
     }
     file_ = std::move(file).value();
   }
-  if (buffer_ == nullptr) buffer_.reset(new char[buffer_bytes(files_)]);
+  if (buffer_ == nullptr) {
+    buffer_capacity_ = buffer_bytes(files_);
+    buffer_.reset(new char[buffer_capacity_]);
+  }
   const std::string_view left = ahead();
   std::memmove(buffer_.get(), left.data(), left.size());
   buffer_begin_ = at_;
   buffer_size_ = left.size();
   const LogPosition from = buffer_begin_ + buffer_size_;
   const size_t wanted = std::min(kReadAhead - buffer_size_, distance(from, current().end));
+  QUORIS_ASSERT(buffer_size_ + wanted <= buffer_capacity_);
   const Result<size_t> read = file_->read_at(segment_offset(current().head.begin, from),
                                              {buffer_.get() + buffer_size_, wanted});
   if (read && *read == wanted) {

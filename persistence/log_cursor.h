@@ -83,6 +83,7 @@ class LogCursor {
   std::unique_ptr<char[]> buffer_;
   LogPosition buffer_begin_{0};
   size_t buffer_size_ = 0;
+  size_t buffer_capacity_ = 0;
   std::string problem_;
   Error error_;
 };

@@ -74,16 +74,16 @@ Machine::Machine(World& world, Options options)
 
 Machine::~Machine() { end_life(); }
 
-void Machine::update_shown() {
-  shown_ = {};
+void Machine::cache_parts() {
+  parts_ = {};
   if (!life_ || is_second_founder_) return;
-  shown_.node = &*life_->node;
-  shown_.member = life_->member.get();
-  if (shown_.member != nullptr) shown_.control = &shown_.member->control();
+  parts_.node = &*life_->node;
+  parts_.member = life_->member.get();
+  if (parts_.member != nullptr) parts_.control = &parts_.member->control();
 }
 
 void Machine::end_life() {
-  shown_ = {};
+  parts_ = {};
   life_.reset();
 }
 
@@ -136,7 +136,7 @@ void Machine::start() {
                           .directory = life->directory.get(),
                           .cluster = life->member.get()});
   life_ = std::move(life);
-  update_shown();
+  cache_parts();
   life_->node->storage().outbox().add_listener(*this);
   world_.network().listen(host_, kClientPort, life_->node->connections().clients());
   loop_.set_turn_handler(this);
@@ -333,7 +333,7 @@ void Machine::wipe() {
   disk_.heal();
   ++wipes_;
   is_second_founder_ = false;
-  update_shown();
+  cache_parts();
   is_leaving_ = false;
 }
 

@@ -103,7 +103,7 @@ class Machine final : private server::NodeEdge,
   // Only clients see such a process: node(), member() and control() are null, and it never serves.
   void start_without_seeds() {
     is_second_founder_ = true;
-    update_shown();
+    cache_parts();
   }
 
   [[nodiscard]] bool is_second_founder() const { return is_second_founder_; }
@@ -151,13 +151,13 @@ class Machine final : private server::NodeEdge,
   [[nodiscard]] HostId host() const { return host_; }
 
   // Null while no process runs.
-  [[nodiscard]] server::Node* node() { return shown_.node; }
+  [[nodiscard]] server::Node* node() { return parts_.node; }
 
   // Null while no process runs, and where there is no cluster.
-  [[nodiscard]] member::Member* member() { return shown_.member; }
+  [[nodiscard]] member::Member* member() { return parts_.member; }
 
   // Its control; null as above.
-  [[nodiscard]] control::Control* control() { return shown_.control; }
+  [[nodiscard]] control::Control* control() { return parts_.control; }
 
   // What `look` tells of it, looked at from outside. REQUIRES: there is one.
   template <class Look>
@@ -219,7 +219,7 @@ class Machine final : private server::NodeEdge,
   };
 
   // Checkers ask for these dozens of times after each turn.
-  struct Shown {
+  struct CachedParts {
     server::Node* node = nullptr;
     member::Member* member = nullptr;
     control::Control* control = nullptr;
@@ -253,9 +253,9 @@ class Machine final : private server::NodeEdge,
                     std::string_view bytes) override;
   void on_disk_stopped() override;
 
-  [[nodiscard]] bool is_shown() const { return shown_.node != nullptr; }
+  [[nodiscard]] bool is_shown() const { return parts_.node != nullptr; }
 
-  void update_shown();
+  void cache_parts();
   void end_life();
 
   void fail_start(const Error& error);
@@ -285,7 +285,7 @@ class Machine final : private server::NodeEdge,
   State state_ = State::idle;
   Armed armed_ = Armed::nothing;
   std::unique_ptr<Life> life_;
-  Shown shown_;  // follows life_ and is_second_founder_
+  CachedParts parts_;  // follows life_ and is_second_founder_
   uint64_t lives_ = 0;
   bool is_ready_ = false;
   uint64_t ready_at_us_ = 0;
