@@ -1,4 +1,4 @@
-# Prometheus alert rules for Quoris. docs/monitoring.md explains the metrics and what to do.
+# Prometheus alert rules for Quoris. docs/monitoring.md explains the conditions.
 # QuorisDown expects the scrape job to be named "quoris".
 groups:
   - name: quoris-node
