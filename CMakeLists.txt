@@ -13,7 +13,6 @@ option(QUORIS_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 set(QUORIS_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
 option(QUORIS_GROUPS "Compile groups of modules together; needs a unity build" OFF)
 option(QUORIS_UBSAN_TRAP "Report undefined behaviour by a stack trace, without a description" OFF)
-# With sanitizers -Og compiles in about half the time of -O1, and the code runs more slowly.
 set(QUORIS_OG_MODULES "" CACHE STRING "Modules that take longer to compile than to test: built -Og")
 set(QUORIS_PROFILE "" CACHE STRING "Step of profile-guided optimisation: generate or use")
 

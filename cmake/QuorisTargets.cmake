@@ -64,6 +64,16 @@ if(QUORIS_SANITIZE)
     target_compile_options(quoris_options INTERFACE -Wno-array-bounds -Wno-stringop-overflow)
   endif()
 endif()
+if(QUORIS_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # Instrumented code gains from early inlining, which leaves fewer accesses to check. These other
+  # passes of -O1 take a quarter of its time.
+  set(passes inline-functions-called-once ipa-modref tree-pta tree-dominator-opts tree-bit-ccp
+             tree-loop-optimize tree-sink tree-reassoc thread-jumps forward-propagate dse
+             if-conversion if-conversion2 move-loop-invariants reorder-blocks cprop-registers
+             compare-elim shrink-wrap)
+  list(TRANSFORM passes PREPEND -fno-)
+  target_compile_options(quoris_options INTERFACE ${passes})
+endif()
 if(QUORIS_UBSAN_TRAP)
   # Without a message for each check, objects are half as large and compile faster.
   target_compile_options(quoris_options INTERFACE -fsanitize-undefined-trap-on-error)
