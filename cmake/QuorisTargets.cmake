@@ -1,6 +1,7 @@
 # Compiler options, outside libraries, and quoris_library(), which makes one target per room.
 
 include(JoinPage)
+include(QuorisMemory)
 find_package(PkgConfig REQUIRED)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
@@ -29,17 +30,6 @@ find_path(DYGRAPHS_DIR dygraph.min.js PATHS /usr/share/javascript/dygraphs REQUI
 
 # Header files without a target of their own.
 find_path(NLOHMANN_HEADERS nlohmann/json.hpp REQUIRED)
-
-# A compiler takes up to 3 GiB for a group of modules, and half as much for one module.
-cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
-if(memory_mib LESS 7000)
-  set(QUORIS_GROUPS OFF)
-endif()
-if(QUORIS_GROUPS)
-  math(EXPR compilers "${memory_mib} / 3072")
-  set_property(GLOBAL PROPERTY JOB_POOLS compilers=${compilers})
-  set(CMAKE_JOB_POOL_COMPILE compilers)
-endif()
 
 add_library(quoris_options INTERFACE)
 target_include_directories(quoris_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/src)

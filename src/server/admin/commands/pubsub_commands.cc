@@ -22,12 +22,12 @@ namespace {
 namespace errors = command::errors;
 
 // The first words of what a subscription or its end is answered with.
-struct Words {
+struct SubscriptionWords {
   std::string_view subscribe;
   std::string_view unsubscribe;
 };
 
-Words words(PubSub::Kind kind) {
+SubscriptionWords words(PubSub::Kind kind) {
   switch (kind) {
     case PubSub::Kind::channel:
       return {"subscribe", "unsubscribe"};
