@@ -26,23 +26,29 @@ std::string why_stale(const Member& member, const membership::Gossip& gossip,
                       const Timekeeper& time) {
   if (member.state != topology::MemberState::stale) return {};
   const membership::Member* seen = gossip.find(member.number);
-  if (seen == nullptr) return {};
+  if (seen == nullptr) return ": it is up but cannot be a primary for now; check its log";
   if ((seen->notes.flags & membership::Notes::kDiskFailing) != 0) {
-    return ": its disk is failing, so it cannot be a primary";
+    return ": its disk is failing. A STALE node is up but cannot be a primary; check its disk and "
+           "free space";
   }
   if ((seen->notes.flags & membership::Notes::kStuck) != 0) {
-    return ": a long-running script blocks it, so it cannot be a primary";
+    return ": a long-running script blocks it. A STALE node is up but cannot be a primary; wait "
+           "for the script, or stop it with SCRIPT KILL FORCE on that node";
   }
   if ((seen->notes.flags & membership::Notes::kLoading) != 0) {
-    return ": it is loading its data, so it cannot be a primary yet";
+    return ": it is loading its data. A STALE node is up but cannot be a primary; no action is "
+           "needed";
   }
   int64_t offset_us = seen->notes.clock_offset_us;
   if ((seen->notes.flags & membership::Notes::kClockKnown) == 0) {
     const auto clock = gossip.clock(member.number, time.moment());
-    if (!clock) return {};
+    if (!clock) return ": it is up but cannot be a primary for now; check its log";
     offset_us = time.against_cluster_time(clock->offset_us);
   }
-  return fmt::format(": its clock is off by {} ms, so it cannot be a primary", offset_us / 1000);
+  return fmt::format(
+      ": its clock is off by {} ms. A STALE node is up but cannot be a primary; check its time "
+      "synchronization (NTP)",
+      offset_us / 1000);
 }
 
 // A node that has just started may have no measurement of its own.

@@ -20,7 +20,7 @@ constexpr size_t kMapPieceMax = bus::kFrameBytesMax - 1024;
 constexpr const char* kNoMemberYet = "the node that was asked is no member yet";
 constexpr std::string_view kBootstrapAdvice =
     ". If the cluster is new, set bootstrap-expect and the same seeds on all nodes, or start one "
-    "node without seed";
+    "node without the `seed` setting";
 
 Joiner::Progress not_admitted() { return std::optional<topology::ClusterMap>(); }
 
@@ -154,7 +154,9 @@ void JoinHandler::refuse(bus::PeerId guest, const JoinAnswer& refusal) {
   if (facts == nullptr) return;
   if (refusal.is_final &&
       refused_.may_log(facts->identity + " " + refusal.error, context_.env.clock.monotonic_ns())) {
-    context_.log.write(LogLevel::warning, "cluster: refused the join request of {} ({}): {}",
+    context_.log.write(LogLevel::warning,
+                       "cluster: refused the join request of {} ({}): {}. The cluster is "
+                       "unchanged; if that node should join, correct the cause",
                        quote_for_display(facts->name), facts->identity, refusal.error);
   }
   static_cast<void>(channel_.send(guest, refusal));

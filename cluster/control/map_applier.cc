@@ -42,7 +42,7 @@ Status MapApplier::apply(const raft::LogEntry& entry, bool is_leader) {
     ++context_.statistics.proposals_refused;
     context_.log.topic(
         LogTopic::raft,
-        "raft: skipped log entry {}, because its change to the cluster map is not valid: {}",
+        "raft: skipped log entry {}, so the cluster map is unchanged: its change is not valid ({})",
         raw(entry.index), outcome.error().message);
   }
   proposals_.on_applied(entry, &outcome);

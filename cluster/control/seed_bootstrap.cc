@@ -65,7 +65,8 @@ std::optional<HostPort> SeedBootstrap::run(bool has_listened) {
   const bool is_proposing = obstacle.empty() && seeds_[first].identity == self_.identity;
   send_queries(is_proposing);
   if (!obstacle.empty()) {
-    log_once(LogLevel::warning, "cannot join or bootstrap yet: " + obstacle);
+    log_once(LogLevel::warning,
+             "cannot join or bootstrap yet (this node keeps trying): " + obstacle);
   } else if (!is_proposing) {
     log_once(LogLevel::notice,
              fmt::format("none of the seeds belongs to a cluster yet; {} will bootstrap a new one",
@@ -97,14 +98,14 @@ std::string SeedBootstrap::find_list_problem(const std::vector<std::string>& add
   }
   if (!silent.empty()) {
     return fmt::format(
-        "no answer from {}. A new cluster needs every seed to confirm that it has none. Start the "
-        "missing nodes, or correct the seed list on all nodes",
+        "no answer from {}. A new cluster is created only after every seed has answered that it is "
+        "not in a cluster already. Start the missing nodes, or correct the seed list on all nodes",
         join_strings(silent, ", "));
   }
   if (addresses.size() >= kSeedsMin) return {};
-  return "the seed list names only one node, which is not in a cluster yet, and a single seed "
-         "cannot create one. List at least two nodes as seeds on all nodes, or start the first "
-         "node with no seed setting";
+  return "the seed list names only one node, which is not in a cluster yet and cannot create one "
+         "alone. List at least two nodes in the `seed` setting of all nodes, or start the first "
+         "node without that setting";
 }
 
 std::string SeedBootstrap::find_objection(const std::string& address,
@@ -112,8 +113,9 @@ std::string SeedBootstrap::find_objection(const std::string& address,
   const std::optional<SeedAnswer>& answer = seeds_.at(address).answer;
   if (!answer) {
     return fmt::format(
-        "the seed {} runs an older release, which cannot confirm that it has no cluster. Upgrade "
-        "it, or start one node without seed",
+        "the seed {} runs an older release, which cannot report whether it is in a cluster "
+        "already. Upgrade it, or create the cluster by starting one node without the `seed` "
+        "setting",
         address);
   }
   if (const std::string own = own_answer().seeds; answer->seeds != own) {
@@ -124,16 +126,17 @@ std::string SeedBootstrap::find_objection(const std::string& address,
   }
   if (!answer->caller.empty()) {
     return fmt::format(
-        "{} belongs to an existing cluster, which still expects one of its members at the seed "
-        "address {}. To join that cluster, add one of its running members to the seeds. To create "
-        "a new one, stop the old nodes or set another cluster-name",
+        "{} belongs to an existing cluster and is contacting the seed {}, so no new cluster was "
+        "created. To join the existing cluster, add one of its running nodes to the `seed` "
+        "setting. To create a new one, stop the existing cluster's nodes or set another "
+        "cluster-name",
         quote_for_display(answer->caller), address);
   }
   if (answer->promised_to.empty() || answer->promised_to == seeds_.at(first).identity) return {};
   return fmt::format(
-      "the seed {} agreed to let another node create the cluster, but that node has since lost its "
-      "data directory or been replaced. If the cluster was created, add one of its members to the "
-      "seeds. Otherwise restart all seeds with empty data directories",
+      "the node that the seed {} chose to create the cluster was replaced or lost its data, so it "
+      "is unknown whether the cluster was created. If any node has joined that cluster, add it to "
+      "the `seed` setting. If none has, restart all seeds with empty data directories",
       address);
 }
 

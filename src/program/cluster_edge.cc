@@ -222,9 +222,9 @@ void ClusterEdge::leave_functions() {
   const Status is_removed = context_.disk.remove(functions_path());
   if (!is_removed)
     log_.write(LogLevel::warning,
-               "the Redis functions (FUNCTION LOAD) are now stored in the cluster, but their "
-               "obsolete local file could not be removed: {}. Delete it by hand",
-               is_removed.error().message);
+               "cannot remove the obsolete file {}: {}. The Redis functions in it are now stored "
+               "in the cluster, so delete it by hand",
+               functions_path(), is_removed.error().message);
 }
 
 member::StartConfig ClusterEdge::start_config() const {
@@ -317,8 +317,8 @@ void ClusterEdge::warn_of_open_port() {
   if (const std::optional<std::string> alternate = alternate_secret(values)) {
     log_.write(LogLevel::warning,
                "cluster-secret-alternate is set, so this node also accepts nodes with {}. Remove "
-               "it once all nodes have the new cluster-secret",
-               alternate->empty() ? "no secret" : "that secret");
+               "that setting once all nodes have the new cluster-secret",
+               alternate->empty() ? "no secret" : "the alternate secret");
   }
   if (std::ranges::none_of(values.bind, &server::special::is_every_interface)) return;
   std::string secret = values.cluster_secret;

@@ -52,7 +52,7 @@ Server::~Server() {
 
 int Server::run() {
   loop_->run();
-  log().write(LogLevel::notice, "stopped");
+  log().write(LogLevel::notice, "the server has stopped");
   return exit_status_;
 }
 
@@ -285,7 +285,10 @@ void Server::reload() {
   if (!values().logfile.empty()) {
     const Status opened = sink_->reopen();
     log().write(LogLevel::notice, "SIGHUP: {}",
-                opened ? "reopened the log file" : opened.error().message);
+                opened ? "reopened the log file"
+                       : opened.error().message +
+                             "; logging continues in the file that was open before. Correct the "
+                             "cause and send SIGHUP again");
   }
   if (values().tls_cert_file.empty()) return;
   if (const Status loaded = encryption_->load(); !loaded) {
@@ -453,7 +456,10 @@ void Server::warn_of_redis_files() {
 // --- the cluster --------------------------------------------------------------------------------
 
 void Server::on_cluster_fatal(const std::string& why) {
-  log().write(LogLevel::warning, "cluster: this node is shutting down: {}", why);
+  log().write(LogLevel::warning,
+              "cluster: this node is shutting down: {}. Before you restart it, see \"When a node "
+              "exits\" in docs/cluster.md",
+              why);
   has_failed_ = !cluster_->member().control().has_left();
   node_->shutdown({.save = false, .force = true, .now = true}, [] {});
 }

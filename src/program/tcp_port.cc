@@ -33,20 +33,20 @@ Status TcpPort::move(const Place& wished) {
     place_ = wished;
     return ok();
   }
-  context_.log.write(
-      LogLevel::warning,
-      "the new bind or port setting was not applied: {}; keeping the previous address and port",
-      listeners.error().message);
+  context_.log.write(LogLevel::warning,
+                     "the new bind or port setting was not applied: {}; keeping the previous "
+                     "address and port. Correct the cause and repeat CONFIG SET",
+                     listeners.error().message);
   if (same_port) {
     Result<Listeners> before = listen(place_);
     if (before) {
       listeners_ = std::move(before).value();
     } else {
-      context_.log.write(
-          LogLevel::warning,
-          "cannot listen on the previous address either: {}; new TCP clients can't connect until "
-          "CONFIG SET bind or port succeeds, or the server is restarted",
-          before.error().message);
+      context_.log.write(LogLevel::warning,
+                         "cannot listen on the previous address again after a failed change of "
+                         "bind or port: {}. New TCP clients can't connect until CONFIG SET bind or "
+                         "port succeeds, or the server is restarted",
+                         before.error().message);
     }
   }
   return Error{Errc::io, same_port ? "Failed to bind to specified addresses."

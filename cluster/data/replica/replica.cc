@@ -241,7 +241,8 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
         LogTopic::replication,
         "partition {}: received the write at offset {} from the primary ({} bytes, epoch {}): {}",
         raw(index_), count, batch.size(), raw(of),
-        is_good ? format_keys(*mutations) : "cannot be applied");
+        is_good ? format_keys(*mutations)
+                : "it cannot be applied, so this replica is incomplete until it is resynced");
   }
   if (!is_good) return false;
   resync_sender_.remember(of, batch);

@@ -190,10 +190,10 @@ void Participant::apply() {
   const auto is_record = [&](const auto& one) { return replica_store.layout().is_records(one.db); };
   if (!mutations || std::ranges::any_of(*mutations, is_record)) {
     return report_loss(
-        "the writes of a committed transaction to this partition are lost, because their two-phase "
-        "commit record is corrupt. The transaction may be half applied, and its keys are unknown: "
-        "verify the latest cross-slot writes, and repeat what is missing. Check this machine's RAM "
-        "and disk");
+        "a committed cross-slot transaction has just lost its writes to this partition, because "
+        "its commit record is corrupt, so it may be half applied. Its keys cannot be identified: "
+        "compare the data that cross-slot transactions wrote just before this message with your "
+        "application's records, and rewrite what is missing. Check this machine's RAM and disk");
   }
   std::vector<store::Mutation> failed;
   for (store::Mutation mutation : *mutations) {
@@ -220,10 +220,11 @@ void Participant::on(const Call& call, ApplyStep& /*step*/) {
   if (!is_prepared_ || !record.is_prepared || record.prepared != call.batch) {
     if (record.applied < call.batch) {
       report_loss(
-          "the writes of a committed transaction to this partition are lost, because a majority of "
-          "its replicas lost recent data, as in a power cut. The transaction may be half applied, "
-          "and its keys are unknown: verify the cross-slot writes made just before the failure, "
-          "and repeat what is missing");
+          "a committed cross-slot transaction may be half applied: most replicas of this partition "
+          "lost its writes, as in a power cut. Its keys cannot be identified: compare the data "
+          "that cross-slot transactions wrote just before those nodes failed with your "
+          "application's records, and rewrite what is missing. To survive power cuts, set "
+          "appendfsync to always");
     }
     return confirm(call);
   }

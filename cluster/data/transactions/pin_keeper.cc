@@ -98,11 +98,12 @@ void PinKeeper::tick() {
     std::string refusal = try_to_pin(partition, asked.bytes, pins);
     if (!refusal.empty() && refusal != asked.refusal) {
       QUORIS_REACHED("data: a pin is refused");
-      context_.log(fmt::format(
-          "Partition {} has large values that cross-slot transactions use, but cannot be pinned "
-          "(moved) to the node that runs those transactions: {}. Until that changes, they fetch "
-          "the values over the network, which is slower and is bounded by transaction-size-limit",
-          raw(partition), refusal));
+      context_.log(
+          fmt::format("Partition {} cannot be pinned (moved to the node that runs cross-slot "
+                      "transactions): {}. Those transactions must copy its large values over the "
+                      "network, so they are slower and fail if the values exceed "
+                      "transaction-size-limit. If they fail, correct the cause or raise that limit",
+                      raw(partition), refusal));
     }
     asked.refusal = std::move(refusal);
   }
@@ -146,8 +147,9 @@ PinKeeper::Room PinKeeper::release(PartitionIndex partition, topology::Pins& pin
   if (kept == kept_until_us_.end()) {
     QUORIS_REACHED("data: a pin is kept for lack of memory");
     context_.log(fmt::format(
-        "Partition {} stays pinned to the nodes that run cross-slot transactions, because moving "
-        "it back would take another node too close to its maxmemory. Raise maxmemory or add a node",
+        "Partition {} stays pinned (kept on the nodes that run cross-slot transactions), because "
+        "moving it back would take another node too close to its maxmemory. No data is lost, but "
+        "data stays unevenly spread over the nodes. Raise maxmemory or add a node",
         raw(partition)));
   }
   kept_until_us_[partition] = now_us + member::timing().pin_memory_report_us;
@@ -257,8 +259,9 @@ std::string PinKeeper::try_to_pin(PartitionIndex partition, uint64_t bytes, topo
   if (room != Room::enough) return room == Room::lacking ? "too many partitions are pinned" : "";
   QUORIS_REACHED("data: a partition is pinned");
   context_.log(fmt::format(
-      "Partition {} has large values that cross-slot transactions use: moving it to the nodes that "
-      "run those transactions, to avoid copying the values each time. No action is needed",
+      "Partition {} is being moved to the nodes that run cross-slot transactions, so that those "
+      "transactions need not copy its large values over the network. Those nodes will use more "
+      "memory until the values are no longer used that way. No action is needed",
       raw(partition)));
   pins[partition] = std::move(*replicas);
   used_us_[partition] = context_.now_us();

@@ -65,8 +65,9 @@ void Node::tell_stop_failed() {
 bool Node::abort_shutdown() {
   if (runtime_.drain().is_active()) {
     runtime_.drain().cancel();
-    runtime_.log().write(LogLevel::warning,
-                         "shutdown aborted while draining: the server keeps running");
+    runtime_.log().write(
+        LogLevel::warning,
+        "shutdown aborted by SHUTDOWN ABORT while draining clients: the server keeps running");
     tell_stop_failed();
     return true;
   }

@@ -86,9 +86,11 @@ bool ClientFailover::disconnect(Session& session, const command::Command& comman
   // callers share may never be idle, so it is closed behind its pending replies after a while.
   if (has_pending_replies(session) && updates_ < kUpdatesPerGracePeriod) return false;
   if (QUORIS_PLANTED("server: an isolated node keeps its clients")) return false;
-  runtime_.log().write(LogLevel::verbose,
-                       "closing client id={} so that it reconnects to another node",
-                       raw(session.id()));
+  runtime_.log().write(
+      LogLevel::verbose, "closing client id={} so that it reconnects to another node: {}",
+      raw(session.id()),
+      reason_ == Reason::isolated ? "this node is cut off from the majority of the cluster"
+                                  : "another node has replaced this one as the master for clients");
   // The cluster client of node-redis reloads the topology after a redirect, but not after a
   // connection loss. Its standalone client fails the command in both cases.
   const bool is_announced = was_master_ || reason_ == Reason::drill ||

@@ -466,11 +466,12 @@ void Executor::take_writes(RemoteRequestReader& request, PartitionIndex partitio
                            std::string& reply) {
   if (runtime_.replication()->standalone_keys().take(partition, request.word())) return;
   reply = "no writes";
-  runtime_.log().write(LogLevel::warning,
-                       "cluster: another node has sent malformed writes for partition {} while "
-                       "merging its local keys into the cluster. They were rejected; that node "
-                       "keeps the keys and will retry. Check that all nodes run the same release",
-                       raw(partition));
+  runtime_.log().write(
+      LogLevel::warning,
+      "cluster: rejected malformed data for partition {} from a node that is moving the keys it "
+      "stored on its own into the cluster. Nothing is lost and it will retry, but data commands "
+      "get -LOADING until it succeeds. Check that all nodes run the same release",
+      raw(partition));
 }
 
 void Executor::tell_versions(RemoteRequestReader& request, std::span<const DbIndex> databases,

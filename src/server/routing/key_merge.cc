@@ -32,10 +32,11 @@ void KeyMerge::begin() {
   began_ns_ = logged_ns_ = runtime_.env().clock.monotonic_ns();
   keys_ = replication_.standalone_keys().size();
   if (keys_ == 0) return;
-  runtime_.log().write(LogLevel::notice,
-                       "cluster: merging this node's {} pre-existing local keys into the cluster's "
-                       "keyspace; data commands get -LOADING until all members have finished",
-                       keys_);
+  runtime_.log().write(
+      LogLevel::notice,
+      "cluster: merging this node's {} keys, which it stored on its own, into the cluster. Data "
+      "commands get -LOADING until all nodes have merged theirs; no action is needed",
+      keys_);
 }
 
 void KeyMerge::go_on() {
@@ -134,9 +135,9 @@ void KeyMerge::declare() {
   }
   if (names.empty() || !awaited_.may_log(names, now_ns)) return;
   runtime_.log().write(LogLevel::notice,
-                       "cluster: data commands get -LOADING until these nodes have merged their "
-                       "pre-existing local keys into the cluster's keyspace: {}. If one is down "
-                       "for good, use CLUSTER REMOVE <node> FORCE",
+                       "cluster: data commands get -LOADING until these nodes have moved the keys "
+                       "that they stored on their own into the cluster: {}. Start any that is "
+                       "down, or use CLUSTER REMOVE <node> FORCE if it is gone for good",
                        names);
 }
 

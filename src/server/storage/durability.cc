@@ -114,13 +114,12 @@ void Durability::report_torn_tail(const Recovery::Report& report) {
       report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
       report.kept_tail);
   if (!report.log.torn_has_good) return;
-  runtime_.log().write(
-      LogLevel::warning,
-      "the bytes truncated from the append-only log (saved in {}) contain valid writes after "
-      "damaged ones, and this node has started without them. They cannot be loaded, but you can "
-      "list them and repeat them by hand: see \"What a start cuts\" in docs/durability.md. If "
-      "there was no crash or power cut, check the disk",
-      report.kept_tail);
+  runtime_.log().write(LogLevel::warning,
+                       "up to {} bytes of writes are missing: the end of the append-only log was "
+                       "damaged and was moved to {}, although it also holds valid writes. To "
+                       "recover those, list them and repeat them by hand (\"What a start cuts\" in "
+                       "docs/durability.md). If there was no crash or power cut, check the disk",
+                       report.log.torn_bytes, report.kept_tail);
 }
 
 void Durability::end_loading() {
@@ -137,10 +136,10 @@ void Durability::end_loading() {
   if (report.log.torn_bytes > 0) report_torn_tail(report);
   if (report.log.unused_bytes > 0) {
     runtime_.log().write(LogLevel::notice,
-                         "ignoring the last {} bytes of the append-only log: they belong to a "
-                         "snapshot that was never finished. This node has loaded the data as last "
-                         "saved; later writes, made while appendonly was off or still being turned "
-                         "on, are not loaded and cannot be recovered from its files",
+                         "ignoring the last {} bytes of the append-only log, which belong to an "
+                         "unfinished snapshot. All writes since the last completed save are lost, "
+                         "because appendonly was off or still being turned on. Repeat them if you "
+                         "need them, and keep appendonly on to prevent this",
                          report.log.unused_bytes);
   }
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - load_began_ns_;
@@ -279,8 +278,9 @@ Status Durability::end_log() {
   log_start_ = {.end = end, .segments = {}};
   runtime_.log().write(
       LogLevel::notice,
-      "the append-only log can't be written, but the database is now empty and its files are no "
-      "longer needed: the log and snapshots are removed to free disk space");
+      "the append-only log can't be written, appendonly is off and no keys are left (as after "
+      "FLUSHALL), so the log and snapshots are removed to free disk space. The log no longer "
+      "blocks writes. Set appendonly to yes to make new writes durable");
   return ok();
 }
 
@@ -437,8 +437,9 @@ void Durability::on_log_failed(const Error& error) {
   if (error.code == Errc::no_space && retention_.give_way()) {
     ticks_making_room_ = kTicksMakingRoom;
     runtime_.log().write(LogLevel::warning,
-                         "the append-only log cannot be written: {}; freeing space by removing the "
-                         "old files kept for point-in-time restore (restore-retention)",
+                         "the append-only log cannot be written: {}. Freeing space by removing the "
+                         "old files kept for point-in-time restore (restore-retention), so those "
+                         "earlier states can no longer be restored. Free more disk space",
                          error.message);
     return;
   }

@@ -72,10 +72,11 @@ void handle_fault(NodeContext& context) {
   const Result<member::Member::FaultAnswer> answer = cluster->fault(context.arguments().subspan(1));
   if (!answer) return context.reply().error(errors::change_refused(answer.error().message));
   if (answer->status) return write_fault_status(context.reply(), *answer->status);
-  context.node().runtime.log().write(LogLevel::warning,
-                                     "FAULT {} by client {}: the network faults injected for "
-                                     "testing have changed (FAULT STATUS lists them)",
-                                     answer->rule, context.session().stream().peer_address());
+  context.node().runtime.log().write(
+      LogLevel::warning,
+      "FAULT {} by client {}: this test command has changed which network failures this node "
+      "simulates. FAULT STATUS shows whether any are active, and FAULT CLEAR removes them all",
+      answer->rule, context.session().stream().peer_address());
   context.reply().ok();
 }
 

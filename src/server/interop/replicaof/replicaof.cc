@@ -167,10 +167,11 @@ void Replicaof::begin(bool may_resume) {
   is_resuming_ = sequencer_ && may_resume;
   if (is_resuming_) add_probe(LinkMarker());
   if (source_->generation != source_->origin) {
-    return runtime_.log().write(LogLevel::notice,
-                                "this node now replicates from {} (REPLICAOF) on behalf of the "
-                                "cluster, taking over from the node that did so before",
-                                address);
+    return runtime_.log().write(
+        LogLevel::notice,
+        "this node now replicates from {} (REPLICAOF) on behalf of the cluster, taking over from "
+        "the node that did so before. No action is needed",
+        address);
   }
   runtime_.log().write(LogLevel::notice,
                        "now replicating from {} (REPLICAOF): its data replaces all existing data",
@@ -253,8 +254,9 @@ void Replicaof::on_ended(const std::string& why) {
 void Replicaof::copy_anew(const std::string& why) {
   is_lost_ = true;
   runtime_.log().write(LogLevel::warning,
-                       "starting a full sync from {}: a partial resync is not safe, because some "
-                       "replicated writes may not have been applied ({})",
+                       "starting a full sync from {}, because some replicated writes may not have "
+                       "been applied ({}). It replaces all keys, and reads get -LOADING while it "
+                       "loads. No action is needed unless this repeats",
                        format_host_port(source_->address), why);
 }
 
@@ -327,14 +329,14 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
   if (snapshot != nullptr) {
     for (uint64_t i = 0; i < snapshot->notes_of_modules(); ++i) leave_out("a module's data", "");
     runtime_.log().write(
-        LogLevel::notice, "full sync: received {} from {}{}; now streaming its changes",
+        LogLevel::notice, "full sync: received {} from {}; now streaming its changes{}",
         counted(keys_, "key"), address,
         left_out_.empty()
             ? ""
-            : fmt::format(
-                  ", but skipped data that Quoris cannot store, which is missing here (NOT TAKEN, "
-                  "with a count for each kind: {}; the warnings above give examples)",
-                  left_out_.counts()));
+            : fmt::format(". Data that Quoris cannot store was skipped and is missing here (count "
+                          "by kind: {}). Search this log for \"NOT TAKEN\" to see examples, and "
+                          "copy that data another way if you need it",
+                          left_out_.counts()));
     applier_->note_offset(place.offset);
     feed_->select_database(snapshot->stream_database());
     feed_->set_major_version(snapshot->major_version());
@@ -377,11 +379,12 @@ void Replicaof::note_offset(uint64_t offset) {
 void Replicaof::leave_out(const std::string& kind, std::string_view name) {
   if (!left_out_.add(kind, name)) return;
   constexpr size_t kNameShown = 80;
-  runtime_.log().write(LogLevel::warning,
-                       "REPLICAOF skipped data from {} that Quoris cannot apply, so it is missing "
-                       "here; copy it another way if you need it. NOT TAKEN: {}{}",
-                       format_host_port(source_->address), kind,
-                       name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
+  runtime_.log().write(
+      LogLevel::warning,
+      "REPLICAOF skipped data from {} that Quoris cannot apply: {}{}. It is missing here, so copy "
+      "it another way if you need it. Search this log for \"NOT TAKEN\" to find all such warnings",
+      format_host_port(source_->address), kind,
+      name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
 }
 
 // --- what is said of it --------------------------------------------------------------------------
