@@ -133,7 +133,7 @@ void Listener::take(FileDescriptor socket, const sockaddr* peer) {
                               : UvStream::open_unix(context_.loop, std::move(socket));
   if (!opened) {
     context_.log.write(LogLevel::warning,
-                       "Closing a new client connection, because its socket cannot be set up: {}. "
+                       "Closing a new connection, because its socket cannot be set up: {}. "
                        "If this repeats, check free memory and `ulimit -n`",
                        opened.error().message);
     return;

@@ -110,7 +110,7 @@ void Durability::report_torn_tail(const Recovery::Report& report) {
       LogLevel::warning,
       "the append-only log had a torn tail (an incomplete last write): truncated {} bytes that "
       "were being written when the server or its machine stopped{}{}. The writes in them are not "
-      "loaded, but all earlier ones are; no repair is needed",
+      "loaded, but all earlier ones are",
       report.log.torn_bytes, report.kept_tail.empty() ? "" : "; they are kept in ",
       report.kept_tail);
   if (!report.log.torn_has_good) return;

@@ -162,7 +162,6 @@ member::Ended LinkSequencer::stamp_transaction(member::Command& request, member:
   ++known_->open_transactions;
   return [known = known_, acknowledged = std::move(acknowledged), is_split = command.is_split,
           ended = std::move(ended)](member::Outcome outcome, std::string&& reply) {
-    using Verdict = LinkAnswer::Verdict;
     --known->open_transactions;
     if (outcome != member::Outcome::done) return ended(outcome, std::move(reply));
     auto answer = decode_fields<LinkTransactionAnswer>(reply).value_or(LinkTransactionAnswer());
@@ -172,10 +171,10 @@ member::Ended LinkSequencer::stamp_transaction(member::Command& request, member:
                    {.position = answer.positions[i],
                     .checkpoint = known->markers[raw(partition)].checkpoint});
     }
-    if (answer.verdict == Verdict::failed) {
+    if (answer.verdict == LinkAnswer::Verdict::failed) {
       return ended(member::Outcome::refused, reply_to_failure(answer.reply, is_split));
     }
-    if (answer.verdict != Verdict::partial) {
+    if (answer.verdict != LinkAnswer::Verdict::partial) {
       return end_by_verdict(ended, answer.verdict, std::move(answer.reply));
     }
     // A single command commits in all of its partitions or in none, so one of them has lost it.

@@ -333,9 +333,8 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
         counted(keys_, "key"), address,
         left_out_.empty()
             ? ""
-            : fmt::format(". Data that Quoris cannot store was skipped and is missing here (count "
-                          "by kind: {}). Search this log for \"NOT TAKEN\" to see examples, and "
-                          "copy that data another way if you need it",
+            : fmt::format(". Data that could not be applied was skipped and is missing here (count "
+                          "by kind: {}). Copy that data another way if you need it",
                           left_out_.counts()));
     applier_->note_offset(place.offset);
     feed_->select_database(snapshot->stream_database());
@@ -379,12 +378,11 @@ void Replicaof::note_offset(uint64_t offset) {
 void Replicaof::leave_out(const std::string& kind, std::string_view name) {
   if (!left_out_.add(kind, name)) return;
   constexpr size_t kNameShown = 80;
-  runtime_.log().write(
-      LogLevel::warning,
-      "REPLICAOF skipped data from {} that Quoris cannot apply: {}{}. It is missing here, so copy "
-      "it another way if you need it. Search this log for \"NOT TAKEN\" to find all such warnings",
-      format_host_port(source_->address), kind,
-      name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
+  runtime_.log().write(LogLevel::warning,
+                       "REPLICAOF skipped data from {} that it could not apply (NOT TAKEN: {}{}). "
+                       "That data is missing here; copy it another way if you need it",
+                       format_host_port(source_->address), kind,
+                       name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
 }
 
 // --- what is said of it --------------------------------------------------------------------------
