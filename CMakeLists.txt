@@ -125,6 +125,13 @@ target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_restore
 quoris_link_hot_modules_first(quoris)
 target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)
 
+# Requests spend next to no time in these.
+if(QUORIS_GROUPS)
+  foreach(target quoris quoris_operations quoris_consensus)
+    target_link_libraries(${target} PRIVATE quoris_cold quoris_fewer_passes)
+  endforeach()
+endif()
+
 add_executable(quoris-sim src/program/sim_main.cc src/program/sim_edge.cc)
 target_link_libraries(quoris-sim PRIVATE quoris_sim quoris_http quoris_net quoris_options
                                          quoris_allocator)

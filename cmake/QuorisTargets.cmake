@@ -54,15 +54,22 @@ if(QUORIS_SANITIZE)
     target_compile_options(quoris_options INTERFACE -Wno-array-bounds -Wno-stringop-overflow)
   endif()
 endif()
-if(QUORIS_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  # Instrumented code gains from early inlining, which leaves fewer accesses to check. These other
-  # passes of -O1 take a quarter of its time.
+# At -O1 g++ 12 takes members of std::optional for uninitialized.
+add_library(quoris_cold INTERFACE)
+target_compile_options(quoris_cold INTERFACE $<$<CONFIG:Release>:-O1 -Wno-maybe-uninitialized>)
+
+# Most of what -O1 gains comes from early inlining. These other passes take a quarter of its time.
+add_library(quoris_fewer_passes INTERFACE)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   set(passes inline-functions-called-once ipa-modref tree-pta tree-dominator-opts tree-bit-ccp
              tree-loop-optimize tree-sink tree-reassoc thread-jumps forward-propagate dse
              if-conversion if-conversion2 move-loop-invariants reorder-blocks cprop-registers
              compare-elim shrink-wrap)
   list(TRANSFORM passes PREPEND -fno-)
-  target_compile_options(quoris_options INTERFACE ${passes})
+  target_compile_options(quoris_fewer_passes INTERFACE ${passes})
+endif()
+if(QUORIS_SANITIZE)
+  target_link_libraries(quoris_options INTERFACE quoris_fewer_passes)
 endif()
 if(QUORIS_UBSAN_TRAP)
   # Without a message for each check, objects are half as large and compile faster.
@@ -102,8 +109,7 @@ function(quoris_add_library library is_cold first_module)
   target_link_libraries(${library} PRIVATE quoris_options)
   set_property(GLOBAL APPEND PROPERTY QUORIS_LIBRARIES ${library})
   if(is_cold)
-    # At -O1 g++ 12 takes members of std::optional for uninitialized.
-    target_compile_options(${library} PRIVATE $<$<CONFIG:Release>:-O1 -Wno-maybe-uninitialized>)
+    target_link_libraries(${library} PRIVATE quoris_cold)
   else()
     set_property(GLOBAL APPEND PROPERTY QUORIS_HOT_OBJECTS $<TARGET_OBJECTS:${library}>)
   endif()
