@@ -171,7 +171,7 @@ class OneNode(UndoTest):
         self.client.call("FLUSHALL")
         for number in range(60):
             self.client.call("SET", "busy", b"%d" % (number % 10) * 1_000_000)
-            if number == 40:
+            if number == 35:  # 24 MB follow, which exceed the limit
                 lost = moment()
         for _ in range(2):
             wait_until(lambda: not self.client.ask("SAVE").is_error, "no other snapshot runs", 30)
