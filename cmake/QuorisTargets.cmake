@@ -61,10 +61,13 @@ target_compile_options(quoris_cold INTERFACE $<$<CONFIG:Release>:-O1 -Wno-maybe-
 # Most of what -O1 gains comes from early inlining. These other passes take a quarter of its time.
 add_library(quoris_fewer_passes INTERFACE)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  set(passes inline-functions-called-once ipa-modref tree-pta tree-dominator-opts tree-bit-ccp
-             tree-loop-optimize tree-sink tree-reassoc thread-jumps forward-propagate dse
-             if-conversion if-conversion2 move-loop-invariants reorder-blocks cprop-registers
+  set(passes ipa-modref tree-pta tree-bit-ccp tree-loop-optimize tree-sink tree-reassoc thread-jumps
+             forward-propagate dse if-conversion if-conversion2 move-loop-invariants cprop-registers
              compare-elim shrink-wrap)
+  if(NOT QUORIS_SANITIZE)
+    # Without these three, instrumented code takes two fifths more time to run.
+    list(APPEND passes inline-functions-called-once tree-dominator-opts reorder-blocks)
+  endif()
   list(TRANSFORM passes PREPEND -fno-)
   target_compile_options(quoris_fewer_passes INTERFACE ${passes})
 endif()
