@@ -32,12 +32,12 @@ class ClusterScript(unittest.TestCase):
         # The nodes' own ports lie up to 2000 higher: below those that the system gives to callers.
         self.port = str(next(port for port in iter(steady_port, None) if port < 31_000))
 
-    def start(self, count, *options):
+    def start(self, count, *options, password=""):
         script = subprocess.Popen(
             [os.path.join(self.folder, "scripts/cluster"), str(count), "--base-port", self.port,
              "--dir", os.path.join(self.folder, "data"), *options],
-            env=harness.clean_environment(), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True)
+            env={**harness.clean_environment(), "REDISCLI_AUTH": password},
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.addCleanup(self.end, script)
         return script
 
@@ -81,6 +81,17 @@ class ClusterScript(unittest.TestCase):
         self.hear(script, "ready: 3 nodes")
         self.end(script)
         self.hear(self.start(1), "waiting for node2 node3:")
+
+    def test_a_cluster_with_a_password_starts_again(self):
+        script = self.start(1)
+        self.hear(script, "ready: 1 nodes")
+        self.assertEqual(self.ask(1, "ACL", "SETUSER", "default", ">pä$s"), b"OK")
+        self.end(script)
+        for password, said in (("", "set REDISCLI_AUTH"), ("wrong", "set REDISCLI_AUTH"),
+                               ("pä$s", "ready: 1 nodes")):
+            script = self.start(1, password=password)
+            self.hear(script, said)
+            self.end(script)
 
     def test_nodes_are_killed_stopped_and_started_by_typed_lines(self):
         script = self.start(3)

@@ -354,8 +354,8 @@ void Bus::report_refusal(const Connection& connection) {
                          (report.notice.reason == Refusal::removed && report.by_peer);
     const LogLevel level = is_told ? LogLevel::verbose : LogLevel::warning;
     env_.log.write(level,
-                   "{} {} in the cluster handshake: {}: {}. The two nodes cannot connect; if this "
-                   "repeats, check their cluster settings, versions and clocks",
+                   "{} {} in the cluster handshake: {}: {}. If both nodes should be members, "
+                   "check their cluster settings, versions and clocks",
                    report.by_peer ? "Refused by" : "Refusing", who, name_of(report.notice.reason),
                    quote_for_display(report.notice.text));
   }

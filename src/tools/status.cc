@@ -54,11 +54,17 @@ void judge_node(const resp::Value& info, Report& report) {
 void judge_plan(const resp::Value& plan, Report& report) {
   const auto number = [&plan](std::string_view name) { return field_of(plan, name).integer; };
   if (field_of(plan, "state").text != "settled") {
-    report.add(Health::degraded,
-               fmt::format("not settled (replicas down: {}, partitions behind: {}, to move: {}, "
-                           "primaries to transfer: {}; see CLUSTER PLAN)",
-                           number("copies-down"), number("behind"),
-                           number("moving") + number("to-move"), number("to-hand-over")));
+    const int64_t down = number("copies-down");
+    const int64_t behind = number("behind");
+    const int64_t to_move = number("moving") + number("to-move");
+    const int64_t to_transfer = number("to-hand-over");
+    report.add(
+        Health::degraded,
+        down + behind + to_move + to_transfer == 0
+            ? "not settled (a node is not healthy, or has not reported its replicas yet; see NODES)"
+            : fmt::format("not settled (replicas down: {}, partitions behind: {}, to move: {}, "
+                          "primaries to transfer: {}; see CLUSTER PLAN)",
+                          down, behind, to_move, to_transfer));
   }
   report.details.push_back(
       fmt::format("partitions: {}, replication factor: {}, failures tolerated: {}",
