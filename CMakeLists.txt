@@ -31,7 +31,7 @@ quoris_group(operations COLD MODULES admin)
 quoris_group(consensus COLD MODULES raft membership control)
 quoris_group(utilities COLD MODULES settings restore importing tools http)
 
-# The rooms. DEPS is the architecture: an edge that is not written here does not exist.
+# The rooms. DEPS is the architecture: tests/tidy refuses an include that is not allowed here.
 quoris_library(base DIR src/base DEPS)
 quoris_library(resp DIR resp DEPS base)
 quoris_library(store DIR src/store DEPS base)
