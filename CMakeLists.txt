@@ -85,7 +85,7 @@ quoris_library(http DIR src/http COLD DEPS base resp types)
 quoris_library(net DIR src/net DEPS base)
 quoris_library(tls DIR src/tls DEPS base)
 
-# All modules of the server, for tests and fuzz targets.
+# All modules of the server, for the fuzz targets named server_*.
 add_library(quoris_server ALIAS ${node_library})
 
 target_link_libraries(${base_library} PUBLIC PkgConfig::xxhash fmt::fmt)
