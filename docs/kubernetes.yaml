@@ -109,7 +109,7 @@ spec:
             matchLabels: {app: quoris}
       containers:
         - name: quoris
-          image: quoris:0.3.0
+          image: quoris:0.4.0
           command: [bash, /etc/quoris-start/start]
           env:
             - name: QUORIS_NODE_ID
@@ -204,7 +204,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: quoris:0.3.0
+              image: quoris:0.4.0
               workingDir: /backups
               command:
                 - bash
