@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(quoris VERSION 0.3.0 LANGUAGES CXX)
+project(quoris VERSION 0.4.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -11,7 +11,9 @@ option(QUORIS_TESTS "Build the unit tests" ON)
 option(QUORIS_PLANTED_BUGS "Compile the planted bugs in, also without the unit tests" OFF)
 option(QUORIS_FUZZERS "Build the libFuzzer targets (clang only)" OFF)
 set(QUORIS_SANITIZE "" CACHE STRING "Sanitizers: address,undefined or thread")
-option(QUORIS_GROUPS "Compile groups of modules together; needs a unity build" OFF)
+option(QUORIS_WERROR "Treat compiler warnings as errors, as CI does" OFF)
+set(QUORIS_GROUPS OFF CACHE STRING
+    "In a unity build, compile groups of modules together: ON, OFF or IF_MEMORY_ALLOWS")
 option(QUORIS_UBSAN_TRAP "Report undefined behaviour by a stack trace, without a description" OFF)
 set(QUORIS_OG_MODULES "" CACHE STRING "Modules that take longer to compile than to test: built -Og")
 set(QUORIS_PROFILE "" CACHE STRING "Step of profile-guided optimisation: generate or use")
@@ -22,12 +24,7 @@ include(QuorisTargets)
 quoris_group(core MODULES base resp store persistence topology fault bus contract)
 quoris_group(commands MODULES rdb command types script access)
 quoris_group(replication MODULES data member)
-# These files have the commands of `admin` that applications send at a high rate.
-set(hot_commands admin connection function pubsub quoris script transaction)
-list(TRANSFORM hot_commands REPLACE "(.+)" "src/server/admin/commands/\\1_commands.cc")
-quoris_group(requests MODULES stats runtime storage connection exec routing interop node
-                      SOURCES ${hot_commands})
-quoris_group(operations COLD MODULES admin)
+quoris_group(requests MODULES stats runtime storage connection exec routing interop node)
 quoris_group(consensus COLD MODULES raft membership control)
 quoris_group(utilities COLD MODULES settings restore importing tools http)
 
@@ -44,7 +41,7 @@ quoris_library(persistence DIR persistence DEPS base store)
 quoris_library(raft DIR cluster/raft COLD DEPS base persistence)
 quoris_library(membership DIR cluster/membership COLD DEPS base)
 quoris_library(topology DIR cluster/topology DEPS base)
-quoris_library(fault DIR cluster/fault COLD DEPS base)
+quoris_library(fault DIR cluster/fault DEPS base)
 quoris_library(bus DIR cluster/bus DEPS base resp fault)
 quoris_library(contract DIR cluster/member/contract DEPS base store)
 quoris_library(data DIR cluster/data DEPS base store persistence topology contract)
@@ -103,7 +100,7 @@ target_link_libraries(${script_library} PRIVATE PkgConfig::libcrypto quoris_lua)
 target_link_libraries(${http_library} PRIVATE Boost::headers PkgConfig::libcrypto)
 # Boost.Beast's headers are slow to compile, so no other file shares a translation unit with them.
 set_source_files_properties(src/http/request_parser.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set_target_properties(${sim_library} PROPERTIES UNITY_BUILD_BATCH_SIZE 48)
+set_target_properties(${sim_library} PROPERTIES UNITY_BUILD_BATCH_SIZE ${limited_batch_size})
 # In a large unity file g++ reaches its limit of growth by inlining early, and then even moves a
 # std::string by a call. Every request of a cluster passes through these modules.
 foreach(module data routing connection)
@@ -121,16 +118,9 @@ add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster
                       src/program/server.cc src/program/slots_listener.cc src/program/tcp_port.cc)
 target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_restore
                                      quoris_importing quoris_tools quoris_net quoris_tls
-                                     quoris_options quoris_allocator)
+                                     quoris_options quoris_cold quoris_allocator)
 quoris_link_hot_modules_first(quoris)
 target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)
-
-# Requests spend next to no time in these.
-if(QUORIS_GROUPS)
-  foreach(target quoris quoris_operations quoris_consensus)
-    target_link_libraries(${target} PRIVATE quoris_cold quoris_fewer_passes)
-  endforeach()
-endif()
 
 add_executable(quoris-sim src/program/sim_main.cc src/program/sim_edge.cc)
 target_link_libraries(quoris-sim PRIVATE quoris_sim quoris_http quoris_net quoris_options

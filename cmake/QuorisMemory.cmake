@@ -1,5 +1,5 @@
 # Fits a unity build into the memory of the machine or container: it limits the number of compilers,
-# and turns QUORIS_GROUPS off where two compilers of groups would not fit.
+# and resolves QUORIS_GROUPS=IF_MEMORY_ALLOWS to OFF where not even one compiler of a group fits.
 
 cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
 foreach(limit_file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
@@ -16,9 +16,13 @@ endforeach()
 
 set(compiler_mib 3000)
 math(EXPR compilers "${memory_mib} / ${compiler_mib}")
-if(compilers LESS 2)
-  set(QUORIS_GROUPS OFF)
-elseif(QUORIS_GROUPS)
+if(compilers EQUAL 0)
+  set(compilers 1)
+  if(QUORIS_GROUPS STREQUAL IF_MEMORY_ALLOWS)
+    set(QUORIS_GROUPS OFF)
+  endif()
+endif()
+if(CMAKE_UNITY_BUILD AND CMAKE_UNITY_BUILD_BATCH_SIZE EQUAL 0)
   set_property(GLOBAL PROPERTY JOB_POOLS compilers=${compilers})
   set(CMAKE_JOB_POOL_COMPILE compilers)
 endif()

@@ -33,10 +33,15 @@ find_path(NLOHMANN_HEADERS nlohmann/json.hpp REQUIRED)
 
 add_library(quoris_options INTERFACE)
 target_include_directories(quoris_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/src)
-target_compile_options(quoris_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-                                                -Werror)
-# Messages name files from the repository's root, wherever that lies.
-target_compile_options(quoris_options INTERFACE -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+target_compile_options(quoris_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
+if(QUORIS_WERROR)
+  target_compile_options(quoris_options INTERFACE -Werror)
+endif()
+# Nodes on x86-64 and arm64 must compute the same results. By default, arm64 has an unsigned char
+# and fuses multiplications with additions, which rounds differently.
+target_compile_options(quoris_options INTERFACE -fsigned-char -ffp-contract=off)
+# Messages and line tables name files from the repository's root, wherever that lies.
+target_compile_options(quoris_options INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_UNITY_BUILD)
   # g++ collects its garbage only above 768 MiB, instead of 128.
   target_compile_options(quoris_options INTERFACE --param=ggc-min-heapsize=786432)
@@ -56,23 +61,16 @@ if(QUORIS_SANITIZE)
 endif()
 # At -O1 g++ 12 takes members of std::optional for uninitialized.
 add_library(quoris_cold INTERFACE)
-target_compile_options(quoris_cold INTERFACE $<$<CONFIG:Release>:-O1 -Wno-maybe-uninitialized>)
+target_compile_options(quoris_cold INTERFACE $<$<CONFIG:Release>:-O1>
+                       $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
-# Most of what -O1 gains comes from early inlining. These other passes take a quarter of its time.
-add_library(quoris_fewer_passes INTERFACE)
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+if(QUORIS_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # These passes take much of the compile time, and make instrumented code little faster.
   set(passes ipa-modref tree-pta tree-bit-ccp tree-loop-optimize tree-sink tree-reassoc thread-jumps
              forward-propagate dse if-conversion if-conversion2 move-loop-invariants cprop-registers
              compare-elim shrink-wrap)
-  if(NOT QUORIS_SANITIZE)
-    # Without these three, instrumented code takes two fifths more time to run.
-    list(APPEND passes inline-functions-called-once tree-dominator-opts reorder-blocks)
-  endif()
   list(TRANSFORM passes PREPEND -fno-)
-  target_compile_options(quoris_fewer_passes INTERFACE ${passes})
-endif()
-if(QUORIS_SANITIZE)
-  target_link_libraries(quoris_options INTERFACE quoris_fewer_passes)
+  target_compile_options(quoris_options INTERFACE ${passes})
 endif()
 if(QUORIS_UBSAN_TRAP)
   # Without a message for each check, objects are half as large and compile faster.
@@ -107,6 +105,12 @@ if(NOT QUORIS_SANITIZE)
   target_compile_definitions(quoris_allocator INTERFACE QUORIS_JEMALLOC=1)
 endif()
 
+# The batch size for the simulator and the tests, which are too large for one translation unit.
+set(limited_batch_size 48)
+if(CMAKE_UNITY_BUILD_BATCH_SIZE)
+  set(limited_batch_size ${CMAKE_UNITY_BUILD_BATCH_SIZE})
+endif()
+
 function(quoris_add_library library is_cold first_module)
   add_library(${library} STATIC)
   target_link_libraries(${library} PRIVATE quoris_options)
@@ -121,11 +125,11 @@ function(quoris_add_library library is_cold first_module)
   endif()
 endfunction()
 
-# quoris_group(<name> [COLD] MODULES <modules>... [SOURCES <files>...]): with QUORIS_GROUPS, these
-# modules are one library and one translation unit, so that their common headers and templates are
-# compiled once. SOURCES are taken from other modules. The first module decides about -Og.
+# quoris_group(<name> [COLD] MODULES <modules>...): with QUORIS_GROUPS, these modules are one library
+# and one translation unit, so that their common headers and templates are compiled once. The first
+# module decides about -Og.
 function(quoris_group name)
-  cmake_parse_arguments(ARG "COLD" "" "MODULES;SOURCES" ${ARGN})
+  cmake_parse_arguments(ARG "COLD" "" "MODULES" ${ARGN})
   if(NOT QUORIS_GROUPS)
     return()
   endif()
@@ -133,10 +137,6 @@ function(quoris_group name)
   quoris_add_library(quoris_${name} ${ARG_COLD} ${first_module})
   foreach(module ${ARG_MODULES})
     set(${module}_library quoris_${name} PARENT_SCOPE)
-  endforeach()
-  foreach(source ${ARG_SOURCES})
-    target_sources(quoris_${name} PRIVATE ${source})
-    set_property(GLOBAL APPEND PROPERTY QUORIS_TAKEN_SOURCES ${CMAKE_SOURCE_DIR}/${source})
   endforeach()
 endfunction()
 
@@ -156,8 +156,6 @@ function(quoris_library room)
   if(NOT sources)
     message(FATAL_ERROR "room ${room} has no sources in ${ARG_DIR}")
   endif()
-  get_property(taken GLOBAL PROPERTY QUORIS_TAKEN_SOURCES)
-  list(REMOVE_ITEM sources ${taken})
   if(DEFINED ${room}_library)
     set(library ${${room}_library})
     add_library(quoris_${room} ALIAS ${library})

@@ -9,11 +9,14 @@ jobs=$(nproc 2>/dev/null || echo 2)
 build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
   libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev libboost1.81-dev
   nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs)
+unit_packages=(ccache catch2 libhiredis-dev mold)
+
 # python3-celery brings 20 small packages along, 10 MB; python3-rq little beside it.
 # iproute2, iptables: for networks of our own. debootstrap: a bare Debian for the package.
-test_packages=(git ccache curl catch2 libhiredis-dev python3 python3-redis python3-rq python3-celery
-  iproute2 iptables debootstrap python3-yaml mold python3-pytest python3-pytest-xdist
+test_packages=(git curl python3 python3-redis python3-rq python3-celery
+  iproute2 iptables debootstrap python3-yaml python3-pytest python3-pytest-xdist
   python3-pytest-subtests)
+
 lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
 fuzz_packages=(clang-14 libclang-rt-14-dev)
 package_packages=(dpkg-dev)

@@ -1,12 +1,12 @@
 // Assertions: a broken promise of our own code stops the process, in release builds too.
 //
-// QUORIS_ASSERT is for O(1) conditions, QUORIS_DCHECK for costlier ones (debug builds only).
+// QUORIS_ASSERT is for O(1) conditions, QUORIS_DCHECK for costlier ones (not in releases).
 // Never used on what a client, a peer or a disk sent: that is validated into a Result.
 #pragma once
 
 namespace quoris {
 
-// Writes the broken condition to standard error and aborts.
+// Aborts. The broken condition goes to standard error and into the crash report.
 [[noreturn]] void assert_failed(const char* condition, const char* file, int line);
 
 }  // namespace quoris
