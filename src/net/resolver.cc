@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <condition_variable>
 #include <cstring>
 #include <mutex>
 #include <utility>
@@ -46,6 +47,7 @@ bool start_detached_thread(void* (*run)(void*), void* argument) {
 
 struct Resolver::Mailbox {
   std::mutex mutex;
+  std::condition_variable thread_started;
   uv_async_t* wakeup = nullptr;  // null once the resolver is gone
 };
 
@@ -55,6 +57,7 @@ struct Resolver::Lookup {
   decltype(&::getaddrinfo) get_addresses = nullptr;
   std::string host;
   uint64_t started_ns = 0;
+  bool has_thread_started = false;  // guarded by the mailbox's mutex
   // The thread writes the result, and then sets is_done under the mailbox's mutex.
   int status = EAI_AGAIN;
   std::array<RemoteAddress, kAddressesMax> addresses{};
@@ -88,7 +91,13 @@ Resolver::Resolver(EventLoop& loop, const ResolverOptions& options)
 }
 
 Resolver::~Resolver() {
-  const std::scoped_lock lock(mailbox_->mutex);
+  std::unique_lock lock(mailbox_->mutex);
+  // The process may exit next. A thread that is still starting then holds memory on a stack that
+  // the leak checker doesn't know yet. This never waits for a lookup itself.
+  for (const std::unique_ptr<Lookup>& lookup : lookups_) {
+    mailbox_->thread_started.wait(lock,
+                                  [&] { return lookup->has_thread_started || lookup->is_done; });
+  }
   mailbox_->wakeup = nullptr;
   for (std::unique_ptr<Lookup>& lookup : lookups_) {
     // NOLINTNEXTLINE(bugprone-unused-return-value): run_lookup() deletes it
@@ -139,6 +148,12 @@ void Resolver::start(const std::string& host) {
 
 void* Resolver::run_lookup(void* argument) {
   auto* const lookup = static_cast<Lookup*>(argument);
+  const std::shared_ptr<Mailbox> mailbox = lookup->mailbox;
+  {
+    const std::scoped_lock lock(mailbox->mutex);
+    lookup->has_thread_started = true;
+  }
+  mailbox->thread_started.notify_one();
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
@@ -153,7 +168,6 @@ void* Resolver::run_lookup(void* argument) {
     }
     freeaddrinfo(list);
   }
-  const std::shared_ptr<Mailbox> mailbox = lookup->mailbox;
   const std::scoped_lock lock(mailbox->mutex);
   if (mailbox->wakeup == nullptr) {
     delete lookup;
