@@ -49,6 +49,26 @@ TEST_CASE("json text: numbers keep their kind and print with the fewest digits",
         "[100.0,1.5,1.8446744073709552e19,-9.223372036854776e18]");
 }
 
+TEST_CASE("json text: simdjson's tape and its public interface give the same values", "[json]") {
+  const auto access = GENERATE(SimdjsonAccess::fastest, SimdjsonAccess::public_interface);
+  const auto quickly = [access](const std::string& text) {
+    Builder builder;
+    return parse_json_quickly(text, builder, access) ? printed(builder) : "refused";
+  };
+  const std::string deepest = std::string(kDepthMax, '[') + std::string(kDepthMax, ']');
+  for (const std::string& same : std::initializer_list<std::string>{
+           "null", "7", R"("")", deepest, '"' + std::string(70'000, 'a') + '"',
+           "[-9223372036854775808,18446744073709551615,-0.0,1.5e300,true,false,null]",
+           R"({"":{},"a\u0000é":[[],{"b":["\n"]}],"c":1})"}) {
+    CHECK((quickly(same) == same));
+  }
+  CHECK(quickly(R"({"a":1,"b":-0,"a":3})") == R"({"a":3,"b":0})");
+  for (const std::string& bad : std::initializer_list<std::string>{
+           "[1,]", "18446744073709551616", "\xEF\xBB\xBF[]", "{\"a\":" + deepest + "}"}) {
+    CHECK(quickly(bad) == "refused");
+  }
+}
+
 TEST_CASE("json text: random doubles survive packing and printing", "[json]") {
   store::testing::TestRng rng(1);
   for (int i = 0; i < 20'000; ++i) {
