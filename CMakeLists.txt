@@ -111,7 +111,7 @@ quoris_page(http src/http/page)
 target_link_libraries(${settings_library} PUBLIC cxxopts::cxxopts)
 target_compile_definitions(${settings_library} PUBLIC QUORIS_VERSION="${PROJECT_VERSION}")
 target_link_libraries(${net_library} PUBLIC PkgConfig::libuv spdlog::spdlog
-                                     PRIVATE quoris_allocator)
+                                     PRIVATE quoris_allocator quoris_backtrace)
 
 add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster_edge.cc
                       src/program/encryption.cc src/program/http_edge.cc src/program/ports.cc

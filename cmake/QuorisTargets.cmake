@@ -25,6 +25,16 @@ add_library(quoris_lua INTERFACE)
 target_include_directories(quoris_lua SYSTEM INTERFACE ${lua_INCLUDE_DIRS})
 target_link_libraries(quoris_lua INTERFACE ${LUA_ARCHIVE} m dl)
 
+# libbacktrace symbolises crash reports. Debian and Ubuntu ship it in GCC's own directory, whose
+# other headers must not replace clang's: so that directory is searched last.
+find_library(BACKTRACE_LIBRARY backtrace HINTS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} REQUIRED)
+cmake_path(GET BACKTRACE_LIBRARY PARENT_PATH backtrace_folder)
+find_path(BACKTRACE_HEADERS backtrace.h HINTS ${backtrace_folder}/include REQUIRED)
+add_library(quoris_backtrace INTERFACE)
+target_compile_options(quoris_backtrace INTERFACE -idirafter${BACKTRACE_HEADERS})
+target_link_libraries(quoris_backtrace INTERFACE ${BACKTRACE_LIBRARY} ${CMAKE_DL_LIBS})
+target_link_options(quoris_backtrace INTERFACE LINKER:--build-id=sha1)
+
 # The console's chart library, which becomes part of its page. Debian's package is libjs-dygraphs.
 find_path(DYGRAPHS_DIR dygraph.min.js PATHS /usr/share/javascript/dygraphs REQUIRED)
 

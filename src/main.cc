@@ -347,12 +347,8 @@ int run_sim(const CommandLine& line) {
   return kNotSimulated;
 }
 
-int run_program(const std::vector<std::string>& arguments) {
-  const Result<CommandLine> line = server::parse_command_line(arguments);
-  if (!line) {
-    return fail(line.error(), server::asks_for_check(arguments) ? kNotChecked : EXIT_FAILURE);
-  }
-  switch (line->action) {
+int run_action(const CommandLine& line) {
+  switch (line.action) {
     case CommandLine::Action::help:
       return print(server::help_text());
     case CommandLine::Action::version:
@@ -368,36 +364,49 @@ int run_program(const std::vector<std::string>& arguments) {
     case CommandLine::Action::check:
     case CommandLine::Action::check_dump:
     case CommandLine::Action::check_repair:
-      return run_check(*line);
+      return run_check(line);
     case CommandLine::Action::recover:
-      return run_recover(*line);
+      return run_recover(line);
     case CommandLine::Action::recover_help:
       return print(server::recover_help_text());
     case CommandLine::Action::restore:
-      return run_client(*line, restore::parse_options, restore::help_text, run_restore);
+      return run_client(line, restore::parse_options, restore::help_text, run_restore);
     case CommandLine::Action::import_files:
-      return run_client(*line, importing::parse_options, importing::help_text, run_import);
+      return run_client(line, importing::parse_options, importing::help_text, run_import);
     case CommandLine::Action::export_file:
-      return run_client(*line, importing::parse_export_options, importing::export_help_text,
+      return run_client(line, importing::parse_export_options, importing::export_help_text,
                         run_export);
     case CommandLine::Action::backup:
-      return run_client(*line, tools::parse_backup_options, tools::backup_help_text, run_backup);
+      return run_client(line, tools::parse_backup_options, tools::backup_help_text, run_backup);
     case CommandLine::Action::status:
-      return run_client(*line, tools::parse_status_options, tools::status_help_text, run_status,
+      return run_client(line, tools::parse_status_options, tools::status_help_text, run_status,
                         raw(tools::Health::unknown));
     case CommandLine::Action::simulate:
-      return run_sim(*line);
+      return run_sim(line);
     case CommandLine::Action::check_config:
-      return run_check_config(*line);
+      return run_check_config(line);
     case CommandLine::Action::check_config_help:
       return print(server::check_config_help_text());
     case CommandLine::Action::run:
-      return run(*line);
+      return run(line);
   }
   return EXIT_FAILURE;
+}
+
+int run_program(const std::vector<std::string>& arguments) {
+  const Result<CommandLine> line = server::parse_command_line(arguments);
+  if (!line) {
+    return fail(line.error(), server::asks_for_check(arguments) ? kNotChecked : EXIT_FAILURE);
+  }
+  // The server's exceptions stay uncaught, so that its crash report shows where they were thrown.
+  if (line->action == CommandLine::Action::run) return run_action(*line);
+  return program::run_catching([&] { return run_action(*line); });
 }
 
 }  // namespace
 }  // namespace quoris
 
-int main(int argc, char** argv) { return quoris::program::enter(argc, argv, &quoris::run_program); }
+// NOLINTNEXTLINE(bugprone-exception-escape): see run_program()
+int main(int argc, char** argv) {
+  return quoris::run_program(quoris::program::arguments_of(argc, argv));
+}

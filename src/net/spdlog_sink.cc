@@ -40,15 +40,6 @@ std::string_view level_name(LogLevel level) {
 // As syslog counts: 4 is a warning, 7 is for debugging.
 int priority(LogLevel level) { return 7 - static_cast<int>(level); }
 
-// systemd names the journal's socket, and a child may have been given another output since.
-bool is_output_in_journal() {
-  struct stat output {};
-
-  const char* journal = std::getenv("JOURNAL_STREAM");
-  return journal != nullptr && fstat(STDOUT_FILENO, &output) == 0 &&
-         fmt::format("{}:{}", output.st_dev, output.st_ino) == journal;
-}
-
 std::shared_ptr<spdlog::logger> make_logger(const std::string& path, bool is_in_journal) {
   spdlog::sink_ptr sink;
   if (path.empty()) {
@@ -64,6 +55,15 @@ std::shared_ptr<spdlog::logger> make_logger(const std::string& path, bool is_in_
 }
 
 }  // namespace
+
+// systemd names the journal's socket, and a child may have been given another output since.
+bool is_output_in_journal() {
+  struct stat output {};
+
+  const char* journal = std::getenv("JOURNAL_STREAM");
+  return journal != nullptr && fstat(STDOUT_FILENO, &output) == 0 &&
+         fmt::format("{}:{}", output.st_dev, output.st_ino) == journal;
+}
 
 Result<std::unique_ptr<SpdlogSink>> SpdlogSink::open(const std::string& path) {
   std::unique_ptr<SpdlogSink> self(new SpdlogSink);

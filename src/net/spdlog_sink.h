@@ -24,6 +24,9 @@ class logger;
 
 namespace quoris::net {
 
+// Returns true if standard output is systemd's journal.
+[[nodiscard]] bool is_output_in_journal();
+
 class SpdlogSink final : public LogSink {
  public:
   // An empty path is standard output (setting `logfile`).

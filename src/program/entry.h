@@ -20,10 +20,16 @@ inline auto print_to(std::FILE* file) {
   };
 }
 
-// Calls `run` with the arguments after the program's name, and returns the exit status.
-inline int enter(int argc, char** argv, int (*run)(const std::vector<std::string>&)) {
+// Returns the arguments after the program's name.
+inline std::vector<std::string> arguments_of(int argc, char** argv) {
+  return {argv + std::min(argc, 1), argv + argc};
+}
+
+// Returns the exit status of `run`. If it throws, prints the message and returns a failure.
+template <class Run>
+int run_catching(const Run& run) {
   try {
-    return run(std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
+    return run();
   } catch (const std::exception& failure) {
     std::fprintf(stderr, "quoris: %s\n", failure.what());
     return EXIT_FAILURE;

@@ -10,6 +10,7 @@
 
 #include "base/units.h"
 #include "cluster/control/control.h"
+#include "net/crash_report.h"
 #include "net/files.h"
 #include "persistence/manifest.h"
 #include "server/admin/start_users.h"
@@ -178,6 +179,7 @@ Status Server::make_parts() {
   auto sink = net::SpdlogSink::open(values().logfile);
   if (!sink) return sink.error();
   sink_ = std::move(sink).value();
+  net::install_crash_report(server::kQuorisVersion, values().logfile);
   if (values().syslog_enabled) sink_->add_syslog(values().syslog_ident, values().syslog_facility);
   encryption_ = std::make_unique<Encryption>(*sink_, clock_, settings_);
   outward_ = std::make_unique<Encryption::Choice>(*encryption_, *timers_, *transport_,

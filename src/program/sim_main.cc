@@ -27,5 +27,7 @@ int run_simulator(const std::vector<std::string>& arguments) {
 }  // namespace quoris::program
 
 int main(int argc, char** argv) {
-  return quoris::program::enter(argc, argv, &quoris::program::run_simulator);
+  namespace program = quoris::program;
+  return program::run_catching(
+      [&] { return program::run_simulator(program::arguments_of(argc, argv)); });
 }

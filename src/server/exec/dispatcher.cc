@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/crash_context.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "command/errors.h"
@@ -20,6 +21,7 @@
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
+#include "server/exec/reply_behind_messages.h"
 #include "server/exec/unknown_command.h"
 #include "server/exec/watching.h"
 #include "server/runtime/runtime.h"
@@ -109,39 +111,6 @@ bool has_write(Session& session, const command::Command& command) {
   const uint32_t flags = runs_queue ? session.transaction()->flags_of_all : command.spec->flags;
   return (flags & command::write) != 0;
 }
-
-// A session's own command runs: messages to the session come before its reply, never within it.
-class ReplyBehindMessages {
- public:
-  ReplyBehindMessages(Replies& replies, Session& session)
-      : replies_(replies),
-        session_(session),
-        is_subscribed_(session.subscriptions() != nullptr),
-        begin_(session.out().size()) {
-    if (is_subscribed_) replies_.begin_reply(session_);
-  }
-
-  ~ReplyBehindMessages() {
-    if (is_subscribed_) {
-      // A SUBSCRIBE within EXEC has put the reply behind the messages already: what came between
-      // the two counts as part of the reply then.
-      const bool is_apart = session_.subscriptions()->holds_reply();
-      const size_t size = session_.out().size();
-      replies_.end_reply(session_);
-      if (is_apart) begin_ = session_.out().size() - size;
-    }
-    session_.note_reply(begin_);
-  }
-
-  ReplyBehindMessages(const ReplyBehindMessages&) = delete;
-  ReplyBehindMessages& operator=(const ReplyBehindMessages&) = delete;
-
- private:
-  Replies& replies_;
-  Session& session_;
-  bool is_subscribed_;
-  size_t begin_;  // of the reply, in the output
-};
 
 // CLIENT REPLY SKIP mutes its own reply and the next one.
 void advance_reply_skip(Session& session) {
@@ -289,6 +258,7 @@ Routed Dispatcher::route(Session& session, const command::Command& command,
   CommandRouter* const routing = exec_.routing();
   if (routing == nullptr) [[likely]]
     return Routed::here;
+  const CommandNameScope name_scope(command.full_name.c_str());
   arguments = in_own_name(command, arguments);
   const uint64_t errors_before = reply.errors();
   const uint64_t began_ns = clock_ns_;
@@ -610,6 +580,7 @@ void Dispatcher::call_queued(Caller& caller, const command::Command& command,
 void Dispatcher::call(Caller& caller, const command::Command& command,
                       std::span<const std::string_view> arguments, PlannedKey key,
                       resp::ReplyWriter& reply) {
+  const CommandNameScope name_scope(command.full_name.c_str());
   const command::CommandSpec& spec = *command.spec;
   const uint64_t errors_before = reply.errors();
   const size_t size_before = reply.out().size();
@@ -712,6 +683,7 @@ bool Dispatcher::run_again(Session& session, const Rerun& rerun) {
 }
 
 bool Dispatcher::run_waiting(Session& session, const Rerun& rerun) {
+  const CommandNameScope name_scope(rerun.command.full_name.c_str());
   const ReplyBehindMessages order(connections_.replies(), session);
   resp::ReplyWriter reply(session.is_blocked_muted() ? discarded_ : session.out(),
                           session.protocol);
