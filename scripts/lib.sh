@@ -6,8 +6,12 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 jobs=$(nproc 2>/dev/null || echo 2)
 
+# Debian 12's default Boost is too old for Beast's parser.
+boost_package=libboost-dev
+if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then boost_package=libboost1.81-dev; fi
+# Debian 12 and 13 and Ubuntu 24.04 have all of these names.
 build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
-  libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev libboost1.81-dev
+  libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev "$boost_package"
   nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs)
 unit_packages=(ccache catch2 libhiredis-dev mold)
 
@@ -52,8 +56,12 @@ apt_install() {
 
 # ensure_packages <name>...: installs what is missing when run by root; another user is told what
 # to ask for. Says nothing when everything is there. The package lists are fetched only after a
-# first try without them.
+# first try without them. Without apt it only names the packages, and CMake reports what is missing.
 ensure_packages() {
+  if ! command -v apt-get >/dev/null; then
+    say "This system has no apt, so nothing is installed. It needs its equivalents of: $*"
+    return 0
+  fi
   local -a missing
   mapfile -t missing < <(missing_packages "$@")
   [ "${#missing[@]}" -gt 0 ] || return 0
@@ -81,12 +89,16 @@ ensure_packages() {
 }
 
 # configure <preset>: runs CMake when the build directory is new, half made, made for another
-# checkout, or older than the presets. Ninja does the rest when a CMakeLists.txt changes.
+# checkout, older than the presets, or in CI without -Werror. Ninja does the rest
+# when a CMakeLists.txt changes.
 configure() {
   local dir="$root/build/$1"
   if [ -f "$dir/CMakeCache.txt" ] &&
     ! grep -qxF "CMAKE_HOME_DIRECTORY:INTERNAL=$root" "$dir/CMakeCache.txt"; then
     rm -rf "$dir"
+  fi
+  if [ -n "${QUORIS_CI-}" ] && ! grep -qsxF "QUORIS_WERROR:BOOL=$QUORIS_CI" "$dir/CMakeCache.txt"; then
+    rm -f "$dir/build.ninja"
   fi
   if [ ! -f "$dir/build.ninja" ] || [ "$root/CMakePresets.json" -nt "$dir/build.ninja" ]; then
     if command -v ccache >/dev/null; then

@@ -1,6 +1,6 @@
 # One test executable per room that mirrors its folder: tests/<folder of the room>/*_test.cc.
 
-find_package(Catch2 2 REQUIRED)
+find_package(Catch2 REQUIRED)
 include(Catch)
 
 # Builds everything that ctest and the replay of the fuzzers' corpus run.
@@ -8,6 +8,9 @@ add_custom_target(test_programs)
 
 add_library(quoris_test_options INTERFACE)
 target_compile_options(quoris_test_options INTERFACE -O0)
+if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+  target_include_directories(quoris_test_options SYSTEM INTERFACE catch2_v3)
+endif()
 # An exception then fails the test case instead of one assertion, which leaves less to compile.
 target_compile_definitions(quoris_test_options INTERFACE CATCH_CONFIG_FAST_COMPILE)
 if(QUORIS_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)

@@ -85,7 +85,7 @@ class WordReader {
   template <class T>
   [[nodiscard]] bool take(T& out) {
     if constexpr (HasFields<T>) {
-      return all_fields(out, [this](auto& field) { return take(field); });
+      return all_fields(out, [this](auto& field) { return this->take(field); });
     } else if constexpr (kIsVector<T>) {
       return take_vector(out);
     } else if constexpr (kIsOptional<T>) {

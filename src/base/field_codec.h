@@ -135,7 +135,7 @@ class FieldReader {
       return get(index) &&
              get_alternative(value, index, std::make_index_sequence<std::variant_size_v<T>>());
     } else {
-      return all_fields(value, [this](auto& field) { return get(field); });
+      return all_fields(value, [this](auto& field) { return this->get(field); });
     }
   }
 

@@ -285,8 +285,8 @@ bool ConnectionOrder::awaits_probes(Connection& connection, const OrderedWork& w
   for (auto& [partition, unsettled] : connection.unsettled) {
     if (!must_follow(work, partition, unsettled)) continue;
     // A probe can't pass a parked script in its lane, whose redirect was a confirmed answer anyway.
-    const auto is_parked_there = [partition = partition](const Entry& one) {
-      return one.is_parked() && one.work.partition == partition;
+    const auto is_parked_there = [there = partition](const Entry& one) {
+      return one.is_parked() && one.work.partition == there;
     };
     if (std::ranges::any_of(connection.entries, is_parked_there)) continue;
     if (unsettled.probe == 0) send_probe(connection, partition);

@@ -370,12 +370,12 @@ std::string TransactionHistory::check_order(const std::set<size_t>& ignored) con
 }
 
 std::string TransactionHistory::describe(size_t id) const {
-  constexpr size_t kShownMax = 8;
+  constexpr size_t kShownStepsMax = 8;
   const Transaction& transaction = transactions[id];
   std::vector<std::string> steps;
   for (const Step& step : transaction.steps) {
     if (step.kind != Step::Kind::append && transaction.outcome != Outcome::ok) continue;
-    if (steps.size() == kShownMax) {
+    if (steps.size() == kShownStepsMax) {
       steps.emplace_back("and more");
       break;
     }

@@ -121,7 +121,7 @@ void FaultDriver::begin_on_cluster(const Planned& planned) {
     case channel:
       disturb_network(ends_us);
       spoil_channel(planned);
-      return end_later(planned, [this, &machine] {
+      return end_later(planned, [&machine] {
         if (machine.control() == nullptr) return;
         machine.member()->bus().faults().apply({.kind = fault::FaultCommand::Kind::clear});
       });

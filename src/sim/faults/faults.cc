@@ -87,7 +87,7 @@ constexpr std::array kCrash = {pause,
                                power_cut_at_reply,
                                power_cut_in_snapshot,
                                crash_in_recovery};
-constexpr std::array kLeader = {
+constexpr std::array kLeaderFaults = {
     pause_past_lease, power_cut_leader_at_step, cut_new_leader, hand_over, restart, blackout};
 constexpr std::array kMembers = {join, leave, wipe};
 constexpr std::array kCopies = {crash_in_takeover, crash_in_walk, power_cut_in_snapshot,
@@ -114,7 +114,7 @@ constexpr std::array kProfiles = {
     Profile{.shown = {"crash", "killed processes and power cuts, random and targeted"},
             .kinds = kCrash},
     Profile{.shown = {"leader", "faults that target the Raft leader at critical moments"},
-            .kinds = kLeader},
+            .kinds = kLeaderFaults},
     Profile{.shown = {"members", "members that join, leave, and lose their disk"},
             .kinds = kMembers},
     Profile{

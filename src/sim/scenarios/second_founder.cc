@@ -81,7 +81,7 @@ class SecondFounder final : public Scenario {
     if (!machine.is_second_founder()) return;
     const auto later = [this, &machine](uint64_t delay_us, std::function<bool()> is_wanted) {
       world().queue().schedule(
-          delay_us, [this, &machine, life = machine.lives(), is_wanted = std::move(is_wanted)] {
+          delay_us, [&machine, life = machine.lives(), is_wanted = std::move(is_wanted)] {
             if (machine.lives() == life && is_wanted()) replace(machine);
           });
     };

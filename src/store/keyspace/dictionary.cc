@@ -210,8 +210,7 @@ unsigned Dictionary::place(Segment& segment, uint32_t fraction, const void* item
     }
     if (++index == count) index = 0;
   }
-  QUORIS_ASSERT(!"a segment below its limit has a free slot");
-  return 0;
+  assert_failed("a segment below its limit has a free slot", __FILE__, __LINE__);
 }
 
 // All items of `from` into `to`, which is of the same depth.
@@ -265,8 +264,7 @@ Dictionary::Place Dictionary::place_of(uint64_t hash, const void* item) const {
     }
     if (++place.index == segment.bucket_count()) place.index = 0;
   }
-  QUORIS_ASSERT(!"the item is in the dictionary");
-  return place;
+  assert_failed("the item is in the dictionary", __FILE__, __LINE__);
 }
 
 void Dictionary::erase(uint64_t hash, const void* item) {
