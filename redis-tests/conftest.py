@@ -2,7 +2,7 @@
 
 import pytest
 
-from marks import marks_of, matches
+from runner.marks import marks_of, matches, name_of
 
 
 def pytest_addoption(parser):
@@ -15,7 +15,7 @@ def pytest_collection_modifyitems(config, items):
     wanted = [f"*{part}*" for part in config.getoption("name")] or ["*"]
     selected = []
     for item in items:
-        name = item.nodeid.replace(".py::", ".").replace("::", ".")
+        name = name_of(item.nodeid)
         for mark in marks_of(name):
             item.add_marker(mark)
         if matches(name, wanted):

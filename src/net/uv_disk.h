@@ -1,7 +1,7 @@
 // UvDisk: Disk over libc, with libuv's pool of threads for jobs.
 //
 // All that changes a file goes through libc by name (pwritev, fdatasync, rename ...), so that a
-// library put before libc sees it: the power cut tests do that (redis-tests/power_cut).
+// library put before libc sees it: the power cut tests do that (redis-tests/persistence).
 //
 // Invariants: a turn follows every `done` in the same iteration of the loop. The destructor waits
 // for the jobs that were submitted; what they would have told `done` is dropped, and `done` is

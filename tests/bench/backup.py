@@ -15,8 +15,8 @@ from pathlib import Path
 from load import row, set_keys
 
 # isort: split
-from cluster import Cluster
-from harness import QUORIS, start_quoris
+from support.cluster import Cluster
+from support.harness import QUORIS, start_quoris
 from persistence import EVERYSEC, WRITES_PER_S, get_latencies, percentile, verdict, writers
 from replicated import started
 

@@ -9,8 +9,8 @@ import os
 import unittest
 
 import load  # noqa: F401: sets the path
-from harness import ORACLE, Server, need_oracle
-from peers import Peer, newest
+from support.harness import ORACLE, Server, need_oracle
+from support.peers import Peer, newest
 
 
 @functools.cache

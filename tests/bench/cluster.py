@@ -21,8 +21,8 @@ import threading
 import time
 
 from load import benchmark_command, cpu_ns, row, set_keys
-from cluster import Cluster  # load.py has set the path
-import namespaces
+from support.cluster import Cluster  # load.py has set the path
+from support import namespaces
 
 POLL_S = 0.005
 # How long anything may take before it counts as failed: far above all bars, for a busy machine.

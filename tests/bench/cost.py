@@ -23,11 +23,11 @@ import sys
 import unittest
 
 from load import benchmark_command, in_tens, key_name, pipelined, row, run_benchmark
-from cluster import Cluster  # load.py has set the path
-from harness import QUORIS, Server, need_quoris
+from support.cluster import Cluster  # load.py has set the path
+from support.harness import QUORIS, Server, need_quoris
 from replicated import CONNECTIONS, PATIENCE_S, started
 from replication import WAIT, Peers, rounds
-import peers
+from support import peers
 
 KEYS = 100_000
 KEY, VALUE = "key:__rand_int__", "xxx"

@@ -18,7 +18,7 @@ import random
 from load import info
 from bench_peers import start_peer
 from cost import start_cluster
-from harness import QUORIS, start_quoris  # load.py has set the path
+from support.harness import QUORIS, start_quoris  # load.py has set the path
 
 BATCH = 200
 VALUE = "v" * 200

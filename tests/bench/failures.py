@@ -11,7 +11,7 @@ import time
 
 from load import row
 from cost import choices_of
-import outages
+from support.applications import outages
 
 WINDOW_S = 5.0  # a whole period of the flapping node
 REFERENCE_S = 2.5

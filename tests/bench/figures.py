@@ -12,7 +12,7 @@ import socket
 import time
 
 from load import SETS_AT_ONCE, VALUE, cpu_ns, info, key_name, loop_times, row, set_keys
-from harness import start_quoris, wait_until  # load.py has set the path
+from support.harness import start_quoris, wait_until  # load.py has set the path
 
 def growth(keys):
     server = start_quoris()

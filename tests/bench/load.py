@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../redis-tests"))
-from harness import PEERS  # noqa: E402: the path is set above
+from support.harness import PEERS  # noqa: E402: the path is set above
 
 SERVER_CORE, CLIENT_CORE = 0, 1
 VALUE = b"x" * 32

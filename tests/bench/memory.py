@@ -8,7 +8,7 @@ import argparse
 import time
 
 from load import key_name, pipelined, row
-from harness import QUORIS, Server, need_quoris  # load.py has set the path
+from support.harness import QUORIS, Server, need_quoris  # load.py has set the path
 from bench_peers import bench_peers
 
 NO_PERSISTENCE = ("--appendonly", "no", "--save", "")

@@ -18,7 +18,7 @@ import time
 
 from load import row
 from cost import choices_of, positive, print_head
-from harness import need_quoris
+from support.harness import need_quoris
 from transactions import Load, lines, start_default_cluster, start_load
 
 SCRIPT = "for _, key in ipairs(KEYS) do redis.call('INCR', key) end return 1"

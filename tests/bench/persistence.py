@@ -22,7 +22,7 @@ import time
 from load import (CLIENT_CORE, SERVER_CORE, VALUE, benchmark, benchmark_command, info, key_name,
                   loop_times, median, pin, row, set_keys)
 from bench_peers import start_peer
-from harness import START_DEADLINE_S, start_quoris, wait_until
+from support.harness import START_DEADLINE_S, start_quoris, wait_until
 
 CLIENTS = 50
 KEYS = 1_000_000

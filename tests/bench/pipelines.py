@@ -25,7 +25,7 @@ import unittest
 from load import cpu_ns, pipelined, row
 from cost import (COMMANDS, KEY, Benchmark, Command, Result, Series, add_beside_option, choices_of,
                   fill, in_turn, main, positive, print_head, print_rates, start_cluster)
-import node_packages
+from support import node_packages
 
 DELAY_MS = 10
 PAUSE_S = 6 * DELAY_MS / 1000  # the cluster finishes the previous pipeline's work in this time

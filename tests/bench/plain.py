@@ -11,7 +11,7 @@ import subprocess
 
 from load import CLIENT_CORE, PEERS, SERVER_CORE, pin, row
 from bench_peers import start_peer
-from harness import start_quoris  # load.py has set the path
+from support.harness import start_quoris  # load.py has set the path
 
 LINE = re.compile(r"(\S+).*: ([\d.]+) requests per second, p50=([\d.]+) msec")
 

@@ -5,7 +5,7 @@ import os
 import subprocess
 
 import load  # noqa: F401: sets the path
-from harness import ROOT
+from support.harness import ROOT
 
 CONNECTIONS = 50
 PATIENCE_S = 60.0

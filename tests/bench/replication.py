@@ -19,12 +19,12 @@ import statistics
 import time
 
 from load import cpu_ns, row
-from cluster import Cluster  # load.py has set the path
+from support.cluster import Cluster  # load.py has set the path
 from bench_peers import start_peer
-from harness import start_quoris, wait_until
+from support.harness import start_quoris, wait_until
 from replicated import PATIENCE_S, Rounds, is_settled, started
-from resp import Client, Closed
-import namespaces
+from support.resp import Client, Closed
+from support import namespaces
 import upkeep
 
 TRY_EVERY_S = 0.01

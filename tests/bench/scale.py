@@ -29,11 +29,11 @@ import time
 
 from load import VALUE, benchmark_command, key_name, row
 from cost import add_beside_option, choices_of, positive, print_head, start_cluster
-from harness import Server, need_quoris, wait_until  # load.py has set the path
-from ports import free_port
+from support.harness import Server, need_quoris, wait_until  # load.py has set the path
+from support.ports import free_port
 from replicated import CONNECTIONS, PATIENCE_S, Rounds
 from replication import Peers
-import peers
+from support import peers
 import scale_chart
 import stages
 

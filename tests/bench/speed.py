@@ -14,9 +14,9 @@ import time
 
 from load import SERVER_CORE, benchmark, info, median, pin, row
 from bench_peers import bench_peers
-from harness import QUORIS, ROOT, Server, need_quoris  # load.py has set the path
+from support.harness import QUORIS, ROOT, Server, need_quoris  # load.py has set the path
 from targets import COMMON, KEYS, TARGETS, Target, fill_stream
-from tls_server import Certificates, TlsServer
+from support.tls_server import Certificates, TlsServer
 
 CLIENTS = 50
 # Of a cell, by pipeline depth.

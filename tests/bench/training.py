@@ -5,8 +5,8 @@ with a log and to a cluster. The servers write their profile when they exit.
 """
 
 from load import benchmark_command, run_benchmark
-from cluster import Cluster  # load.py has set the path
-from harness import start_quoris
+from support.cluster import Cluster  # load.py has set the path
+from support.harness import start_quoris
 from targets import KEYS, TARGETS
 
 CLIENTS = 50

@@ -33,9 +33,9 @@ import unittest
 from load import cpu_ns, in_tens, pipelined, row
 from cost import (Series, add_beside_option, choices_of, in_turn, main, positive, print_head,
                   start_cluster)
-from harness import QUORIS, Server
+from support.harness import QUORIS, Server
 from replicated import CONNECTIONS, Rounds
-import node_packages
+from support import node_packages
 
 HOT_KEYS = 10
 SHORT_QUEUE = 1000

@@ -13,10 +13,10 @@ import random
 import time
 
 from load import VALUE, cpu_ns, in_tens, key_name, pipelined, row, set_keys
-from cluster import Cluster  # load.py has set the path
-from harness import wait_until
+from support.cluster import Cluster  # load.py has set the path
+from support.harness import wait_until
 from replicated import PATIENCE_S, Rounds, is_settled, started
-from resp import Client
+from support.resp import Client
 
 WATCHED = 10_000  # keys that a watcher asks for
 WATCH_EVERY_S = 0.002

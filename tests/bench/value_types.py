@@ -15,8 +15,8 @@ import time
 
 from load import (CLIENT_CORE, SERVER_CORE, benchmark_command, cpu_ns, info, key_name, pin,
                   pipelined, row)
-from cluster import Cluster  # load.py has set the path
-from harness import start_quoris
+from support.cluster import Cluster  # load.py has set the path
+from support.harness import start_quoris
 
 KB, MB = 1000, 1_000_000
 KEYS = 10_000

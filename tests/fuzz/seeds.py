@@ -12,10 +12,10 @@ import socket
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../redis-tests"))
-from bloom_model import Filter  # noqa: E402: the path is set above
-from harness import start_oracle  # noqa: E402
-from test_dump import commands, removals, stream_commands  # noqa: E402
-from transcript import split_line  # noqa: E402
+from support.generators.bloom_model import Filter  # noqa: E402: the path is set above
+from support.harness import start_oracle  # noqa: E402
+from support.datasets.encodings import commands, removals, stream_commands  # noqa: E402
+from support.transcript import split_line  # noqa: E402
 
 SIZE_MAX = 2000
 AT_ONCE = 10  # commands of a stream in one input

@@ -1,7 +1,7 @@
 // Values in Redis's format: each way in which one was ever written, and what is damaged.
 //
 // The bytes are written here from the formats; what redis-server 7.0.15 writes itself is read in
-// redis-tests/test_dump.py.
+// redis-tests/migration/test_dump.py.
 #include <catch2/catch.hpp>
 #include <limits>
 #include <string>

@@ -111,6 +111,19 @@ def check_test_names(path, lines):
             yield number, "no brackets, semicolons or backslashes in the name of a test"
 
 
+TEST_IMPORT = re.compile(
+    r"^[ \t]*(?:from +[\w.]*|(?:from +[\w.]+ +)?import +(?:\([^)]*?|[\w., ]*?))\b(test_\w+)",
+    re.MULTILINE)
+
+
+def check_test_imports(path, lines):
+    """No Python file imports a test module: what tests share belongs in a support module."""
+    text = "\n".join(lines)
+    for match in TEST_IMPORT.finditer(text):
+        number = text.count("\n", 0, match.start()) + 1
+        yield number, f"imports {match[1]}: move the shared code to a support module"
+
+
 def check_line_length(path, lines):
     for number, line in enumerate(lines, 1):
         if len(line) > LINE_LENGTH_MAX:

@@ -1,5 +1,5 @@
 // Commands for fields that expire, on a clock that the test moves. Replies and events are those of
-// redis-server 8.8; redis-tests/test_field_times.py has more of them.
+// redis-server 8.8; redis-tests/commands/test_newer.py has more of them.
 #include <set>
 #include <string>
 #include <utility>

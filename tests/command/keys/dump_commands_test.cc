@@ -1,5 +1,5 @@
 // DUMP and RESTORE: payloads that hardly any program writes, and large ones.
-// (What redis-server makes of them: redis-tests/test_dump.py.)
+// (What redis-server makes of them: redis-tests/migration/test_dump.py.)
 #include <catch2/catch.hpp>
 #include <limits>
 #include <string>

@@ -1,6 +1,6 @@
 // Streams in Redis's format: out and in again, each version, and what is damaged.
 //
-// That the bytes are redis-server's: redis-tests/test_dump.py.
+// That the bytes are redis-server's: redis-tests/migration/test_dump.py.
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>

@@ -10,7 +10,7 @@
 // express that replicas differ between the slots of a master.
 // A host name fills both the address and the hostname field, because some clients read only one.
 // Pure, over ClusterView. Source: redis.io CLUSTER INFO, NODES, SLOTS, SHARDS;
-// compared with redis-server in redis-tests/test_cluster_commands.py.
+// compared with redis-server in redis-tests/routing/test_cluster_commands.py.
 #pragma once
 
 #include <array>

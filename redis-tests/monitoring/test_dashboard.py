@@ -1,0 +1,503 @@
+"""The dashboard in a real browser: over made-up clusters, and over three nodes."""
+
+import json
+import os
+import re
+import sys
+import threading
+import unittest
+
+from support.browser import Browser, find_browser
+from support.cluster import DOWN_S, Cluster, steady_port
+from support.harness import ROOT, quoris_is_oracle, start_quoris, wait_until
+
+sys.path.insert(0, os.path.join(ROOT, "tests/http/page"))
+
+from mock import HISTORIES, Mock, serve  # noqa: E402
+
+HEARD_S = 20.0  # until a page is there and shows something new, on a busy machine
+MARKUP = "<img src=x onerror=\"document.title='harmed'\">"
+
+# The first line, by made-up cluster: what somebody reads who has ten seconds.
+FIRST_LINES = {
+    "alone": "quoris is up. It is standalone: its data has no replica.",
+    "healthy": "All 3 nodes are up. Tolerates 1 failure.",
+    "two": "Both nodes are up. If one fails, the cluster stops.",
+    "two_dead": "node1 cannot reach a majority of the nodes: "
+                "its clients can read and write at level ANY only.",
+    "split": "node1 cannot reach a majority of the nodes: "
+             "its clients can read and write at level ANY only.",
+    "moving": "All 4 nodes are up. Tolerates 1 failure.",
+    "paused": "Rebalancing is paused: 260 partitions wait for CLUSTER REBALANCE RESUME.",
+    "twelve": "node5 is out of service: its clock is off, or its disk is failing.",
+    "names": "'\"&amp;</td><script>document.title='har… is down: "
+             "its partitions have other primaries. Tolerates 1 more failure.",
+    "nulls": "No leader is known. The nodes are electing one.",
+    "fault": "The replicas on node3 are 1.4 s behind.",
+    "test_cluster": "All 3 nodes are up. Tolerates 1 failure.",
+    "full": "node1 can't write its log: check its disk.",
+    "outside": "node1 has not joined the cluster yet, and serves no data.",
+    "simulation": "node2 is down: its partitions have other primaries. "
+                  "One more failure stops the cluster.",
+    "dead": "node2 is down: its 171 partitions have other primaries. "
+            "One more failure stops the cluster.",
+}
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("Redis has no dashboard")
+    if not find_browser():
+        raise unittest.SkipTest("no chromium on the PATH (Debian's package chromium)")
+
+
+class BrowserTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = Browser(find_browser())
+        cls.addClassCleanup(cls.browser.close)
+
+    def wait_for(self, page, selector, text, within_s=HEARD_S):
+        try:
+            wait_until(lambda: text in page.text(selector), text, within_s)
+        except AssertionError as error:
+            raise AssertionError(f"{error}; {selector} shows {page.text(selector)!r}, "
+                                 f"the console {page.complaints()}") from None
+
+    def find(self, page, key):
+        page.run(f"document.querySelector('#key').value = {json.dumps(key)}")
+        page.run("document.querySelector('#search button').click()")
+
+    def submit(self, page, form, **fields):
+        """Fills in the fields with the ids FORM-NAME, and submits the form."""
+        for name, value in fields.items():
+            page.run(f"$('{form}-{name}').value = {json.dumps(value)}")
+        page.run(f"$('{form}-form').requestSubmit()")
+
+    def enter(self, page, line, **fields):
+        """What the command line answers."""
+        self.submit(page, "cli", line=line, **fields)
+        page.run("terminal.last")
+        return page.text("#cli-entries li:last-child pre")
+
+
+class MadeUp(BrowserTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.mock = serve()
+        cls.addClassCleanup(cls.mock.server_close)
+        cls.addClassCleanup(cls.mock.shutdown)
+        threading.Thread(target=cls.mock.serve_forever, daemon=True).start()
+
+    def open(self, name, **screen):
+        page = self.browser.open(f"http://127.0.0.1:{self.mock.server_port}/{name}/", **screen)
+        self.addCleanup(page.close)
+        return page
+
+    def test_the_first_line_tells_what_is_the_matter(self):
+        self.assertEqual(set(FIRST_LINES), set(HISTORIES))
+        dying = self.open("dead")  # after six seconds; the number is one that the page remembers
+        self.wait_for(dying, "#headline", "All 3 nodes are up.")
+        for name, line in FIRST_LINES.items():
+            with self.subTest(name):
+                page = dying if name == "dead" else self.open(name, width=390)
+                page.ask("Page.bringToFront")  # a page that nobody sees asks every ten seconds
+                self.wait_for(page, "#headline", line)
+                self.assertEqual(page.complaints(), [])
+                wider = "document.documentElement.scrollWidth - innerWidth"
+                self.assertLessEqual(page.run(wider), 0, "it has to be scrolled sideways")
+
+    def test_an_hour_of_history_is_there_when_the_page_opens(self):
+        page = self.open("healthy", dark=True)
+        self.wait_for(page, "#chart-latency", "p99 340 µs")
+        self.assertRegex(page.text("#event-rows"), r":\d\d:\d\d\s+node3 is up[^$]*node3 is down")
+        points = "[...recorded.graphs.values()].map((graph) => graph.numRows())"
+        self.assertEqual(page.run(points), [720] * 5)
+        page.run("$('history-span').value = 300")
+        page.run("$('history-span').dispatchEvent(new Event('change'))")
+        self.assertEqual(page.run(points), [61] * 5)
+        self.assertIn("Keys: 1.2 M", page.text("#totals"))
+        self.assertEqual(page.complaints(), [])
+
+    def test_it_says_which_failure_domains_may_be_lost(self):
+        page = self.open("twelve")
+        self.wait_for(page, "#verdict", "The loss of one rack can make keys unavailable")
+        self.assertIn("Survives the loss of any one of its 12 hosts.", page.text("#verdict"))
+
+    def test_a_degraded_node_is_named_with_the_reason(self):
+        page = self.open("twelve")
+        self.wait_for(page, "#verdict", "8 is degraded: it answers slowly.")
+        self.assertIn("degraded: slow", page.text("#node-rows"))
+
+    def test_a_node_shows_its_slots_port(self):
+        page = self.open("healthy")
+        self.wait_for(page, "#headline", "All 3 nodes are up.")
+        rows = page.run("known.status.nodes[0].slots_address = '[::1]:7101'; hear(known.status);"
+                        "$('node-rows').innerText")
+        self.assertEqual((rows.count("slots port"), "slots port 7101" in rows), (1, True))
+
+    def test_nodes_have_the_numbers_that_commands_take(self):
+        page = self.open("healthy")
+        self.wait_for(page, "#headline", "All 3 nodes are up.")
+        marks = page.run("known.status.nodes[0].id = 'zeta'; hear(known.status);"
+                         "[...$('node-rows').querySelectorAll('.mark')].map((m) => m.innerText)")
+        self.assertEqual(marks, ["2", "3", "1"])
+
+    def test_names_stay_text(self):
+        page = self.open("names")
+        self.wait_for(page, "#event-rows", "is down")
+        self.wait_for(page, "#node-rows", MARKUP)
+        for section in ("#hot", "#slow"):
+            self.assertIn(MARKUP, page.text(section))
+        self.assertEqual(page.run("document.images.length"), 0)
+        self.assertNotIn("harmed", page.run("document.title").replace("'harmed'", ""))
+        self.assertIn("line\\nfeed\\u{0}\\u{202e}abc", page.text("#hot"))
+        self.assertIn("0.4 / s", page.text("#hot"))
+        unfindable = "[...document.querySelectorAll('#hot button')].map(key => key.disabled)"
+        self.assertEqual(page.run(unfindable), [False, False, True])
+        self.find(page, MARKUP)
+        self.wait_for(page, "#found", MARKUP)
+        self.assertEqual(page.complaints(), [])
+
+    def test_a_node_that_is_cut_off_tells_nothing_of_the_others(self):
+        page = self.open("split")
+        self.wait_for(page, "#node-rows", "SUSPECT")
+        rows = page.text("#node-rows").split("node2")
+        self.assertNotIn("–", rows[0])
+        self.assertRegex(rows[1], r"SUSPECT\s+–\s+–\s+–")
+        lost = "document.querySelectorAll('#ring .lost:not(text)').length"
+        self.assertGreater(page.run(lost), 0)
+
+    def test_a_lost_connection_is_told_and_made_again(self):
+        page = self.open("healthy")
+        self.wait_for(page, "#live", "live")
+        Mock.silent.add("healthy")
+        self.addCleanup(Mock.silent.clear)
+        self.wait_for(page, "#headline", "node1 doesn't answer")
+        self.assertIn("old", page.text("#live"))
+        self.assertEqual(page.run("document.querySelector('#elsewhere a').host"),
+                         f"10.0.0.2:{self.mock.server_port}")
+        Mock.silent.clear()
+        self.wait_for(page, "#headline", "All 3 nodes are up")
+        self.wait_for(page, "#live", "live")
+
+    def test_copies_that_differ_are_shown(self):
+        page = self.open("healthy")
+        self.wait_for(page, "#headline", "All 3")
+        self.find(page, "old")  # one of its copies lags by one in the last digit of its version
+        self.wait_for(page, "#found", "The replicas differ.")
+        self.assertRegex(page.text("#copy-rows"), r"newest[^$]*newest[^$]*node3\s+replica\s+older")
+
+    def test_an_address_with_a_login_finds_keys_too(self):
+        page = self.browser.open(
+            f"http://default:secret@127.0.0.1:{self.mock.server_port}/healthy/")
+        self.addCleanup(page.close)
+        self.wait_for(page, "#headline", "All 3")
+        self.find(page, "old")
+        self.wait_for(page, "#found", "The replicas differ.")
+
+    def test_faults_have_a_red_frame_until_they_are_off(self):
+        page = self.open("test_cluster")
+        self.wait_for(page, "#fault", "Cut the link")
+        frame = "getComputedStyle(document.body, '::after').borderTopWidth"
+        self.assertEqual(page.run(frame), "0px")
+        page.run("document.querySelector('#fault-buttons button').click()")
+        self.wait_for(page, "#alarm", "PARTITION WITH ALL")
+        self.assertEqual(page.run(frame), "5px")
+        page.run("document.querySelector('#clear').click()")
+        wait_until(lambda: not page.text("#alarm"), "the alarm is over", HEARD_S)
+        self.assertEqual(self.open("healthy").text("#fault"), "")
+
+
+class OneNode(BrowserTest):
+    """The key browser and the command line."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.port = steady_port()
+        cls.server = start_quoris("--http-port", str(cls.port))
+        cls.addClassCleanup(cls.server.stop)
+        cls.client = cls.server.client(2)
+        cls.addClassCleanup(cls.client.close)
+
+    def open(self, view, host="127.0.0.1"):
+        self.client.call("FLUSHALL")
+        page = self.browser.open(f"http://{host}:{self.port}/#{view}", width=390)
+        self.addCleanup(page.close)
+        self.wait_for(page, *{"keys": ("#key-list", "No keys"), "cli": ("#terminal", "Run")}[view])
+        return page
+
+    def open_as_ann(self, *rules):
+        self.client.call("ACL", "SETUSER", "ann", "reset", "on", ">secret", "~ann:*", *rules)
+        self.client.call("CONFIG", "SET", "requirepass", "other")  # else no login is asked for
+        self.addCleanup(self.client.call, "CONFIG", "SET", "requirepass", "")
+        # The browser remembers a login by host, so the other tests use another name.
+        return self.open("keys", "ann:secret@localhost")
+
+    def open_key(self, page, pattern, caption):
+        self.submit(page, "keys", pattern=pattern)
+        self.wait_for(page, "#key-list .caption", "Keys 1–1")
+        page.run("document.querySelector('#key-rows button').click()")
+        self.wait_for(page, "#key-value .caption", caption)
+
+    def turn(self, page, panel, button, caption):
+        page.run(f"document.querySelector('{panel} .pager button:{button}-of-type').click()")
+        self.wait_for(page, f"{panel} .caption", caption)
+
+    def test_keys_are_listed_by_database_pattern_and_type(self):
+        page = self.open("keys")
+        self.client.call("MSET", *(word for i in range(60) for word in (f"user:{i}", "v")))
+        self.client.call("SADD", "user:set", "m")
+        self.client.call("SET", "other", "v", "EX", 7200 * 5)
+        self.submit(page, "keys", pattern="user:*")
+        self.wait_for(page, "#key-list .caption", "Keys 1–50")
+        self.turn(page, "#key-list", "last", "Keys 51–61")
+        self.turn(page, "#key-list", "first", "Keys 1–50")
+        self.submit(page, "keys", type="set")
+        self.wait_for(page, "#key-rows", "user:set")
+        self.assertRegex(page.text("#key-rows"), r"^user:set\s+set\s+none\s+\d+ B$")
+        self.client.call("MOVE", "other", 3)
+        self.submit(page, "keys", pattern="", type="", database="3")
+        self.wait_for(page, "#key-rows", "other")
+        self.assertRegex(page.text("#key-rows"), r"^other\s+string\s+10 h\s")
+        self.submit(page, "keys", database="99")
+        self.wait_for(page, "#key-list .caption", "DB index is out of range")
+
+    def test_each_type_of_value_comes_in_pages(self):
+        page = self.open("keys")
+        self.client.call("SET", "string", "a" * 4096 + "item59")
+        for i in range(60):
+            item = f"item{i}"
+            for words in (("HSET", "hash", i, item), ("RPUSH", "list", item), ("SADD", "set", item),
+                          ("ZADD", "zset", i, item), ("XADD", "stream", "*", "field", item)):
+                self.client.call(*words)
+        for key in ("hash", "list", "set", "zset", "stream", "string"):
+            with self.subTest(key):
+                is_string = key == "string"
+                self.open_key(page, key, "1–4,096 of 4,102" if is_string else "1–50 of 60")
+                shown = page.text("#value-rows")
+                self.turn(page, "#key-value", "last", "4,097–4,102" if is_string else "51–60 of 60")
+                items = re.findall(r"item(\d+)", f"{shown} {page.text('#value-rows')}")
+                self.assertEqual(sorted(map(int, items)), [59] if is_string else list(range(60)))
+        self.assertEqual(page.complaints(), [])
+
+    def open_document(self, page, text, shown):
+        self.client.call("JSON.SET", "doc", "$", text)
+        self.submit(page, "keys", type="ReJSON-RL")
+        self.wait_for(page, "#key-rows", "doc")
+        page.run("document.querySelector('#key-rows button').click()")
+        self.wait_for(page, "#value-tree", shown)
+
+    def click_in_tree(self, page, text, shown):
+        page.run("[...document.querySelectorAll('#value-tree :is(summary, button)')].find((each) =>"
+                 f" !each.hidden && each.textContent.startsWith({json.dumps(text)})).click()")
+        self.wait_for(page, "#value-tree", shown)
+
+    def test_a_document_is_a_tree_of_exact_numbers_and_plain_text(self):
+        page = self.open("keys")
+        odd = "a\\\"'].\n\u202e"
+        self.open_document(page, json.dumps({
+            "big": 2**64 - 1, "whole": 3.0, "none": None, "empty": [], MARKUP: MARKUP,
+            odd: {"": [True, odd]}, "long": "x" * 2**21}), "long")
+        self.assertEqual(page.text("#value-tree").strip().splitlines(), [
+            "$ {7 members}", "big 18446744073709551615", "whole 3.0", "none null",
+            "empty [0 elements]", MARKUP + ' "' + MARKUP.replace('"', '\\"') + '"',
+            r"""a\\"'].\n\xe2\x80\xae {1 member}""", "long a string of 2 MB"])
+        self.click_in_tree(page, "a", '"" [2 elements]')
+        self.click_in_tree(page, '""', "0 true\n" + r'''1 "a\\\"'].\n\xe2\x80\xae"''')
+        self.click_in_tree(page, "$", "$")
+        self.assertEqual(page.text("#value-tree").strip(), "$ {7 members}")
+        self.assertEqual(page.run("document.images.length"), 0)
+        self.assertLessEqual(page.run("document.documentElement.scrollWidth - innerWidth"), 0)
+        self.assertEqual(page.complaints(), [])
+
+    def test_a_large_document_is_fetched_in_pages(self):
+        page = self.open("keys")
+        self.open_document(page, json.dumps({
+            "list": list(range(100_000, 200_000)), "map": {f"m{n}": n for n in range(60)}}), "map")
+        self.click_in_tree(page, "map", "Show more (10 left)")
+        self.click_in_tree(page, "Show more", "m59 59")
+        self.click_in_tree(page, "list", "49 100049")
+        self.click_in_tree(page, "Show more", "Show more (99,900 left)")
+        fetched = page.run("performance.getEntriesByType('resource').filter((each) =>"
+                           " each.name.endsWith('commands')).map((each) => each.decodedBodySize)")
+        self.assertLess(max(fetched), 20_000)
+        self.client.call("JSON.DEL", "doc", "$.list")
+        self.click_in_tree(page, "Show more", "The document has changed.")
+
+    def test_a_bloom_filter_shows_its_properties(self):
+        page = self.open("keys")
+        self.client.call("BF.INSERT", "seen", "CAPACITY", 500, "NONSCALING", "ITEMS", "a", "b")
+        self.open_key(page, "seen", "Properties 1–5 of 5")
+        self.assertRegex(page.text("#value-rows"),
+                         r"Capacity\s500\n[^$]*inserted\s2\nExpansion rate\snone")
+
+    def test_a_page_of_a_string_ends_between_characters(self):
+        page = self.open("keys")
+        self.client.call("SET", "text", "a" + "é" * 3000)
+        self.open_key(page, "text", "Bytes 1–4,095 of 6,001")
+        shown = page.text("#value-rows")
+        self.turn(page, "#key-value", "last", "Bytes 4,096–6,001 of 6,001")
+        self.assertEqual(shown + page.text("#value-rows"), "a" + "é" * 3000)
+
+    def test_a_distant_expiry_leaves_room_for_the_keys(self):
+        page = self.open("keys")
+        self.client.call("SET", "k" * 1000, "v", "PXAT", 9 * 10**18)
+        self.submit(page, "keys")
+        self.wait_for(page, "#key-rows", "285 M y")
+        self.assertGreater(page.run("$('key-rows').querySelector('th').offsetWidth"), 140)
+
+    def test_markup_and_binary_bytes_stay_text(self):
+        page = self.open("keys")
+        self.client.call("HSET", MARKUP.encode() + b"\xff\x00", b"\xc3", MARKUP + "é\u202e\\n")
+        self.open_key(page, "*", "Fields 1–1 of 1")
+        self.assertEqual(page.text("#value-name"), MARKUP + r"\xff\x00")
+        self.assertEqual(page.text("#value-rows").split("\t"),
+                         [r"\xc3", MARKUP + r"é\xe2\x80\xae\\n"])
+        self.assertEqual(page.run("document.images.length"), 0)
+        self.assertLessEqual(page.run("document.documentElement.scrollWidth - innerWidth"), 0)
+
+    def test_a_pattern_takes_the_escapes_that_keys_are_shown_with(self):
+        page = self.open("keys")
+        for key in (b"k:\xff\x00", "line\nfeed", r"line\nfeed", "é\u202e", "a*", "ab"):
+            self.client.call("SET", key, "v")
+        for pattern, shown in (
+                (r"k:\xff\x00", r"k:\xff\x00"), (r"k:\xff*", r"k:\xff\x00"),
+                (r"k:[\x80-\xff]?", r"k:\xff\x00"), (r"line\nfeed", r"line\nfeed"),
+                (r"line\\nfeed", r"line\\nfeed"), (r"é\xe2\x80\xae", r"é\xe2\x80\xae"),
+                (r"a\*", "a*"), (r"a\x2a", "a*")):
+            with self.subTest(pattern):
+                self.submit(page, "keys", pattern=pattern)
+                self.wait_for(page, "#key-list .caption", "Keys 1–1")
+                self.assertEqual(page.text("#key-rows button"), shown)
+
+    def test_the_command_line_reads_and_writes_as_redis_cli_does(self):
+        page = self.open("cli")
+        for line, reply in (
+                (r"""SET 'a \'b' "\xff\n<b>é\"" """, '"OK"'),
+                (r"""GET "a 'b" """, r'"\xff\n<b>é\""'),
+                ("GET none", "(nil)"),
+                ("HSET h base64 aGk=", "1"),
+                ("ZADD z 1 a inf b", "2"), ("ZMSCORE z a b", "1) 1\n2) inf"),
+                ("INCRBY big 9223372036854775807", "9223372036854775807"),
+                ("MSET s OK i 12", '"OK"'), ("GET s", '"OK"'), ("GET i", '"12"'),
+                ("client tracking on",
+                 "(error) CLIENT TRACKING is not available here: use a Redis connection."),
+                ("HGETALL h", '1# "base64" => "aGk="'),
+                ("SELECT 99", "(error) ERR DB index is out of range"),
+                ('GET "a', "(error) Unbalanced quotes, or no space after a closing quote."),
+                ("SELECT 2", "OK"), ("MULTI", "OK"), ("INCR n", "QUEUED"), ("KEYS *", "QUEUED"),
+                ("EXEC", '1) 1\n2) 1) "n"')):
+            self.assertEqual(self.enter(page, line), reply, line)
+        self.assertEqual(self.client.call("GET", "a 'b"), b'\xff\n<b>\xc3\xa9"')
+        self.assertIn("\ndb2:keys=1,", self.enter(page, "INFO keyspace"))
+        self.assertIn("out of range", self.enter(page, "SET astray v", database="99"))
+        self.assertEqual(self.client.call("EXISTS", "astray"), 0)
+
+    def test_a_flush_needs_confirmation(self):
+        page = self.open("cli")
+        self.client.call("SET", "k", "v")
+        page.run("window.confirm = () => false")
+        for line in ("flushdb", "FLUSHALL ASYNC", "TRACE FLUSHDB", "MULTI", "FLUSHDB", "EXEC"):
+            self.assertEqual("cancelled" in self.enter(page, line), "FLUSH" in line.upper(), line)
+        self.assertEqual(self.client.call("DBSIZE"), 1)
+        page.run("window.confirm = (question) => question.includes('database 0')")
+        self.assertEqual(self.enter(page, "FLUSHDB"), '"OK"')
+        self.assertEqual(self.client.call("DBSIZE"), 0)
+
+    def test_a_database_and_a_level_chosen_in_a_transaction_persist(self):
+        page = self.open("cli")
+        for lines, database, level in (
+                (("SELECT 3", "CONSISTENCY one", "EXEC"), 3, "ONE"),
+                (("SELECT 4", "SELECT 99", "CONSISTENCY none", "EXEC"), 4, "ONE"),
+                (("SELECT 5", "DISCARD"), 4, "ONE"),
+                (("SELECT 5", "CONSISTENCY ALL", "NOSUCHCOMMAND", "EXEC"), 4, "ONE"),
+                (("SELECT 6", "TRACE EXEC"), 6, "ONE")):
+            self.client.call("FLUSHALL")
+            for line in ("MULTI", *lines, "SET where 1"):
+                self.enter(page, line)
+            self.assertIn(f"db{database}:keys=1,".encode(), self.client.call("INFO", "keyspace"))
+            self.assertEqual(page.run("$('cli-level').value"), level, lines)
+
+    def test_each_documented_rule_permits_its_part(self):
+        page = self.open_as_ann("+@read")
+        self.wait_for(page, "#headline", "This user may not see the node's status.")
+        self.assertEqual(page.text("#live"), "status not permitted")
+        self.submit(page, "keys", database="1")
+        self.wait_for(page, "#key-list .caption", "NOPERM")
+        self.client.call("ACL", "SETUSER", "ann", "+status", "+select", "+consistency")
+        self.submit(page, "keys")
+        self.wait_for(page, "#key-list .caption", "No keys")
+        page.run("location.hash = '#cli'")
+        self.wait_for(page, "#terminal", "Command")
+        self.assertEqual(self.enter(page, "GET ann:1", database="1", level="ONE"), "(nil)")
+        self.wait_for(page, "#headline", "is up.")
+        self.assertEqual(page.text("#live"), "live")
+
+    def test_both_have_the_rights_of_the_user(self):
+        page = self.open_as_ann("+@read", "+incr")
+        self.client.call("MSET", "ann:1", "mine", "bob:1", "hidden")
+        self.open_key(page, "ann:*", "Bytes 1–4 of 4")
+        self.open_key(page, "bob:*", "NOPERM")
+        self.assertIn("no access", page.text("#key-rows"))
+        self.assertNotIn("hidden", page.text())
+        page.run("location.hash = '#cli'")
+        self.wait_for(page, "#terminal", "Command")
+        self.assertIn("NOPERM", self.enter(page, "DEL ann:1"))
+        # Without the right to MULTI, a transaction must not run as single commands.
+        replies = [self.enter(page, line) for line in ("MULTI", "INCR ann:n", "EXEC")]
+        self.assertIn("NOPERM", replies[-1])
+        self.assertEqual(self.client.call("EXISTS", "ann:1", "ann:n"), 1)
+
+
+class ThreeNodes(BrowserTest):
+    def test_a_cluster_that_loses_a_node(self):
+        cluster = Cluster()
+        self.addCleanup(cluster.remove)
+        ports = [steady_port() for _ in range(3)]
+        for port in ports:
+            cluster.add("--http-port", str(port)).begin()
+        cluster.wait_agreed(3)
+        cluster.wait_settled()
+        first, _, last = cluster.nodes
+        self.assertEqual(first.ask("SET", MARKUP, "v"), "OK")
+        remote = next(key for key in map("hot:{}".format, range(99))
+                      if cluster.primary_of(key) is last)
+        with last.client() as client:
+            client.pipeline([("GET", remote)] * 500)
+
+        page = self.browser.open(f"http://127.0.0.1:{ports[0]}/")
+        self.wait_for(page, "#headline", "All 3 nodes are up. Tolerates 1 failure.")
+        for node in cluster.nodes:
+            self.assertIn(node.address, page.text("#node-rows"))
+        self.find(page, MARKUP)
+        self.wait_for(page, "#found", f"{MARKUP}: All 3 replicas are equal.")
+        self.wait_for(page, "#totals", "Keys: 1 ")
+        self.wait_for(page, "#hot", remote)
+        offsets = [node.port - first.port for node in cluster.nodes[1:]]
+        self.assertEqual(page.run("[...$('node-rows').querySelectorAll('a')].map((a) => a.port)"),
+                         ["", *(str(ports[0] + offset) for offset in offsets)])
+        self.assertEqual(page.complaints(), [])
+
+        last.kill()
+        cluster.wait(lambda: "n3 is down" in page.text("#headline"), "the page shows it",
+                     DOWN_S + 2)
+        self.assertRegex(page.text("#node-rows"), r"n3[^$]*DOWN")
+        self.wait_for(page, "#event-rows", "n3 is down.")
+        self.wait_for(page, "#event-rows", "partitions of n3 got a new primary.")
+        page.run("location.hash = '#cli'")
+        self.wait_for(page, "#terminal", "Consistency level")
+        self.assertEqual(self.enter(page, "SET a b", level="QUORUM"), '"OK"')
+        self.assertIn("(error) UNAVAILABLE", self.enter(page, "SET a b", level="ALL"))
+        page.run("location.hash = '#keys'")
+        self.wait_for(page, "#key-list .caption", "Keys 1–2")
+        self.assertRegex(page.text("#key-rows"), r"\na\s+string\s+none\s+\d+ B")
+        self.assertEqual(page.complaints(), [])
+        first.kill()
+        self.wait_for(page, "#headline", "n1 doesn't answer")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,91 @@
+"""Which tests get which pytest marker (see pytest.ini): patterns of `file.Class.method`."""
+
+import fnmatch
+import pathlib
+
+MARKS = {
+    "serial": (
+        # Bounds on elapsed time or on CPU time.
+        "test_client_failover.*",
+        "test_clients_cluster.Failover.*",
+        "test_cluster.Faults.*",
+        "test_cluster.Network.*",
+        "test_cluster_busy.*",
+        "test_cluster_ends.*",
+        "test_cluster_large.*",
+        "test_cluster_long_transactions.*",
+        "test_cluster_overload.*",
+        "test_crash.Crash.*",
+        "test_disk_trouble.*",
+        "test_failover.*",
+        "test_history.Bank.*",
+        "test_history.Faults.*",
+        "test_hostile.*",
+        "test_json.Failover.*",
+        "test_metrics.*",
+        "test_older_release.*",
+        "test_observability.*",
+        "test_outages.*",
+        "test_script_libraries.ScriptTime.*",
+        "test_server.*",
+        "test_slots_port.UnderLoad.*",
+        # They keep every core busy and have fixed deadlines.
+        "test_dashboard.*",
+        "test_docs.*",
+        "test_jobs_defaults.*Nodes.*",
+        "test_peers.Replicaof.*",
+        "test_simulator.InTheBrowser.*",
+        # Its classes build the same package file.
+        "test_package.*",
+        # scripts/cluster derives further ports from the one it is given.
+        "test_scripts.*",
+    ),
+    "slow": (
+        "test_cases_cluster.*AtSequencer.*",
+        "test_clients_json_bloom.WhileANodeIsKilled.*",
+        "test_cluster_bootstrap.SameSeeds.test_wiped_seeds*",
+        "test_cluster_bootstrap.SecretRotation.*no_secret*",
+        "test_cluster_large.*",
+        "test_cluster_long_transactions.Waiting*",
+        "test_cluster_values.HangUp.*",
+        "test_cluster_values.NodeDown.*",
+        "test_cluster_values.SidekiqBacklog.*",
+        "test_deployment.*several_nodes*",
+        "test_export_transactions.FiveNodes.*",
+        "test_failover.Soak.*",
+        "test_load_balancer.*rolling_restart*",
+        "test_jobs.*.test_celery",
+        "test_jobs.*.test_sidekiq",
+        "test_jobs_defaults.FiveNodes.*_killed",
+        "test_jobs_defaults.ThreeNodes.*_another_node_is_killed",
+        "test_jobs_defaults.ThreeNodes.*_leaves",
+        "test_json_random.OneNode.*large*resp3",
+        "test_json_random.ThreeNodes.*",
+        "test_outages.*",
+        "test_package.*",
+        "test_peers.Replicaof.*",
+        "test_random_cluster.Soak.*",
+        "test_random_connections.Soak.*",
+        "test_slots_port.Changes.*_isolated_*",
+        "test_slots_port.Changes.*_proxy_*",
+        "test_slots_port.Changes.*_tls_*",
+        "test_slots_port.FiveNodes.*",
+        "test_slots_port.UnderLoad.*",
+        "test_undo_history.*more_seeds",
+        "test_web.*",
+    ),
+}
+
+
+def name_of(node_id):
+    """Turns pytest's `folder/file.py::Class::method` into `file.Class.method`."""
+    path, *names = node_id.split("::")
+    return ".".join([pathlib.Path(path).stem, *names])
+
+
+def matches(name, patterns):
+    return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
+
+
+def marks_of(name):
+    return [mark for mark, patterns in MARKS.items() if matches(name, patterns)]

@@ -1,0 +1,5 @@
+"""Programs that use the server through real client libraries and job queues."""
+
+import os
+
+PROGRAMS = os.path.dirname(os.path.abspath(__file__))  # holds node/, php/ and ruby/

@@ -1,0 +1,42 @@
+"""One node of a cluster in the place of a single server, for tests that compare it with Redis."""
+
+from support.resp import as_bytes
+
+# These change only the node that gets them.
+SETTINGS = ([b"CONFIG", b"SET"], [b"DEBUG", b"SET-ACTIVE-EXPIRE"],
+            [b"DEBUG", b"SET-DISABLE-DENY-SCRIPTS"])
+
+# A transaction on all partitions. It ends after the requests that its node has sent before.
+BARRIER = (("MULTI",), ("DBSIZE",), ("EXEC",))
+
+
+def is_setting(words):
+    return [as_bytes(word).upper() for word in words[:2]] in SETTINGS
+
+
+class Entrance:
+    """Clients connect to `node`. The settings that they make reach the other nodes too."""
+
+    def __init__(self, cluster, node):
+        self.node = node
+        self.others = [other.client() for other in cluster.others(node)]
+
+    def __getattr__(self, name):
+        return getattr(self.node, name)
+
+    def close(self):
+        for other in self.others:
+            other.close()
+
+    def client(self, protocol=2):
+        client = self.node.client(protocol)
+        send = client.send
+
+        def send_to_all(*words):
+            if is_setting(words):
+                for other in self.others:
+                    other.ask(*words)
+            send(*words)
+
+        client.send = send_to_all
+        return client

@@ -1,0 +1,1 @@
+"""Sample data, and functions that read it back."""

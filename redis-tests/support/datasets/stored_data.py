@@ -1,0 +1,269 @@
+"""Data directories that earlier programs wrote, packed into tests/data.
+
+    PYTHONPATH=redis-tests python3 -m support.datasets.stored_data \\
+        PROGRAM alone|members|transaction|producers|renames|json NAME
+
+lets PROGRAM write them anew: `alone` the directory of a node that runs alone, `members` those of a
+cluster of three, `transaction` those of a cluster that was killed before it had applied a committed
+transaction, `producers` that of a node with idempotent producers, `renames` that of a node whose
+log has rename mutations, `json` that of a node with JSON documents and Bloom filters.
+It is run once for each format, with the last program that wrote it: what lies in
+tests/data stays as it is, for ever. An archive holds the directories and what clients found in
+them, as a Python literal.
+"""
+
+import ast
+import os
+import subprocess
+import sys
+import tarfile
+import tempfile
+
+from support import cluster
+from support.datasets.all_types import FAR_MS, fill
+from support.datasets.contents import contents
+from support.datasets.expiring_fields import fill as fill_fields
+from support.datasets.json_data import change_values, create_values
+from support.datasets.stream_data import write_producers
+from support.fixtures.saving import saves_nothing
+from support.harness import ROOT, Server, wait_until
+
+FOLDER = os.path.join(ROOT, "tests/data")
+CONTENTS = "contents.txt"
+KEYS = 240
+MEMBERS = 3
+DATABASES = (1, 15, 2)  # that each member writes to, besides 0
+USERS_FILE = "users.acl"
+
+# What a program keeps besides keys, and how it tells of it.
+BESIDE = {"users": ("ACL", "LIST"), "functions": ("FUNCTION", "LIST", "WITHCODE")}
+LIBRARY = """#!lua name=kept
+redis.register_function('kept', function(keys) return redis.call('TYPE', keys[1]) end)"""
+
+
+def fill_with_types(client, first, count, owner, kinds=8):
+    """Keys of so many kinds, the last of them streams and hashes whose fields expire, from `first`
+    on; each in the slot of its own name."""
+    for number in range(first, first + count):
+        key, value = f"key:{number}", f"of {owner}: {number}"
+        client.call(*(
+            ("SET", key, value), ("SET", key, value, "PXAT", FAR_MS + number),
+            ("RPUSH", key, value, number, ""), ("HSET", key, "owner", owner, "number", number),
+            ("SADD", key, number, number + 1, number + 2), ("ZADD", key, number / 7, value),
+            ("XADD", key, "*", "owner", owner),
+            ("HSETEX", key, "PXAT", FAR_MS + number, "FIELDS", 2, "owner", owner, "number", number),
+        )[number % kinds])
+
+
+def fill_beside(client):
+    client.call("ACL", "SETUSER", "reader", "on", ">secret", "~key:*", "&news", "+@read",
+                "(~own:* +@all)")
+    client.call("ACL", "SETUSER", "default", "-debug")
+    client.call("FUNCTION", "LOAD", LIBRARY)
+
+
+def found_beside(client, names=BESIDE):
+    return {name: client.call(*BESIDE[name]) for name in names}
+
+
+def save(client):
+    client.call("BGSAVE")
+    wait_until(lambda: saves_nothing(client), "it is saved", 30)
+
+
+def pack(name, directories, found):
+    """`directories`: their names in the archive and where they are."""
+    os.makedirs(FOLDER, exist_ok=True)
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, CONTENTS)
+        with open(path, "w", encoding="ascii") as file:
+            file.write(ascii(found))
+        with tarfile.open(os.path.join(FOLDER, name + ".tar.xz"), "w:xz", preset=9) as archive:
+            archive.add(path, CONTENTS)
+            for inside, outside in directories.items():
+                archive.add(outside, inside, filter=without_owner)
+
+
+def pack_killed(server, name, found):
+    server.kill()
+    os.remove(os.path.join(server.folder, "output"))
+    pack(name, {"data": server.folder}, found)
+
+
+def without_owner(member):
+    member.uid = member.gid = 0
+    member.uname = member.gname = ""
+    return None if os.path.basename(member.name) == "LOCK" else member
+
+
+def unpack(name, into):
+    """The directories of the archive below `into`; what clients found in them."""
+    with tarfile.open(os.path.join(FOLDER, name + ".tar.xz")) as archive:
+        archive.extractall(into)
+    with open(os.path.join(into, CONTENTS), encoding="ascii") as file:
+        return ast.literal_eval(file.read())
+
+
+def make_alone(program, name):
+    """A snapshot, and a log that goes on behind it until the node is killed."""
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always",
+                    "--aclfile", USERS_FILE, started=False)
+    try:
+        with open(os.path.join(server.folder, USERS_FILE), "x", encoding="ascii"):
+            pass
+        server.start()
+        client = server.client()
+        fill_beside(client)
+        client.call("ACL", "SAVE")
+        fill(client)
+        fill_fields(client)
+        wait_until(lambda: client.call("HLEN", "small") == 19, "a field has expired")
+        save(client)
+        client.call("SELECT", 0)
+        fill_with_types(client, 0, KEYS, "the log")
+        client.call("DEL", "sorted")
+        pack_killed(server, name, {**contents(client), **found_beside(client)})
+    finally:
+        server.stop()
+
+
+def make_members(program, name):
+    """Each node is written to, some keys by all three: what each of them answered, by its name.
+
+    One node has a snapshot and one is stopped by a signal, the others are killed."""
+    cluster.QUORIS = program
+    nodes = cluster.Cluster("--appendfsync", "always", "--partitions", "16")
+    try:
+        nodes.begin(MEMBERS)
+        nodes.wait_agreed(MEMBERS, cluster.START_S + cluster.JOIN_S)
+        nodes.wait_takes_streams()
+        fill_beside(nodes.nodes[0].client())
+        for owner, node in enumerate(nodes.nodes):
+            fill_with_types(node.client(), owner * KEYS // 4, KEYS // 2, node.name)
+            with node.client() as client:
+                client.call("SELECT", DATABASES[owner])
+                fill_with_types(client, 0, KEYS // 10, f"database {DATABASES[owner]}")
+                client.call("DEL", "key:2")
+            if owner == 0:
+                save(node.client())
+                node.call("SET", "behind the snapshot", "1")
+                node.call("DEL", "key:1")
+        found = {node.name: {**contents(node.client()), **found_beside(node.client())}
+                 for node in nodes.nodes}
+        nodes.nodes[1].terminate()
+        for node in nodes.nodes:
+            node.kill()
+        pack(name, {node.name: node.data for node in nodes.nodes}, found)
+    finally:
+        nodes.remove()
+
+
+def write_everywhere(client, value):
+    """One transaction that puts, changes and deletes keys in many partitions and two databases."""
+    client.call("MULTI")
+    for number in range(8):
+        client.call("SET", f"string:{number}", value, "PXAT", FAR_MS + number)
+        client.call("RPUSH", f"list:{number}", value)
+        client.call("DEL", f"only:{number}:old")
+        client.call("HSET", f"only:{number}:{value}", "field", value)
+    client.call("SELECT", 3)
+    for number in range(8):
+        client.call("INCR", f"counter:{number}")
+    client.call("SELECT", 0)
+    client.call("EXEC")
+
+
+def make_transaction(program, name):
+    """The second of two transactions is committed, but only the sequencer's node has applied it.
+
+    A single node that runs both tells what the cluster must hold once it has finished the work."""
+    cluster.QUORIS = program
+    nodes = cluster.Cluster("--appendfsync", "always", "--partitions", "16")
+    model = Server(program)
+    try:
+        with model.client() as client:
+            write_everywhere(client, "old")
+            write_everywhere(client, "new")
+            found = contents(client)
+        nodes.start(MEMBERS)
+        nodes.wait_settled()
+        nodes.wait_takes_transactions()
+        sequencer = nodes.sequencer()
+        others = nodes.others(sequencer)
+        with sequencer.client() as client:
+            write_everywhere(client, "old")
+            save(client)
+            for node in others:
+                sequencer.call("FAULT", "DELAY", 50, "TO", node.name)
+            write_everywhere(client, "new")
+            for node in others:
+                node.hold()
+        assert int(sequencer.info("transactions")["transaction_commit_records"]) == 1
+        for node in nodes.nodes:
+            node.kill()
+        pack(name, {node.name: node.data for node in nodes.nodes},
+             {node.name: found for node in nodes.nodes})
+    finally:
+        model.stop()
+        nodes.remove()
+
+
+def make_producers(program, name):
+    """One stream with producers is in the snapshot, and every kind of their records in the log."""
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    try:
+        client = server.client()
+        write_producers(client)
+        client.call("RENAME", "s", "saved")
+        save(client)
+        write_producers(client)
+        client.call("XADD", "saved", "IDMP", "p", "evicts", "*", "f", "v")
+        pack_killed(server, name, contents(client))
+    finally:
+        server.stop()
+
+
+def make_renames(program, name):
+    """A large value of each type is in the snapshot. The log renames it twice and changes it."""
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    writes = [("APPEND",), ("RPUSH",), ("SADD",), ("ZADD", 1), ("HSET", "f"), ("XADD", "*", "f")]
+    try:
+        client = server.client()
+        for command, *words in writes:
+            client.call(command, command, *words, "large" * 60_000)
+        client.call("PEXPIREAT", "SADD", FAR_MS)
+        client.call("SET", "renamed:ZADD", "replaced", "PXAT", FAR_MS)
+        save(client)
+        for command, *words in writes:
+            client.call("RENAME", command, "spare")
+            client.call("RENAME", "spare", f"renamed:{command}")
+            client.call(command, f"renamed:{command}", *words, "changed")
+        pack_killed(server, name, contents(client))
+    finally:
+        server.stop()
+
+
+def make_json(program, name):
+    """The snapshot has documents and filters. The log changes them, and creates others."""
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    try:
+        client = server.client()
+        create_values(client, "saved:")
+        save(client)
+        create_values(client, "logged:")
+        for prefix in ("saved:", "logged:"):
+            change_values(client, prefix)
+        pack_killed(server, name, contents(client))
+    finally:
+        server.stop()
+
+
+MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
+          "producers": make_producers, "renames": make_renames, "json": make_json}
+
+if __name__ == "__main__":
+    if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:
+        sys.exit(__doc__)
+    print(subprocess.run([sys.argv[1], "--version"], capture_output=True, text=True,
+                         check=True).stdout.strip())
+    MAKERS[sys.argv[2]](os.path.abspath(sys.argv[1]), sys.argv[3])

@@ -1,0 +1,1 @@
+"""Random commands, and the models and players that check their replies."""

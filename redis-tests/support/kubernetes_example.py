@@ -1,0 +1,47 @@
+"""Reads docs/kubernetes.yaml, so that tests can start its pods as local processes."""
+
+import os
+import re
+import unittest
+
+from support.harness import ROOT
+
+try:
+    import yaml
+except ImportError:
+    yaml = None
+
+NAMESPACE = "storage"
+SECRET = "secret"
+
+
+class Example:
+    def __init__(self):
+        if yaml is None:
+            raise unittest.SkipTest("python3-yaml is not installed")
+        with open(os.path.join(ROOT, "docs/kubernetes.yaml"), encoding="utf-8") as file:
+            parts = {part["kind"]: part for part in yaml.safe_load_all(file)}
+        self.container = parts["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]
+        self.command = self.container["command"]
+        self.start_script = parts["ConfigMap"]["data"]["start"]
+        job = parts["CronJob"]["spec"]["jobTemplate"]["spec"]
+        self.backup_container = job["template"]["spec"]["containers"][0]
+
+    def environment(self, name, uid, zone=""):
+        return variables_of(self.container, {
+            "metadata.name": name, "metadata.namespace": NAMESPACE, "metadata.uid": uid,
+            "metadata.labels['topology.kubernetes.io/zone']": zone})
+
+
+def variables_of(container, fields):
+    """As in Kubernetes, $(NAME) refers to earlier variables only."""
+    variables = {}
+    for entry in container["env"]:
+        if "value" in entry:
+            value = re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], entry["value"])
+        elif "fieldRef" in entry["valueFrom"]:
+            value = fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
+        else:
+            value = SECRET
+        variables[entry["name"]] = value
+    return variables

@@ -1,0 +1,63 @@
+"""What node's tests take from npm, installed once below build/node, and how scripts see it."""
+
+import fcntl
+import functools
+import os
+import shutil
+import subprocess
+
+from support.harness import ROOT
+
+SCRIPTS = os.path.join(ROOT, "redis-tests/support/applications/node")
+INSTALLED = os.path.join(ROOT, "build/node")
+INSTALL_DEADLINE_S = 120
+RUN_DEADLINE_S = 60
+
+
+def same_file(one, other):
+    try:
+        with open(one, "rb") as first, open(other, "rb") as second:
+            return first.read() == second.read()
+    except OSError:
+        return False
+
+
+@functools.cache
+def install():
+    """Installs the pinned packages once; the reason why not, or None."""
+    if not shutil.which("node") or not shutil.which("npm"):
+        return "node or npm is not on the PATH"
+    os.makedirs(INSTALLED, exist_ok=True)
+    with open(os.path.join(INSTALLED, "lock"), "w", encoding="ascii") as lock:
+        fcntl.lockf(lock, fcntl.LOCK_EX)  # tests of another file may want it too
+        return install_alone()
+
+
+def install_alone():
+    wanted = os.path.join(SCRIPTS, "package.json")
+    marker = os.path.join(INSTALLED, "installed.json")
+    if same_file(wanted, marker):
+        return None
+    shutil.copy(wanted, os.path.join(INSTALLED, "package.json"))
+    try:
+        done = subprocess.run(
+            ["npm", "install", "--loglevel=error", "--no-package-lock", "--no-audit",
+             "--no-fund", "--ignore-scripts",
+             "--fetch-retries=1", "--fetch-retry-mintimeout=1000", "--fetch-timeout=10000"],
+            cwd=INSTALLED, capture_output=True, text=True, timeout=INSTALL_DEADLINE_S, check=False)
+    except subprocess.TimeoutExpired:
+        return f"npm install took longer than {INSTALL_DEADLINE_S} s"
+    if done.returncode != 0:
+        # The first lines name the error; what follows is advice.
+        lines = [line.removeprefix("npm error").strip() for line in done.stderr.splitlines()]
+        return "npm install failed: " + "; ".join(filter(None, lines[:3]))[:300]
+    shutil.copy(wanted, marker)
+    return None
+
+
+def script_command(name, *words):
+    return ["node", os.path.join(SCRIPTS, name), *map(str, words)]
+
+
+def script_environment():
+    return {**os.environ, "NODE_PATH": os.path.join(INSTALLED, "node_modules")}

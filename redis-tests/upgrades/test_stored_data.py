@@ -1,0 +1,108 @@
+"""What earlier programs stored opens whole: the directories in tests/data.
+
+What becomes of a node's own keys in a cluster: test_upgrade.py."""
+
+import os
+import shutil
+import tempfile
+import unittest
+
+from support.cluster import JOIN_S, ClusterTest
+from support.datasets.contents import contents
+from support.datasets.stored_data import BESIDE, USERS_FILE, found_beside, unpack
+from support.datasets.stream_data import ADDS, IDS
+from support.harness import start_quoris
+
+
+class StoredData(ClusterTest):
+    """Each archive was written by the last program of its kind; stored_data.py says how."""
+
+    def unpacked(self, name):
+        folder = tempfile.mkdtemp(prefix="quoris-test-")
+        self.addCleanup(shutil.rmtree, folder)
+        return folder, unpack(name, folder)
+
+    def check_same(self, client, wanted, *databases):
+        beside = [name for name in BESIDE if name in wanted]
+        found = {**contents(client, *databases), **found_beside(client, beside)}
+        self.assertEqual(found.keys(), wanted.keys())
+        for name, value in wanted.items():
+            self.assertEqual(found[name], value, name)
+
+    def members(self, name):
+        """A cluster in the archive's directories, at other addresses, and what its nodes knew."""
+        folder, wanted = self.unpacked(name)
+        cluster = self.cluster()
+        for member in sorted(wanted):
+            node = cluster.add("--appendfsync", "always", name=member)
+            shutil.copytree(os.path.join(folder, member), node.data)
+        for node in cluster.nodes:
+            node.begin()
+        cluster.wait_agreed(len(wanted), 2 * JOIN_S)
+        return cluster, wanted
+
+    def test_a_node_alone_of_format_1(self):
+        self.check_alone("format1-alone")
+
+    def test_a_node_alone_of_format_2(self):
+        self.check_alone("format2-alone")
+
+    def test_a_node_alone_of_format_3(self):
+        self.check_alone("format3-alone", "--aclfile", USERS_FILE)
+
+    def test_a_node_alone_of_format_5(self):
+        folder, wanted = self.unpacked("format5-alone")
+        server = start_quoris("--dir", os.path.join(folder, "data"), "--appendonly", "yes")
+        self.addCleanup(server.stop)
+        with server.client() as client:
+            self.check_same(client, wanted)
+            client.call("SELECT", 0)
+            self.assertEqual([client.call(*words) for words in ADDS], IDS)
+
+    def test_a_node_alone_of_format_6(self):
+        self.check_alone("format6-alone", more_keys_than=5)
+
+    def test_a_node_alone_of_format_7(self):
+        self.check_alone("format7-alone", more_keys_than=9)
+
+    def check_alone(self, name, *arguments, more_keys_than=250):
+        folder, wanted = self.unpacked(name)
+        self.assertGreater(len(wanted), more_keys_than)
+        server = start_quoris("--dir", os.path.join(folder, "data"), "--appendonly", "yes",
+                              *arguments)
+        self.addCleanup(server.stop)
+        for _ in range(2):  # what a start has read it leaves readable
+            with server.client() as client:
+                self.check_same(client, wanted)
+            server.kill()
+            server.start()
+
+    def test_members_of_format_1_that_share_their_data(self):
+        self.check_shared("format1-shared")
+
+    def test_members_of_format_2_that_share_their_data(self):
+        self.check_shared("format2-shared")
+
+    def test_members_of_format_3_that_share_their_data(self):
+        self.check_shared("format3-shared")
+
+    def test_members_of_format_4_with_numbered_databases(self):
+        self.check_shared("format4-shared", range(16))
+
+    def test_members_of_format_4_finish_a_committed_transaction(self):
+        cluster = self.check_shared("format4-transaction", range(16))
+        for field in ("prepare_records", "commit_records", "losses"):
+            cluster.wait(lambda field=field: all(
+                int(node.info("transactions")[f"transaction_{field}"]) == 0
+                for node in cluster.nodes), f"there are no {field}", JOIN_S)
+
+    def check_shared(self, name, databases=(0,)):
+        cluster, wanted = self.members(name)
+        for node in cluster.nodes:
+            cluster.wait(lambda node=node: node.ask("DBSIZE"), "it serves", JOIN_S)
+            self.check_same(node.client(), wanted[node.name], databases)
+        return cluster
+
+
+if __name__ == "__main__":
+    unittest.main()
