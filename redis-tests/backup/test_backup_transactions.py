@@ -151,7 +151,8 @@ class Recover(BankTest):
         with target.client() as client:
             self.assertEqual(client.call("MGET", *self.keys), [b"old", b"old"])
 
-    def test_a_prepared_part_is_applied_although_the_commit_record_is_missing(self):
+    def cut_between_prepare_and_commit(self):
+        """Returns False if the batch timed out: its retry was then prepared after the cut."""
         aborts = self.sequencer.info("transactions")["transaction_aborts"]
         # The other node's vote is late, which leaves time for a cut between prepare and commit.
         self.sequencer.call("FAULT", "DELAY", 80, "TO", self.other.name)
@@ -161,8 +162,15 @@ class Recover(BankTest):
             pass
         self.cut_survivor_off()
         self.end_transaction()
-        if self.sequencer.info("transactions")["transaction_aborts"] != aborts:
-            self.skipTest("the machine was so slow that the batch timed out")
+        return self.sequencer.info("transactions")["transaction_aborts"] == aborts
+
+    def test_a_prepared_part_is_applied_although_the_commit_record_is_missing(self):
+        attempts = 1
+        while not self.cut_between_prepare_and_commit():
+            self.assertLess(attempts, 3, "the transaction was aborted in every attempt")
+            attempts += 1
+            self.nodes.remove()
+            self.setUp()
         self.recover()
         self.survivor.begin("--bind", "127.0.0.1", bare=True)
         self.nodes.wait(lambda: [self.survivor.ask("GET", key) for key in self.keys] == ["new"] * 2,
