@@ -6,6 +6,7 @@ import pathlib
 MARKS = {
     "serial": (
         # Bounds on elapsed time or on CPU time.
+        "test_backup_transactions.Recover.test_a_prepared_part_*",
         "test_client_failover.*",
         "test_clients_cluster.Failover.*",
         "test_cluster.Faults.*",
@@ -61,6 +62,7 @@ MARKS = {
         "test_jobs_defaults.ThreeNodes.*_leaves",
         "test_json_random.OneNode.*large*resp3",
         "test_json_random.ThreeNodes.*",
+        "test_older_release.From020.*",
         "test_outages.*",
         "test_package.*",
         "test_peers.Replicaof.*",

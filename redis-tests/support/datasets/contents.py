@@ -75,12 +75,12 @@ def fields_with_times(client, key):
     return [field if time < 0 else (*field, time) for field, time in zip(fields, times.plain())]
 
 
-def contents(client, databases=range(16)):
+def contents(client, databases=range(16), pattern="*"):
     """All there is: by database and key, its type, value and expiry."""
     found = {}
     for db in databases:
         client.call("SELECT", db)
-        for key in client.call("KEYS", "*"):
+        for key in client.call("KEYS", pattern):
             kind = client.call("TYPE", key)
             found[db, key] = (kind, READ[kind](client, key), client.call("PEXPIRETIME", key))
     return found
