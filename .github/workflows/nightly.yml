@@ -1,0 +1,30 @@
+name: nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  full:
+    uses: ./.github/workflows/test.yml
+    with:
+      options: --full
+
+  search:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 100
+    container: debian:12
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends python3
+      - uses: actions/checkout@v4
+      - name: Search fresh seeds
+        run: scripts/search --minutes 60 --first-seed "$((GITHUB_RUN_NUMBER * 1000000))"
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: search-failures
+          path: build/search-failures
