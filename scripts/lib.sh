@@ -23,7 +23,7 @@ test_packages=(git curl python3 python3-redis python3-rq python3-celery
 
 lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
 fuzz_packages=(clang-14 libclang-rt-14-dev)
-package_packages=(dpkg-dev)
+package_packages=(dpkg-dev patchelf)
 node_packages=(nodejs npm ca-certificates)
 ruby_packages=(ruby-sidekiq ruby-activesupport)
 # Laravel's parts bring 30 small packages along, 2 MB.

@@ -16,6 +16,8 @@ from support.bare_debian import Machine, Server, Service, run
 from support.harness import QUORIS, ROOT, need_quoris, wait_until
 
 CONFIG = "/etc/quoris/quoris.conf"
+FRAME_WITHOUT_LINE = r"quoris::program::Server::run\(\) in "
+FRAME_WITH_LINE = r"quoris::program::Server::run\(\) at \S*src/program/server.cc:\d+"
 
 
 @functools.cache
@@ -24,13 +26,25 @@ def why_not():
 
 
 @functools.cache
-def package():
-    """The path of the package, made of the program that is tested."""
+def products():
+    """The paths of the files that scripts/package has made of the program that is tested."""
     need_quoris()
     build = os.path.dirname(QUORIS)
     if not os.path.exists(os.path.join(build, "cmake_install.cmake")):
         raise unittest.SkipTest(f"{build} is no build directory")
-    return run(os.path.join(ROOT, "scripts/package"), "--build", build).splitlines()[-1]
+    paths = run(os.path.join(ROOT, "scripts/package"), "--build", build).splitlines()[-4:]
+    return dict(zip(("debug tarball", "tarball", "debug deb", "deb"), paths))
+
+
+def package():
+    return products()["deb"]
+
+
+def crash_report(server):
+    server.ask_until(b"PONG", "PING")
+    server.process.send_signal(signal.SIGSEGV)
+    server.process.wait(30)
+    return server.output().rpartition("stack addresses")[2]
 
 
 def next_version(machine):
@@ -80,7 +94,9 @@ class TestContents(unittest.TestCase):
         self.assertIn("procps", depends)  # the unit's ExecReload runs /bin/kill
         notices = (self.documents / "copyright").read_text(encoding="utf-8")
         embedded = set(re.findall(r"^==== .* \((\S+-dev|libjs-\S+)\) ====$", notices, re.MULTILINE))
-        built_with = run("bash", "-c", '. "$0"; echo "${build_packages[@]}"',
+        embedded = {re.sub(r"^libboost.*", "libboost-dev", name) for name in embedded}
+        built_with = run("bash", "-c",
+                         '. "$0"; echo "${build_packages[@]/#libboost*/libboost-dev}"',
                          os.path.join(ROOT, "scripts/lib.sh")).split()
         libraries = {name for name in built_with if re.search(r"-dev$|^libjs-", name)}
         shared = {name for name in libraries if name.removesuffix("-dev") in depends}
@@ -171,6 +187,53 @@ class TestPackage(PackageTest):
             self.assertFalse(self.exists(path), path)
         with open(self.machine.path("/etc/passwd"), encoding="utf-8") as file:
             self.assertNotIn("quoris", file.read())
+
+
+class TestDebugPackage(PackageTest):
+
+    def test_it_adds_source_lines_to_a_crash_report(self):
+        server = Server(self.machine, self.network.plug_in(), "/tmp/socket")
+        self.addCleanup(server.stop)
+        command = ["quoris", CONFIG, "--unixsocket", server.socket]
+        server.launch(command, {})
+        self.assertRegex(crash_report(server), FRAME_WITHOUT_LINE)
+        self.machine.install(products()["debug deb"])
+        server.launch(command, {})
+        self.assertRegex(crash_report(server), FRAME_WITH_LINE)
+
+
+class TestTarball(unittest.TestCase):
+
+    def test_a_cluster_runs_on_bare_systems(self):
+        if why_not():
+            self.skipTest(why_not())
+        network = namespaces.Network()
+        self.addCleanup(network.remove)
+        for release in sorted({bare_debian.THIS_RELEASE, "trixie"}):
+            with self.subTest(release):
+                machine = Machine(release)
+                self.addCleanup(machine.remove)
+                self.check_cluster(machine, network.plug_in())
+
+    def check_cluster(self, machine, place):
+        def unpack(name):
+            run("tar", "-xf", products()[name], "--strip-components=1", "-C", machine.path("/opt"))
+
+        unpack("tarball")
+        self.assertIn("PASSED", machine.run("/opt/bin/quoris", "sim", "--seed", "1"))
+        nodes = [Server(machine, place, f"/tmp/socket{number}") for number in range(3)]
+        for number, node in enumerate(nodes):
+            self.addCleanup(node.stop)
+            node.launch(f"/opt/bin/quoris --bind 127.0.0.1 --port 700{number} --node-id n{number} "
+                        f"--cluster-port 800{number} --data-dir /tmp/data{number} "
+                        f"--unixsocket {node.socket} --bootstrap-expect 3".split()
+                        + (["--seed", "127.0.0.1:8000"] if number else []),
+                        {}, user="nobody", group="nogroup")
+        nodes[0].ask_until(b"OK", "JSON.SET", "document", "$", '{"a":1}')
+        self.assertRegex(crash_report(nodes[0]), FRAME_WITHOUT_LINE)
+        nodes[1].ask_until(b'{"a":1}', "JSON.GET", "document")
+        unpack("debug tarball")
+        self.assertRegex(crash_report(nodes[1]), FRAME_WITH_LINE)
 
 
 class TestPackageCluster(PackageTest):

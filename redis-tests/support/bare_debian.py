@@ -18,7 +18,7 @@ import tempfile
 from support.harness import ROOT, STOP_DEADLINE_S, wait_until
 from support.resp import Client
 
-SYSTEM = os.path.join(ROOT, "build/bare-debian")
+THIS_RELEASE = platform.freedesktop_os_release().get("VERSION_CODENAME")
 MAKE_DEADLINE_S = 600
 RUN_DEADLINE_S = 120
 READY_DEADLINE_S = 30
@@ -45,26 +45,26 @@ def run(*words, within_s=RUN_DEADLINE_S):
     return done.stdout
 
 
-def make_system():
-    """Makes the system that machines are copies of, unless it is there."""
-    with open(SYSTEM + ".lock", "w", encoding="ascii") as lock:
+def make_system(release):
+    """Makes the system that machines are copies of, unless it is there, and returns its path."""
+    system = os.path.join(ROOT, f"build/bare-{release}")
+    with open(system + ".lock", "w", encoding="ascii") as lock:
         fcntl.lockf(lock, fcntl.LOCK_EX)
-        if os.path.exists(SYSTEM):
-            return
-        shutil.rmtree(SYSTEM + ".new", ignore_errors=True)
-        run("debootstrap", "--variant=minbase",
-            platform.freedesktop_os_release()["VERSION_CODENAME"], SYSTEM + ".new",
-            within_s=MAKE_DEADLINE_S)
-        run("chroot", SYSTEM + ".new", "apt-get", "clean")
-        os.rename(SYSTEM + ".new", SYSTEM)
+        if os.path.exists(system):
+            return system
+        shutil.rmtree(system + ".new", ignore_errors=True)
+        run("debootstrap", "--variant=minbase", release, system + ".new", within_s=MAKE_DEADLINE_S)
+        run("chroot", system + ".new", "apt-get", "clean")
+        os.rename(system + ".new", system)
+    return system
 
 
 class Machine:
-    def __init__(self):
-        make_system()
+    def __init__(self, release=THIS_RELEASE):
+        self.system = make_system(release)
         self.folder = tempfile.mkdtemp(prefix="quoris-test-")
         self.root = os.path.join(self.folder, "root")
-        run("cp", "-a", "--reflink=auto", SYSTEM, self.root)
+        run("cp", "-a", "--reflink=auto", self.system, self.root)
 
     def remove(self):
         shutil.rmtree(self.folder)
@@ -89,10 +89,11 @@ class Machine:
         except AssertionError:  # the lists name libraries that the mirror has in a later version
             self.run(*APT, "update")
             self.run(*APT, "install", f"/tmp/{name}")
-            shutil.rmtree(os.path.join(SYSTEM, "var/lib/apt/lists"))
-            run("cp", "-a", self.path("/var/lib/apt/lists"), os.path.join(SYSTEM, "var/lib/apt"))
+            shutil.rmtree(os.path.join(self.system, "var/lib/apt/lists"))
+            run("cp", "-a", self.path("/var/lib/apt/lists"),
+                os.path.join(self.system, "var/lib/apt"))
         run("cp", "-a", "--update", self.path("/var/cache/apt/archives"),
-            os.path.join(SYSTEM, "var/cache/apt"))
+            os.path.join(self.system, "var/cache/apt"))
 
 
 class Server:

@@ -1,0 +1,50 @@
+"""A server that dies of a signal leaves a report in its log, without users' data."""
+
+import pathlib
+import re
+import resource
+import signal
+import subprocess
+import unittest
+
+from support.harness import QUORIS, STOP_DEADLINE_S, quoris_is_oracle, start_quoris, wait_until
+
+
+@unittest.skipIf(quoris_is_oracle(), "Redis has another report")
+class CrashReport(unittest.TestCase):
+    def start(self, *arguments):
+        server = start_quoris(*arguments)
+        self.addCleanup(server.stop)
+        resource.prlimit(server.pid, resource.RLIMIT_CORE, (0, 0))
+        return server
+
+    def crash(self, server, number):
+        server.process.send_signal(number)
+        self.assertEqual(server.process.wait(STOP_DEADLINE_S), -number)
+
+    def test_it_names_the_signal_the_build_and_source_lines(self):
+        version = subprocess.check_output([QUORIS, "--version"], text=True).split()[1]
+        notes = subprocess.check_output(["readelf", "--notes", QUORIS], text=True)
+        build_id = re.search(r"\b[0-9a-f]{40}\b", notes)[0]
+        for number in (signal.SIGSEGV, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL):
+            with self.subTest(number.name):
+                server = self.start("--logfile", "log")
+                path = pathlib.Path(server.folder, "log")
+                path.rename(path.with_name("rotated"))
+                self.crash(server, number)
+                log = path.read_text()
+                self.assertIn(f"{version} crashed with signal {number.value} ({number.name})", log)
+                self.assertIn(f"build id: {build_id}\n", log)
+                self.assertRegex(log, r"Server::run\(\) at \S*src/program/server.cc:\d+")
+
+    def test_it_names_the_command_but_no_data(self):
+        server = self.start()
+        with server.client() as client:
+            client.call("SET", "private-key", "private-value")
+            client.send("EVAL", "redis.call('GET', KEYS[1]); redis.log(redis.LOG_WARNING, 'loops');"
+                        "while true do end -- private", 1, "private-key")
+            wait_until(lambda: "loops" in server.output(), "the script runs")
+            self.crash(server, signal.SIGSEGV)
+        self.assertIn("crash: command: eval\n", server.output())
+        self.assertIn("end of the report", server.output())
+        self.assertNotIn("private", server.output())
