@@ -25,6 +25,9 @@ install(CODE [=[
     string(REGEX REPLACE "\\[([^][]*)\\]\\(\\.\\./[^RC)][^)]*\\)" "\\1" text "${text}")
     file(WRITE "${page}" "${text}")
   endforeach()
+  file(READ "${manual}/README.md" text)
+  string(REPLACE "[Contributing](CONTRIBUTING.md), " "" text "${text}")
+  file(WRITE "${manual}/README.md" "${text}")
 ]=])
 install(FILES scripts/package.d/quoris.bash RENAME quoris
         DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)

@@ -16,13 +16,13 @@ pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(simdjson REQUIRED IMPORTED_TARGET simdjson)
 pkg_check_modules(re2 REQUIRED IMPORTED_TARGET re2)
-pkg_check_modules(lua REQUIRED lua5.1-c++)
 
 # Lua whose errors are C++ exceptions. It is linked statically, so that the program needs no files
 # of Lua where it runs.
-find_library(LUA_ARCHIVE liblua5.1-c++.a PATHS ${lua_LIBDIR} REQUIRED)
+find_library(LUA_ARCHIVE liblua5.1-c++.a REQUIRED)
+find_path(LUA_HEADERS lua.h PATH_SUFFIXES lua5.1 lua-5.1 REQUIRED)
 add_library(quoris_lua INTERFACE)
-target_include_directories(quoris_lua SYSTEM INTERFACE ${lua_INCLUDE_DIRS})
+target_include_directories(quoris_lua SYSTEM INTERFACE ${LUA_HEADERS})
 target_link_libraries(quoris_lua INTERFACE ${LUA_ARCHIVE} m dl)
 
 # libbacktrace symbolises crash reports. Debian and Ubuntu ship it in GCC's own directory, whose
