@@ -1,0 +1,204 @@
+// The isolation of transactions: docs/transactions.md, "A batch", "Locks at a primary" and "Split reads".
+#include <catch2/catch.hpp>
+
+#include "tests/sim/stories/scripted_cluster.h"
+
+namespace quoris::sim::stories::locks_test {
+namespace {
+
+// --- requests for locked keys -------------------------------------------------------------------
+
+// Sends commands to `node` while x = 1 is acknowledged but not applied. Returns their replies.
+std::string replies_behind_lock(Role node, const std::vector<std::string>& commands,
+                                const Setup& setup = {}) {
+  ScriptedCluster cluster(setup);
+  Connection& client = cluster.connect(node);
+  const Hold& apply = cluster.hold<data::ApplyStep>(kSequencer, {kPrimaryX});
+  cluster.connect().expect("MSET x 1 y 1", "OK");
+  for (const std::string& command : commands) client.send(command);
+  cluster.release(apply);
+  return client.replies();
+}
+
+TEST_CASE("locks: a read sees an acknowledged transaction", "[sim][stories]") {
+  tell("transactions: a read ignores locks",
+       [] { return replies_behind_lock(kCoordinator, {"GET x"}) == "1"; });
+}
+
+TEST_CASE("locks: a batched read sees an acknowledged transaction", "[sim][stories]") {
+  tell("transactions: a batched read ignores locks",
+       [] { return replies_behind_lock(kCoordinator, {"MGET x z"}) == "1 nil"; });
+}
+
+TEST_CASE("locks: a write at the primary's own node sees an acknowledged transaction",
+          "[sim][stories]") {
+  tell("transactions: a command in place ignores locks",
+       [] { return replies_behind_lock(kPrimaryX, {"INCR x"}) == "2"; });
+}
+
+TEST_CASE("locks: a hint is not overwritten by an earlier transaction", "[sim][stories]") {
+  tell("transactions: a hint ignores locks", [] {
+    return replies_behind_lock(kCoordinator, {"CONSISTENCY ANY SET x 2", "GET x"},
+                               {.needs_hints = true}) == "OK, 2";
+  });
+}
+
+TEST_CASE("locks: a waiting request delays its connection's requests for unlocked keys",
+          "[sim][stories]") {
+  tell("transactions: a request overtakes one that waits for a lock", [] {
+    return replies_behind_lock(kCoordinator, {"COPY x {x}copy", "GET {x}copy"}) == "1, 1";
+  });
+}
+
+TEST_CASE("locks: an agreement read sees an acknowledged transaction", "[sim][stories]") {
+  tell("transactions: a replica with a prepare record answers reads", [] {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect();
+    const Hold& apply = cluster.hold<data::ApplyStep>(kSequencer, {kPrimaryX});
+    client.expect("MSET x 1 y 1", "OK");
+    const Hold& read = cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+    const Hold& agreement = cluster.hold<data::ReplicaReadRequest>(kCoordinator, kReplicas);
+    client.send("GET x");
+    cluster.release(agreement);
+    cluster.release(read);
+    cluster.release(apply);
+    return client.replies() == "1";
+  });
+}
+
+// Calls `wait` while the removal of x's TTL is acknowledged but not applied.
+bool keeps_persisted_key(const std::string& ttl_ms, void (*wait)(ScriptedCluster&)) {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  client.expect("SET x 1 PX " + ttl_ms, "OK");
+  const Hold& apply = cluster.hold<data::ApplyStep>(kSequencer, {kPrimaryX});
+  client.expect(R"lua(EVAL "return redis.call('PERSIST', 'x')" 2 x y)lua", "1");
+  wait(cluster);
+  cluster.release(apply);
+  return client.ask("GET x") == "1";
+}
+
+TEST_CASE("locks: a locked key neither expires nor is evicted", "[sim][stories]") {
+  const std::string_view bug = "transactions: expiry and eviction ignore locks";
+  tell(bug, [] {
+    return keeps_persisted_key("100", [](ScriptedCluster& cluster) { cluster.run(500); });
+  });
+  tell(bug, [] {
+    return keeps_persisted_key("60000", [](ScriptedCluster& cluster) {
+      Connection& admin = cluster.connect(kPrimaryX);
+      admin.expect("CONFIG SET maxmemory-policy volatile-random maxmemory 1", "OK");
+      cluster.run(200);
+      admin.expect("CONFIG SET maxmemory 0", "OK");
+    });
+  });
+}
+
+// --- lost locks ---------------------------------------------------------------------------------
+
+// While a message of `script`, which increments x, is held, x loses its lock and is overwritten.
+template <class Message>
+bool loses_no_update(Role from, Role to, const std::string& script) {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  const Hold& message = cluster.hold<Message>(from, {to});
+  client.send(script);
+  cluster.with_fault_point("data: a primary drops its locks",
+                           [&] { cluster.connect().expect("SET x 10", "OK"); });
+  cluster.release(message);
+  return client.replies() == "11 1" && client.ask("GET x") == "11";
+}
+
+TEST_CASE("locks: a primary that has lost its locks votes no", "[sim][stories]") {
+  tell("transactions: a primary votes without the locks",
+       [] { return loses_no_update<data::PrepareStep>(kSequencer, kPrimaryX, kIncrementXY); });
+}
+
+TEST_CASE("locks: a primary that has lost its locks grants the batch no more keys",
+          "[sim][stories]") {
+  tell("transactions: a later grant may come from a new lock", [] {
+    // All keys are in one partition, so no other primary can abort the batch.
+    return loses_no_update<data::Answer>(
+        kPrimaryX, kSequencer,
+        R"(EVAL "return {redis.call('INCR', 'x'), redis.call('INCR', '{x}undeclared')}" 2 x a)");
+  });
+}
+
+// --- the values that a transaction reads --------------------------------------------------------
+
+constexpr const char* kGetUndeclaredX = R"lua(EVAL "return redis.call('GET', 'x')" 0)lua";
+
+// Runs a script while the sequencer's replica lacks an acknowledged write. A script that the
+// sequencer already knows gets an early run.
+bool reads_past_stale_replica(bool is_known_script) {
+  ScriptedCluster cluster({.replicas = {{"x", {kPrimaryX, kSequencer, kReplica1}}}});
+  Connection& client = cluster.connect();
+  client.expect("SET x old", "OK");
+  if (is_known_script) client.expect(kGetUndeclaredX, "old");
+  const Hold& change = cluster.hold<data::Change>(kPrimaryX, {kSequencer});
+  client.expect("SET x new", "OK");
+  client.send(kGetUndeclaredX);
+  cluster.release(change);
+  return client.replies() == "new";
+}
+
+TEST_CASE("locks: a script reads the current value of an undeclared key", "[sim][stories]") {
+  tell("transactions: a key is used without its lock",
+       [] { return reads_past_stale_replica(false); });
+}
+
+TEST_CASE("locks: the reply of an early run is discarded", "[sim][stories]") {
+  tell("transactions: an early run gives the reply", [] { return reads_past_stale_replica(true); });
+}
+
+TEST_CASE("locks: the sequencer does not use a replica that lacks the granted version",
+          "[sim][stories]") {
+  tell("transactions: the sequencer trusts its replica", [] {
+    ScriptedCluster cluster({.replicas = {{"x", {kPrimaryX, kSequencer, kReplica1}}}});
+    Connection& client = cluster.connect();
+    client.expect("SET x 10", "OK");
+    // The replica misses the first batch's apply. The second grant follows it without a gap, so the replica has no time to resync.
+    const Hold& apply = cluster.hold<data::ApplyStep>(kSequencer, {kPrimaryX});
+    client.expect(kIncrementXY, "11 1");
+    const Hold& change = cluster.hold<data::Change>(kPrimaryX, {kSequencer});
+    client.send(kIncrementXY);
+    cluster.release(apply);
+    cluster.with_fault_point("data: the sequencer's replica falls behind",
+                             [&] { cluster.release(change); });
+    return client.replies() == "12 2";
+  });
+}
+
+// --- split reads --------------------------------------------------------------------------------
+
+// Returns the reply of an MGET that reaches y before the writes, and x after them.
+std::string read_around(void (*write)(Connection&)) {
+  ScriptedCluster cluster;
+  Connection& reader = cluster.connect();
+  Connection& writer = cluster.connect(kSequencer);
+  writer.expect("SET x 1", "OK");
+  const Hold& part = cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+  reader.send("MGET x y");
+  write(writer);
+  cluster.release(part);
+  return reader.replies();
+}
+
+TEST_CASE("locks: a split read does not see half of a transaction", "[sim][stories]") {
+  tell("transactions: a split read ignores newer batches", [] {
+    return read_around([](Connection& writer) { writer.expect("MSET x 2 y 2", "OK"); }) == "2 2";
+  });
+}
+
+TEST_CASE("locks: a split read is ordered with a transaction that only read one of its keys",
+          "[sim][stories]") {
+  tell("transactions: read locks end before the commit", [] {
+    const auto copy_then_overwrite = [](Connection& writer) {
+      writer.expect("COPY x y", "1");
+      writer.expect("SET x 2", "OK");
+    };
+    return read_around(copy_then_overwrite) == "2 1";
+  });
+}
+
+}  // namespace
+}  // namespace quoris::sim::stories::locks_test
