@@ -1,4 +1,5 @@
-// The isolation of transactions: docs/transactions.md, "A batch", "Locks at a primary" and "Split reads".
+// The isolation of transactions: docs/transactions.md, "A batch", "Locks at a primary" and "Split
+// reads".
 #include <catch2/catch.hpp>
 
 #include "tests/sim/stories/scripted_cluster.h"
@@ -156,7 +157,8 @@ TEST_CASE("locks: the sequencer does not use a replica that lacks the granted ve
     ScriptedCluster cluster({.replicas = {{"x", {kPrimaryX, kSequencer, kReplica1}}}});
     Connection& client = cluster.connect();
     client.expect("SET x 10", "OK");
-    // The replica misses the first batch's apply. The second grant follows it without a gap, so the replica has no time to resync.
+    // The replica misses the first batch's apply. The second grant follows it without a gap, so the
+    // replica has no time to resync.
     const Hold& apply = cluster.hold<data::ApplyStep>(kSequencer, {kPrimaryX});
     client.expect(kIncrementXY, "11 1");
     const Hold& change = cluster.hold<data::Change>(kPrimaryX, {kSequencer});
