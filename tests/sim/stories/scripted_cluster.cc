@@ -1,6 +1,7 @@
 #include "tests/sim/stories/scripted_cluster.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <catch2/catch.hpp>
@@ -67,6 +68,11 @@ void Connection::send(const std::string& command) {
   cluster_.run();
 }
 
+void Connection::send_pipeline(const std::vector<std::string>& commands) {
+  outstanding_ += commands.size() - 1;
+  send(fmt::format("{}", fmt::join(commands, "\n")));
+}
+
 std::string Connection::replies() {
   std::string text;
   cluster_.run_until("a reply", [&] {
@@ -97,7 +103,8 @@ Connection& ScriptedCluster::connect(Role node) {
 
 // --- the cluster --------------------------------------------------------------------------------
 
-ScriptedCluster::ScriptedCluster(const Setup& setup) : world_(world_options(setup)) {
+ScriptedCluster::ScriptedCluster(const Setup& setup)
+    : world_(world_options(setup)), tiny_limit_(setup.tiny_limit) {
   for (uint8_t i = 0; i < kRoles; ++i) set_disk_latency(Role{i}, kLatencyUs);
   // Nodes join one at a time, so that their numbers and the Raft voters are always the same.
   for (uint8_t i = 0; i < kRoles; ++i) {
@@ -134,20 +141,25 @@ void ScriptedCluster::place_replicas(const Setup& setup) {
                    {"y", {kPrimaryY, kReplica1, kReplica2}},
                    {"z", {kPrimaryX, kReplica1, kReplica2}}});
   for (const auto& [key, roles] : replicas) {
-    const PartitionIndex partition = partition_of_key(key);
-    topology::PlaceStep step{.partition = partition,
-                             .epoch = map().find(partition)->epoch,
-                             .replicas = {},
-                             .primary = numbers_[roles.front()]};
-    for (const Role role : roles) step.replicas.push_back(numbers_[role]);
-    std::ranges::sort(step.replicas);
-    if (step.replicas == map().find(partition)->replicas) {
+    const topology::PlaceStep step = place_step(key, roles);
+    if (step.replicas == map().find(step.partition)->replicas) {
       set_primary(key, roles.front());
     } else {
       change_map(topology::PlaceEmpty{{step}});
     }
   }
   run_until("the replicas to be in sync", is_in_sync);
+}
+
+topology::PlaceStep ScriptedCluster::place_step(std::string_view key, const Roles& nodes) {
+  const PartitionIndex partition = partition_of_key(key);
+  topology::PlaceStep step{.partition = partition,
+                           .epoch = map().find(partition)->epoch,
+                           .replicas = {},
+                           .primary = numbers_[nodes.front()]};
+  for (const Role role : nodes) step.replicas.push_back(numbers_[role]);
+  std::ranges::sort(step.replicas);
+  return step;
 }
 
 const topology::ClusterMap& ScriptedCluster::map() {
@@ -220,6 +232,16 @@ void ScriptedCluster::set_primary(std::string_view key, Role node) {
   run();
 }
 
+void ScriptedCluster::begin_move(std::string_view key, const Roles& nodes) {
+  // A pause cancels all moves. It ends in the same turn, so that the planner can't come first.
+  Machine& leader = world_.machine(kCoordinator);
+  leader.post([&](control::Control&) {
+    leader.member()->propose(topology::pause_moves(false), [](const auto&) {});
+  });
+  change_map(topology::BeginMoves{{place_step(key, nodes)}});
+  run();
+}
+
 void ScriptedCluster::with_network_partition(const Roles& nodes,
                                              const std::function<void()>& story) {
   std::vector<std::pair<HostId, HostId>> links;
@@ -241,6 +263,13 @@ void ScriptedCluster::with_fault_point(std::string_view name, const std::functio
   if (!std::exchange(has_fired_, false)) FAIL("the fault point was not reached: " << name);
 }
 
+void ScriptedCluster::with_fault_point_once(std::string_view name,
+                                            const std::function<void()>& story) {
+  fires_once_ = true;
+  with_fault_point(name, story);
+  fires_once_ = false;
+}
+
 void ScriptedCluster::set_disk_latency(Role node, uint64_t us) {
   world_.machine(node).disk().set_latency([us] { return us; });
 }
@@ -252,6 +281,7 @@ void ScriptedCluster::run_long_script(Role node, uint64_t ms) {
 }
 
 bool ScriptedCluster::fires(std::string_view name) {
+  if (fires_once_ && has_fired_) return false;
   if (name == fault_point_) has_fired_ = true;
   return name == fault_point_;
 }

@@ -75,7 +75,8 @@ struct Setup {
   // Other replicas for the partitions of these keys, with the primary first.
   std::map<std::string, Roles> replicas = {};
   std::vector<std::pair<std::string, std::string>> settings = {};
-  bool needs_hints = false;  // a new cluster stores none for a second
+  std::string_view tiny_limit = {};  // the name of a QUORIS_LIMIT
+  bool needs_hints = false;          // a new cluster stores none for a second
 };
 
 class ScriptedCluster;
@@ -86,6 +87,8 @@ class Connection {
 
   // Sends an inline command, and lets kSettleMs pass.
   void send(const std::string& command);
+  // Like send(), but the commands reach the node together.
+  void send_pipeline(const std::vector<std::string>& commands);
   // Waits for all outstanding replies, and returns them as in "OK, 1 nil, -UNCERTAIN".
   std::string replies();
   // Sends a command, and returns replies().
@@ -114,10 +117,11 @@ class ScriptedCluster final : private FaultPoints {
   void run(uint64_t ms = kSettleMs);
   void run_until(std::string_view what, const std::function<bool()>& is_done);
 
-  // Stalls the data links from one node to others at their next Message.
-  template <class Message>
+  // Stalls the data links from one node to others at the next of these messages.
+  template <class... Messages>
   Hold& hold(Role from, const Roles& to) {
-    return holds_.emplace_back(Hold{.from = from, .to = to, .matches = &is_message<Message>});
+    const auto matches = [](const data::Item& item) { return (is_message<Messages>(item) || ...); };
+    return holds_.emplace_back(Hold{.from = from, .to = to, .matches = matches});
   }
 
   // Waits until the hold has stopped a message.
@@ -129,10 +133,14 @@ class ScriptedCluster final : private FaultPoints {
   void kill(const Roles& nodes);
   // Begins a new epoch in the key's partition.
   void set_primary(std::string_view key, Role node);
+  // Begins to move the key's partition to these nodes. Other partitions may then move too.
+  void begin_move(std::string_view key, const Roles& nodes);
   // Cuts all links between these nodes and the others while `story` runs.
   void with_network_partition(const Roles& nodes, const std::function<void()>& story);
   // Makes a fault point fire on all nodes while `story` runs. It must fire at least once.
   void with_fault_point(std::string_view name, const std::function<void()>& story);
+  // Like with_fault_point(), but the fault point fires only the first time.
+  void with_fault_point_once(std::string_view name, const std::function<void()>& story);
   // Sets the duration of the node's disk jobs, such as fsyncs.
   void set_disk_latency(Role node, uint64_t us);
   // Blocks the node's event loop, as a script below `busy-reply-threshold` does.
@@ -140,13 +148,14 @@ class ScriptedCluster final : private FaultPoints {
 
  private:
   void place_replicas(const Setup& setup);
+  [[nodiscard]] topology::PlaceStep place_step(std::string_view key, const Roles& nodes);
   void change_map(const topology::MapChange& change);
   [[nodiscard]] const topology::ClusterMap& map();
   [[nodiscard]] bool is_held(NodeNumber from, Role to, const data::Item& item);
 
   [[nodiscard]] bool fires(std::string_view name) override;
 
-  [[nodiscard]] bool is_enabled(std::string_view /*name*/) override { return false; }
+  [[nodiscard]] bool is_enabled(std::string_view name) override { return name == tiny_limit_; }
 
   void note_reached(std::string_view /*name*/) override {}
 
@@ -165,8 +174,10 @@ class ScriptedCluster final : private FaultPoints {
   World world_;
   std::vector<NodeNumber> numbers_;  // by Role
   std::list<Connection> connections_;
+  std::string_view tiny_limit_;
   std::string_view fault_point_;
   bool has_fired_ = false;
+  bool fires_once_ = false;
 };
 
 }  // namespace quoris::sim::stories
