@@ -44,7 +44,10 @@ constexpr uint32_t kPaddedRoundTripMaxUs = 50'000;
 
 template <class Message>
 void HealthMonitor::send(NodeNumber to, const Message& message) {
-  if (!directory_.speaks(to, bus::kVersionOfThirdRelease)) return;
+  if (!directory_.speaks(to, bus::kVersionOfThirdRelease) &&
+      !QUORIS_PLANTED("upgrade: an older member gets health messages")) {
+    return;
+  }
   static_cast<void>(bus::Channel<HealthMessages>(links_).send(to, message));
 }
 

@@ -9,6 +9,7 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/data/format_keys.h"
+#include "cluster/member/contract/message_watcher.h"
 #include "cluster/member/contract/timing.h"
 #include "persistence/mutation_codec.h"
 #include "store/write/renames.h"
@@ -308,6 +309,9 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
 }
 
 bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
+  if (member::MessageWatcher::installed != nullptr) [[unlikely]] {
+    member::MessageWatcher::installed->on_item(bytes);
+  }
   FieldReader reader(bytes);
   uint64_t ordinal = 0;
   if (bytes.size() > ReusedMessages::kItemBytesMax || !reader.get(ordinal)) {

@@ -13,6 +13,7 @@
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/busy_nodes.h"
+#include "cluster/member/contract/message_watcher.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
@@ -427,7 +428,8 @@ void Replication::notify_all(const Notification& notification) {
 uint64_t Replication::clock_us() const { return parts_.env.clock.monotonic_ns() / kNsPerUs; }
 
 bool Replication::publish(const Notification& message) {
-  if (!supports(topology::Feature::message_order)) {
+  if (!supports(topology::Feature::message_order) &&
+      !QUORIS_PLANTED("upgrade: an older member gets ordered messages")) {
     notify_all(message);
     return true;
   }
@@ -438,6 +440,9 @@ bool Replication::publish(const Notification& message) {
 }
 
 void Replication::queue_notification(Notification notification) {
+  if (MessageWatcher::installed != nullptr) [[unlikely]] {
+    MessageWatcher::installed->on_notification(raw(notification.kind));
+  }
   if (!message_order_->take(notification, clock_us())) {
     return notifications_.push_back(std::move(notification));
   }

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/assert.h"
+#include "cluster/member/contract/message_watcher.h"
 
 namespace quoris::member {
 
@@ -66,6 +67,9 @@ void Switchboard::on_room(bus::PeerId peer, bus::LinkKind link) {
 }
 
 Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
+  if (MessageWatcher::installed != nullptr && !words.empty()) [[unlikely]] {
+    MessageWatcher::installed->on_bus_message(words.front());
+  }
   const bus::RowInfo* row = data_ != nullptr && !words.empty()
                                 ? bus::find_row(data_->messages(), words.front())
                                 : nullptr;

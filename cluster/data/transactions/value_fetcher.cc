@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/features.h"
 
@@ -38,7 +39,9 @@ StepAction ValueFetcher::complete(const LockSet::Share& share, LockStep step) {
   const topology::Partition* const entry = context_.entry(partition);
   const topology::Member* const primary =
       entry == nullptr ? nullptr : context_.map().find(entry->primary.node);
-  if (primary == nullptr || !topology::supports(*primary, topology::Feature::grant_metadata)) {
+  if (primary == nullptr) return step;
+  if (!topology::supports(*primary, topology::Feature::grant_metadata) &&
+      !QUORIS_PLANTED("upgrade: an older primary gets selective lock steps")) {
     return step;
   }
   step.fetches.reserve(step.keys.size());

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/connection/clients.h"
@@ -29,7 +30,9 @@ void remember_write(Session& session, PartitionIndex partition, const member::Po
 }
 
 bool records_positions(Runtime& runtime, const Session& session) {
-  return !session.is_source && runtime.replication()->supports(topology::Feature::write_positions);
+  return !session.is_source &&
+         (runtime.replication()->supports(topology::Feature::write_positions) ||
+          QUORIS_PLANTED("upgrade: an older primary is asked for write positions"));
 }
 
 }  // namespace

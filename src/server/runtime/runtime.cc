@@ -1,5 +1,6 @@
 #include "server/runtime/runtime.h"
 
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
@@ -71,7 +72,8 @@ std::string_view Runtime::idmp_refusal() const {
 
 bool Runtime::allows_module_types() const {
   return cluster_ == nullptr || cluster_->uses_module_types() ||
-         cluster_->supports(topology::Feature::module_types);
+         cluster_->supports(topology::Feature::module_types) ||
+         QUORIS_PLANTED("upgrade: an older member gets module types");
 }
 
 size_t Runtime::client_databases() const {

@@ -45,7 +45,8 @@ void connect_store(store::Store& store, Runtime& runtime) {
     if (runtime.cluster() == nullptr) return true;
     // The sequencer's workspace is excluded, because its keys belong to different partitions.
     return runtime.replication() != nullptr && runtime.layout().holds_keys(db) &&
-           runtime.cluster()->supports(topology::Feature::rename_mutation);
+           (runtime.cluster()->supports(topology::Feature::rename_mutation) ||
+            QUORIS_PLANTED("upgrade: an older member gets rename mutations"));
   });
 }
 
