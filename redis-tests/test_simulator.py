@@ -8,11 +8,12 @@ import re
 import shlex
 import signal
 import subprocess
+import tempfile
 import unittest
 from typing import Any
 
 from browser import Browser, find_browser
-from harness import QUORIS, clean_environment, free_port, quoris_is_oracle, wait_until
+from harness import QUORIS, ROOT, clean_environment, free_port, quoris_is_oracle, wait_until
 from test_http import JSON, Http
 
 # A cluster that replicates its data, where nothing goes wrong by itself.
@@ -68,6 +69,22 @@ class Show:
         self.lines += rest.splitlines(keepends=True)
         self.web.connection.close()
         return self.process.returncode
+
+
+class Search(unittest.TestCase):
+    def test_it_sums_every_excuse_over_its_seeds(self) -> None:
+        options = ("--nodes", "1", "--time", "10s", "--faults", "kill", "--scenario", "none")
+        with tempfile.TemporaryDirectory() as failures:
+            output = subprocess.check_output(
+                [os.path.join(ROOT, "scripts/search"), "--binary", QUORIS, "--minutes", "0.01",
+                 "--jobs", "2", "--failures", failures, "--", *options],
+                text=True, env=clean_environment())
+        seeds = re.findall(r"(\d+) seeds from 1 on", output)[0]
+        expected = simulate("--search", "--seeds", f"1..{seeds}", *options).stdout
+        self.assertCountEqual(re.findall(r"seeds excused +(\d+) times by (.*)", output),
+                              re.findall(r"\nexcuse +(\d+) (.*)", expected))
+        self.assertRegex(output, r" 0 seeds excused +0 times by progress: a network fault")
+        self.assertRegex(output, r"[1-9]\d* seeds excused +[1-9]\d* times by service: the cluster")
 
 
 class ShowTest(unittest.TestCase):

@@ -157,6 +157,10 @@ void Command::print_counts(uint64_t took_ns) {
          sum_.excuses);
   }
   for (const auto& [name, count] : sum_.reached) line("reached     {:>7} {}", count, name);
+  for (const auto& [excuse, name] : kExcuses) {
+    const uint64_t count = sum_.excuse_counts[excuse];
+    if (count > 0 || options_.is_search) line("excuse      {:>7} {}", count, name);
+  }
   if (sum_.undecided > 0) line("undecided   {} searches were given up", sum_.undecided);
   const double seconds = std::max(static_cast<double>(took_ns) / kNsPerSecond, 1e-9);
   const double simulated = static_cast<double>(sum_.simulated_us) / double{kUsPerSecond};

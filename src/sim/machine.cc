@@ -153,17 +153,25 @@ Status Machine::open_member(Life& life) {
   control::Options options;
   options.raft.entries_kept = kRaftEntriesKept;
   options.log_bytes_min = kRaftLogBytes;
+  life.release = installed_;
+  const std::string_view program =
+      installed_ != nullptr ? installed_->name : server::kQuorisVersion;
   auto opened =
       member::Member::open({.env = {.clock = clock_, .rng = rng_, .timers = timers_, .disk = disk_},
                             .transport = world_.network().transport(host_),
                             .log = life.member_log.emplace(static_cast<LogSink&>(*this)),
                             .directory = kDirectory,
                             .identity = life.directory->identity().node_id,
-                            .program = std::string(server::kQuorisVersion),
+                            .program = std::string(program),
                             .on_fatal = [this](const std::string& why) { on_fatal(why); }},
                            options, start_config(life.settings));
   if (!opened) return opened.error();
   life.member = std::move(opened).value();
+  if (installed_ != nullptr) {
+    bus::LocalNode local = life.member->links().local();
+    local.versions.max = installed_->bus_version;
+    life.member->links().set_local(std::move(local));
+  }
   return ok();
 }
 
@@ -332,6 +340,7 @@ void Machine::wipe() {
   disk_.wipe();
   disk_.heal();
   ++wipes_;
+  installed_ = nullptr;
   is_second_founder_ = false;
   cache_parts();
   is_leaving_ = false;
@@ -470,9 +479,12 @@ bool Machine::breathe_in_script() {
 
 // One loop for both: a long command is played between two turns of the node.
 void Machine::run_turn() {
-  if (breathe_in_script()) return;
-  if (life_->member != nullptr) life_->member->run_turn();
-  life_->node->run_turn();
+  world_.note_turn(this);
+  if (!breathe_in_script()) {
+    if (life_->member != nullptr) life_->member->run_turn();
+    life_->node->run_turn();
+  }
+  world_.note_turn(nullptr);
 }
 
 bool Machine::wants_turn() const {

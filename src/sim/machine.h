@@ -28,6 +28,7 @@
 #include "sim/env/sim_loop.h"
 #include "sim/env/sim_network.h"
 #include "sim/observer.h"
+#include "sim/upgrade/releases.h"
 #include "store/write/outbox.h"
 
 namespace quoris::sim {
@@ -77,6 +78,12 @@ class Machine final : private server::NodeEdge,
   // SIGTERM: the process takes leave and ends; its supervisor starts it again. Harmless where none
   // runs.
   void stop_cleanly();
+
+  // Later processes announce this older release; null: this build. A wipe installs this build.
+  void install(const Release* release) { installed_ = release; }
+
+  // Returns the release of the process, or null if there is none or it announces this build.
+  [[nodiscard]] const Release* older_release() const { return life_ ? life_->release : nullptr; }
 
   // A script that holds the node's loop, by the times of the world.
   struct LongScript {
@@ -216,6 +223,7 @@ class Machine final : private server::NodeEdge,
     std::unique_ptr<member::Member> member;  // null: there is no cluster
     std::optional<server::Node> node;
     std::optional<LongScript> script;
+    const Release* release = nullptr;
   };
 
   // Checkers ask for these dozens of times after each turn.
@@ -284,6 +292,7 @@ class Machine final : private server::NodeEdge,
   HostId host_{0};
   State state_ = State::idle;
   Armed armed_ = Armed::nothing;
+  const Release* installed_ = nullptr;
   std::unique_ptr<Life> life_;
   CachedParts parts_;  // follows life_ and is_second_founder_
   uint64_t lives_ = 0;

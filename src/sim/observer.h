@@ -14,6 +14,7 @@
 
 #include "base/log.h"
 #include "cluster/control/proposals.h"
+#include "sim/check/excuses.h"
 #include "sim/env/sim_network.h"
 #include "sim/faults/faults.h"
 #include "sim/history.h"
@@ -142,6 +143,12 @@ class Checker : public Observer {
 
  protected:
   void complain(std::string text);
+
+  // Counts an excuse. Call it in place of complain(), when something is known to be wrong.
+  void excuse(Excuse reason, uint64_t times = 1);
+
+  // Returns `applies`, and counts the excuse if it does.
+  [[nodiscard]] bool excuse_if(bool applies, Excuse reason);
 
   void note_undecided() { ++undecided_; }
 

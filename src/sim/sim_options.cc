@@ -128,6 +128,14 @@ Status set_racks(SimOptions& options, std::string_view value) {
   return ok();
 }
 
+Status set_upgrade(SimOptions& options, std::string_view value) {
+  options.upgrade_from = find_older_release(value);
+  if (options.upgrade_from != nullptr || value == "none") return ok();
+  std::string names;
+  for (const Release& release : older_releases()) names += fmt::format("{}, ", release.name);
+  return wrong(value, names + "or none");
+}
+
 Status set_acts(SimOptions& options, std::string_view value) {
   Result<std::vector<Act>> acts = parse_acts(value);
   if (!acts) return acts.error();
@@ -272,6 +280,17 @@ constexpr std::array kRows = {
             },
         .is_of_demo = true,
         .is_printed_if_given = true},
+    Row{.name = "upgrade-from",
+        .value = "RELEASE",
+        .help = "Some nodes start as this older release and are upgraded during the run, or none",
+        .set = &set_upgrade,
+        .get =
+            [](const SimOptions& options) {
+              return std::string(options.upgrade_from == nullptr ? "none"
+                                                                 : options.upgrade_from->name);
+            },
+        .is_of_demo = true,
+        .is_printed_if_given = true},
     Row{.name = "cluster",
         .value = "",
         .help = "The nodes form a cluster, even a single node (default with several nodes)",
@@ -375,6 +394,18 @@ Status check_faults(const SimOptions& options) {
   return ok();
 }
 
+Status check_upgrade(const SimOptions& options) {
+  if (options.upgrade_from == nullptr) return ok();
+  if (!options.shared) {
+    return Error{Errc::invalid_argument, "sim: --upgrade-from needs --search or --shared"};
+  }
+  for (const std::string& name : options.scenarios) {
+    if (find_scenario(name)->allows_upgrade) continue;
+    return contradiction("upgrade-from", "scenario", name + " does not run during an upgrade");
+  }
+  return ok();
+}
+
 Status check_acts(const SimOptions& asked) {
   const SimOptions options = asked.demo ? demo_options(asked) : asked;
   for (const Act& act : options.acts) {
@@ -434,6 +465,7 @@ Status check_together(const SimOptions& options, const std::vector<const Row*>& 
     return contradiction("serve", "seeds", "one run is shown at a time; give it with --seed");
   }
   if (Status possible = check_faults(options); !possible) return possible;
+  if (Status possible = check_upgrade(options); !possible) return possible;
   return check_acts(options);
 }
 

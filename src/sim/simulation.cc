@@ -37,6 +37,7 @@
 #include "sim/search/drawn_timing.h"
 #include "sim/search/seeded_fault_points.h"
 #include "sim/search/swarm.h"
+#include "sim/upgrade/release_checker.h"
 
 namespace quoris::sim {
 
@@ -143,6 +144,7 @@ class Run {
   SeededFaultPoints fault_points_;
   Workload workload_;
   FaultDriver faults_;
+  RollingUpgrade upgrade_{world_, faults_, options_.upgrade_from};
   std::unique_ptr<Observer> extra_;
   Counter counter_;
   Losses losses_;
@@ -166,6 +168,7 @@ class Run {
   StampsChecker stamps_;
   HintsChecker hints_;
   TombstonesChecker tombstones_;
+  ReleaseChecker releases_{world_, upgrade_};
   ClusterOperator operator_;
   std::vector<Checker*> checkers_;
   std::vector<std::unique_ptr<SimClient>> clients_;
@@ -221,7 +224,12 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
     checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_, &service_});
     // Fault points refuse requests at any time.
-    if (!options.has_fault_points) checkers_.push_back(&availability_);
+    if (options.has_fault_points) {
+      world_.note_excuse(Excuse::availability_fault_points);
+    } else {
+      checkers_.push_back(&availability_);
+    }
+    if (options.upgrade_from != nullptr) checkers_.push_back(&releases_);
     workload_.set_tagged();
   }
   report_.seed = seed;
@@ -251,7 +259,8 @@ void Run::add_clients() {
                                   .disturbances = faults_.disturbances(),
                                   .faults = faults_,
                                   .losses = losses_,
-                                  .time = time_};
+                                  .time = time_,
+                                  .upgrade = upgrade_};
   for (const std::string& name : options_.scenarios) {
     scenarios_.push_back(find_scenario(name)->make(context));
   }
@@ -316,6 +325,7 @@ void Run::look_for_spin() {
 }
 
 void Run::start() {
+  upgrade_.start(options_.quiet_at_us());
   world_.start();
   for (const auto& client : clients_) client->start();
   for (const auto& scenario : scenarios_) scenario->start();
@@ -394,6 +404,7 @@ void Run::make_report() {
   if (options_.is_search) report_.configuration = describe_options(options_);
   report_.losses = losses_.allowed();
   report_.excuses = losses_.excuses_made();
+  report_.excuse_counts = world_.excuses();
   report_.reached = fault_points_.reached();
   report_.cluster = {.elections = raft_.elections(),
                      .entries = raft_.entries(),
@@ -494,6 +505,7 @@ void SimReport::add(const SimReport& other) {
   kept += other.kept;
   losses += other.losses;
   excuses += other.excuses;
+  for (const auto& [excuse, count] : other.excuse_counts) excuse_counts[excuse] += count;
   for (const auto& [name, count] : other.reached) reached[name] += count;
 }
 

@@ -62,7 +62,8 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   std::string racks{};  // one letter per machine, repeated for further machines; empty: no racks
   std::vector<std::string> scenarios;  // scenarios/scenario.h
 
-  size_t database = 0;  // see SimClient::Options
+  size_t database = 0;                    // see SimClient::Options
+  const Release* upgrade_from = nullptr;  // see RollingUpgrade
 
   // The seed draws everything that the command line has not given (search/swarm.h).
   bool is_search = false;
@@ -140,6 +141,7 @@ struct SimReport {
   uint64_t excuses = 0;                          // that checkers made for them
   std::map<std::string_view, uint64_t> reached;  // rare branches and fault points, by name
   std::vector<std::string> measurements;         // of scenarios
+  ExcuseCounts excuse_counts;
 
   [[nodiscard]] bool passed() const { return complaints.empty(); }
 

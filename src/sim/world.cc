@@ -43,6 +43,13 @@ void Checker::complain(std::string text) {
   world_.note_complaint();
 }
 
+void Checker::excuse(Excuse reason, uint64_t times) { world_.note_excuse(reason, times); }
+
+bool Checker::excuse_if(bool applies, Excuse reason) {
+  if (applies) excuse(reason);
+  return applies;
+}
+
 World::World(const Options& options) : options_(options), network_(queue_, rng_for("network")) {
   network_.set_quality(options.link);
   network_.set_watcher(this);

@@ -86,10 +86,19 @@ class World final : private NetworkWatcher {
   // How many the checkers have recorded.
   [[nodiscard]] size_t complaints() const { return complaints_; }
 
+  [[nodiscard]] const ExcuseCounts& excuses() const { return excuses_; }
+
+  // Null between turns.
+  [[nodiscard]] const Machine* machine_in_turn() const { return machine_in_turn_; }
+
   // --- told by the parts -------------------------------------------------------------------------
   void note_forming() { forming_until_us_ = now_us(); }
 
   void note_complaint() { ++complaints_; }
+
+  void note_excuse(Excuse excuse, uint64_t times = 1) { excuses_[excuse] += times; }
+
+  void note_turn(const Machine* machine) { machine_in_turn_ = machine; }
 
   void note_process(Machine& machine, ProcessEvent event);
   void note_disk_step(Machine& machine, SimDisk::Operation operation, const std::string& path,
@@ -105,6 +114,8 @@ class World final : private NetworkWatcher {
   size_t scripted_clients_ = 0;
   uint64_t forming_until_us_ = 0;
   size_t complaints_ = 0;
+  ExcuseCounts excuses_;
+  const Machine* machine_in_turn_ = nullptr;
   EventQueue queue_;
   SimNetwork network_;
   RunHash hash_;

@@ -10,16 +10,29 @@
 
 namespace quoris::sim {
 
-void AvailabilityChecker::on_operation(const Operation& operation) {
-  if (operation.actions.empty() || operation.ended_us < ProgressChecker::kFoundingUs) return;
-  if (operation.invoked_us < world().forming_until_us()) return;
+std::optional<Excuse> AvailabilityChecker::find_excuse(const Operation& operation) {
+  if (operation.ended_us < ProgressChecker::kFoundingUs ||
+      operation.invoked_us < world().forming_until_us()) {
+    return Excuse::availability_forming;
+  }
+  if (operation.outcome != Outcome::ok && !has_majority(operation)) {
+    return Excuse::availability_no_majority;
+  }
   // A newcomer that was not let in yet is no part of the cluster.
-  if (operation.error == "LOADING") return;
-  if (operation.error == "OOM") return;  // an answer, from a node that is full
+  if (operation.error == "LOADING") return Excuse::availability_loading;
+  if (operation.error == "OOM") return Excuse::availability_oom;
   // The first write to a numbered database waits until the node has met every member.
-  if (operation.error == "TRYAGAIN") return;
+  if (operation.error == "TRYAGAIN") return Excuse::availability_try_again;
+  return std::nullopt;
+}
+
+void AvailabilityChecker::on_operation(const Operation& operation) {
+  if (operation.actions.empty()) return;
   const bool is_done = operation.outcome == Outcome::ok;
-  if (!is_done && !has_majority(operation)) return;
+  if (const std::optional<Excuse> reason = find_excuse(operation)) {
+    if (!is_done) ++excused_[*reason];
+    return;
+  }
   ++asked_;
   if (is_done) ++done_;
 }
@@ -54,7 +67,13 @@ bool AvailabilityChecker::has_majority(const Operation& operation) {
 }
 
 void AvailabilityChecker::on_end() {
-  if (asked_ < kOperationsMin || done_ * 100 >= asked_ * kDonePercent) return;
+  const auto is_too_few = [this](uint64_t total) {
+    return total >= kOperationsMin && done_ * 100 < total * kDonePercent;
+  };
+  for (const auto& [reason, failures] : excused_) {
+    if (is_too_few(asked_ + failures)) excuse(reason, failures);
+  }
+  if (!is_too_few(asked_)) return;
   complain(
       fmt::format("only {} of {} operations were done while a majority was there", done_, asked_));
 }

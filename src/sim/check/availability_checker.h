@@ -33,11 +33,13 @@ class AvailabilityChecker final : public Checker {
   void on_operation(const Operation& operation) override;
   void on_end() override;
 
+  [[nodiscard]] std::optional<Excuse> find_excuse(const Operation& operation);
   [[nodiscard]] bool has_majority(const Operation& operation);
 
   const Disturbances& disturbances_;
   uint64_t asked_ = 0;
   uint64_t done_ = 0;
+  ExcuseCounts excused_;  // failures that the success rate leaves out
 };
 
 }  // namespace quoris::sim

@@ -55,6 +55,7 @@ void ClusterChecker::on_turn(Machine& machine) {
 void ClusterChecker::look_at_whole() {
   const uint64_t now_us = world().now_us();
   if (!majority_is_well()) {
+    if (leader_of(world()) == nullptr) excuse(Excuse::cluster_no_majority);
     well_since_us_ = kNever;
     node_well_since_.clear();
     return;
@@ -174,13 +175,14 @@ void ClusterChecker::check_alive(const topology::ClusterMap& map) {
   const uint64_t now_us = world().now_us();
   for (size_t i = 0; i < world().nodes(); ++i) {
     Machine& machine = world().machine(i);
-    const bool is_to_be_alive = is_well(machine) && machine.control()->is_member() &&
-                                !machine.is_leaving() && !may_lack_time(world(), machine);
+    const bool is_to_be_alive =
+        machine.control() != nullptr && machine.control()->is_member() && !machine.is_leaving();
     const topology::Member* member =
         is_to_be_alive ? map.find(machine.control()->number()) : nullptr;
     const bool is_alive = member != nullptr && (member->state == MemberState::up ||
                                                 member->state == MemberState::leaving);
-    if (!is_to_be_alive || is_alive) {
+    if (!is_to_be_alive || is_alive || excuse_if(!is_well(machine), Excuse::cluster_member_fault) ||
+        excuse_if(may_lack_time(world(), machine), Excuse::cluster_member_clock)) {
       node_well_since_.erase(i);
       continue;
     }
@@ -237,7 +239,7 @@ void ClusterChecker::check_proposals() {
       ++it;
       continue;
     }
-    if (!is_excused) {
+    if (!excuse_if(is_excused, Excuse::cluster_proposal_fault)) {
       complain(
           fmt::format("{} us: proposal {}, made at node {} at {} us, has no answer, and a majority "
                       "of the voters has been well since {} us",

@@ -141,7 +141,7 @@ void CommitChecker::on_answer(PartitionIndex index, const topology::Partition& e
   Sequencer& sequencer = sequencers_[entry.epoch];
   check_finality(sequencer, origin, answer.id, count);
   if (!sequencer.commits.contains(count)) return;
-  if (!is_logged(change()) && is_open_transaction(origin, answer.id)) {
+  if (is_open_transaction(origin, answer.id) && !is_logged(change())) {
     complain_of(index, fmt::format("transaction {} of node {} is answered before a majority has "
                                    "logged its commit record",
                                    answer.id, raw(origin.node)));
@@ -220,7 +220,8 @@ void CommitChecker::on_uncertain(const data::OpenRequest& write,
 
 // A second founder's events can't be told from the real cluster's, and ignoring them leaves gaps.
 bool CommitChecker::is_watching() {
-  is_over_ = is_over_ || replication_.has_second_founder();
+  is_over_ =
+      is_over_ || excuse_if(replication_.has_second_founder(), Excuse::commits_second_cluster);
   return !is_over_;
 }
 
@@ -230,7 +231,8 @@ Epoch CommitChecker::newest_epoch(PartitionIndex index) {
 
 bool CommitChecker::is_logged(const std::optional<Change>& change) {
   return change && (replication_.is_logged(change->partition, change->replicas, change->position) ||
-                    newest_epoch(change->partition) > change->position.synced);
+                    excuse_if(newest_epoch(change->partition) > change->position.synced,
+                              Excuse::commits_later_epoch));
 }
 
 void CommitChecker::complain_of(PartitionIndex index, BatchId id, std::string_view text) {
@@ -240,7 +242,7 @@ void CommitChecker::complain_of(PartitionIndex index, BatchId id, std::string_vi
 
 void CommitChecker::complain_of(PartitionIndex index, const std::string& text) {
   if (!losses_.of(index).empty() || !losses_.of(data::kSequencerPartition).empty()) {
-    return losses_.count_excuse();
+    return losses_.count_excuse(Excuse::commits_loss);
   }
   complain(fmt::format("{} us: partition {}: {}", world().now_us(), raw(index), text));
 }

@@ -79,8 +79,10 @@ void ConvergenceChecker::compare_with(const Contents& before, const Contents& no
     const auto found = now.find(key);
     const Value& is = found == now.end() ? gone : found->second;
     // The expiry of a field is a write: it changes the version, and may remove the key.
-    if (was.lasting.has_others ? is.lasting.text == was.lasting.text : is.text == was.text)
+    if (was.lasting.has_others ? is.lasting.text == was.lasting.text : is.text == was.text) {
+      if (is.text != was.text) excuse(Excuse::convergence_field_expiry);
       continue;
+    }
     complain(fmt::format("{}: {} was {}, and is {}", where, key, was.text.substr(0, 100),
                          is.text.substr(0, 100)));
   }

@@ -64,6 +64,7 @@ void CopiesChecker::on_turn(Machine& machine) {
   const uint64_t since_us = world().now_us() - quiet_at_us_;
   if (missing.empty()) {
     settled_after_us_ = std::max<uint64_t>(since_us, 1);
+    if (since_us > kInLineUs && in_sync_limit_us() > kInLineUs) excuse(Excuse::copies_slow_resync);
   } else if (since_us > in_sync_limit_us()) {
     has_complained_ = true;
     complain(fmt::format("{} us: faults have been over for {} ms, and {}", world().now_us(),

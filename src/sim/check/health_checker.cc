@@ -28,7 +28,8 @@ void HealthChecker::check_marks(const topology::ClusterMap& map) {
     if (seen.is_marked) ++marked;
     if (!seen.is_marked || was_marked) continue;
     has_new = true;
-    if (++seen.marks == 1) check_reason(member, reason);
+    ++seen.marks;
+    if (!excuse_if(seen.marks > 1, Excuse::health_repeated)) check_reason(member, reason);
   }
   if (!has_new || 2 * marked < map.members.size()) return;
   complain(fmt::format("{} us: {} of {} members are degraded", world().now_us(), marked,
@@ -39,10 +40,12 @@ void HealthChecker::check_marks(const topology::ClusterMap& map) {
 void HealthChecker::check_reason(const topology::Member& member, topology::Degradation reason) {
   const uint64_t now_us = world().now_us();
   const uint64_t from_us = now_us - std::min<uint64_t>(now_us, 10 * kUsPerSecond);
-  if (reason == topology::Degradation::flapping || disturbances_.of_network(from_us, now_us))
-    return;
   Machine* const machine = machine_of(world(), member.number);
-  if (machine == nullptr || disturbances_.of_node(machine->index(), from_us, now_us)) return;
+  if (machine == nullptr || disturbances_.of_node(machine->index(), from_us, now_us) ||
+      disturbances_.of_network(from_us, now_us)) {
+    return excuse(Excuse::health_fault);
+  }
+  if (reason == topology::Degradation::flapping) return excuse(Excuse::health_flapping);
   complain(fmt::format("{} us: {} is degraded ({}) without a fault", now_us, member.name,
                        topology::name_of(reason)));
 }

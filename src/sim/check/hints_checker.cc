@@ -47,7 +47,10 @@ void HintsChecker::note_hint(Machine& machine, const store::Mutation& mutation) 
 // Only a replica that is in sync in the epoch of the change, and behind it, surely never had it.
 void HintsChecker::check_majority(Machine& holder, uint64_t stamp, const Applied& applied) {
   const topology::Partition& entry = replicator_of(holder)->partition(applied.partition).entry();
-  if (entry.epoch != applied.position.synced) return;
+  if (entry.epoch != applied.position.synced) {
+    if (applied.position.count > 0) excuse(Excuse::hints_later_epoch);
+    return;
+  }
   const auto may_have = std::ranges::count_if(entry.replicas, [&](NodeNumber node) {
     Machine* const machine = machine_of(world(), node);
     if (machine == nullptr || replicator_of(*machine) == nullptr) return true;

@@ -33,21 +33,23 @@ bool Losses::excuses(std::string_view key, std::optional<uint64_t> acknowledged_
   return map != nullptr && excuses(map->partition_of(topology::slot_of(key)), acknowledged_us);
 }
 
-bool Losses::excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us) {
+bool Losses::excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us,
+                     Excuse reason) {
   // A reply that left before `until_us` may reach its client later.
   constexpr uint64_t kReplyLateUs = 5'000'000;
   const bool is_excused = std::ranges::any_of(of(partition), [&](const Loss& loss) {
     return !acknowledged_us ||
            (*acknowledged_us >= loss.since_us && *acknowledged_us <= loss.until_us + kReplyLateUs);
   });
-  if (is_excused) ++excuses_;
+  if (is_excused) count_excuse(reason);
   return is_excused;
 }
 
-bool Losses::excuses_period(PartitionIndex partition, uint64_t from_us, uint64_t to_us) {
+bool Losses::excuses_period(PartitionIndex partition, uint64_t from_us, uint64_t to_us,
+                            Excuse reason) {
   return std::ranges::any_of(of(partition), [&](const Loss& loss) {
     // The moment of the period that is closest to the loss.
-    return excuses(partition, std::min(std::max(loss.at_us, from_us), to_us));
+    return excuses(partition, std::min(std::max(loss.at_us, from_us), to_us), reason);
   });
 }
 
@@ -55,7 +57,7 @@ bool Losses::excuses_tear(PartitionIndex partition, uint64_t since_us) {
   const bool is_excused = std::ranges::any_of(of(partition), [since_us](const Loss& loss) {
     return loss.is_partial && loss.at_us >= since_us;
   });
-  if (is_excused) ++excuses_;
+  if (is_excused) count_excuse(Excuse::torn_transaction);
   return is_excused;
 }
 
@@ -121,8 +123,9 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
     incomplete_.insert(machine.index());
   }
   const std::optional<PartitionIndex> partition = partition_taken_in_doubt(line);
+  if (!world().shares_data() || !partition) return;
   // A second founder speaks of its own cluster, which has acknowledged nothing.
-  if (!world().shares_data() || !partition || machine.is_second_founder()) return;
+  if (machine.is_second_founder()) return excuse(Excuse::loss_second_cluster);
   const topology::Partition& entry = machine.control()->map().partitions[raw(*partition)];
   const std::vector<NodeNumber>& replicas = entry.replicas;
   const auto discarded = static_cast<size_t>(std::ranges::count_if(
@@ -135,15 +138,18 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
   }));
   if (discarded > 0 && gone > replicas.size() / 2) {
     const bool is_partial = line.find("a partial replica") != std::string_view::npos;
+    excuse(Excuse::loss_discarded);
     return allow(*partition, entry.epoch, 0, is_partial);
   }
   if (!power_cuts_.empty()) {
+    excuse(Excuse::loss_power_cut);
     return allow(*partition, entry.epoch,
                  std::ranges::min(power_cuts_, {}, &PowerCut::lost_since_us).lost_since_us);
   }
-  if (options_.disks_fail || has_broken_start_) return;
-  if (is_before_recovery(*partition, entry.epoch)) return;
-  if (incomplete_.size() + discarded > replicas.size() / 2) return;
+  if (options_.disks_fail) return excuse(Excuse::loss_failing_disk);
+  if (has_broken_start_) return excuse(Excuse::loss_broken_start);
+  if (is_before_recovery(*partition, entry.epoch)) return excuse(Excuse::loss_deposed);
+  if (incomplete_.size() + discarded > replicas.size() / 2) return excuse(Excuse::loss_incomplete);
   complain(fmt::format("{} us: {} announces a loss that no fault explains: {}", world().now_us(),
                        machine.name(), line));
 }

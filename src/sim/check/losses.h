@@ -54,10 +54,12 @@ class Losses final : public Checker {
   // that time: if any write to it may be. Counts an excuse, so ask only when something is wrong.
   [[nodiscard]] bool excuses(std::string_view key,
                              std::optional<uint64_t> acknowledged_us = std::nullopt);
-  [[nodiscard]] bool excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us);
+  [[nodiscard]] bool excuses(PartitionIndex partition, std::optional<uint64_t> acknowledged_us,
+                             Excuse reason = Excuse::lost_write);
 
   // The same for any write that was acknowledged in that period.
-  [[nodiscard]] bool excuses_period(PartitionIndex partition, uint64_t from_us, uint64_t to_us);
+  [[nodiscard]] bool excuses_period(PartitionIndex partition, uint64_t from_us, uint64_t to_us,
+                                    Excuse reason = Excuse::lost_write);
 
   // True if the partition has continued from a partial replica since then. Counts an excuse.
   [[nodiscard]] bool excuses_tear(PartitionIndex partition, uint64_t since_us);
@@ -78,7 +80,10 @@ class Losses final : public Checker {
   void note_damage() { has_damage_ = true; }
 
   // Counts an excuse that a checker has made by itself.
-  void count_excuse() { ++excuses_; }
+  void count_excuse(Excuse reason) {
+    ++excuses_;
+    excuse(reason);
+  }
 
   [[nodiscard]] uint64_t excuses_made() const { return excuses_; }
 

@@ -11,49 +11,74 @@
 
 namespace quoris::sim {
 
+std::optional<Excuse> ProgressChecker::find_fault(uint64_t from_us, uint64_t to_us) {
+  if (disturbances_.of_network(from_us, to_us)) return Excuse::progress_network;
+  for (size_t node = 0; node < world().nodes(); ++node) {
+    if (!world().machine(node).is_deployed()) continue;
+    if (disturbances_.of_node(node, from_us, to_us)) return Excuse::progress_other_node;
+  }
+  return std::nullopt;
+}
+
 // Shared data may be on any node, and a newcomer waits until a majority lets it in, which takes a
 // good clock. Where there is no cluster yet nobody serves.
-bool ProgressChecker::is_excused(const Operation& operation) {
-  uint64_t from_us = operation.invoked_us;
+std::optional<Excuse> ProgressChecker::find_excuse(const Operation& operation) {
+  const uint64_t from_us = operation.invoked_us;
   const uint64_t to_us = operation.ended_us;
-  if (world().is_cluster() && operation.outcome == Outcome::refused && to_us < kFoundingUs) {
-    return true;
+  const bool has_failed = operation.outcome != Outcome::ok;
+  const bool is_newcomer = world().is_cluster() && operation.error == "LOADING";
+  const bool needs_peers = world().shares_data() || is_newcomer;
+  if (disturbances_.of_node(operation.node, from_us, to_us)) return Excuse::progress_own_node;
+  if (needs_peers) {
+    if (const std::optional<Excuse> fault = find_fault(from_us, to_us)) return fault;
   }
-  if (has_fault_points_ && (!is_quiet_ || from_us < quiet_from_us_)) return true;
-  if (from_us < world().forming_until_us()) return true;
+  if (has_fault_points_ && !is_quiet_) return Excuse::progress_fault_point;
+  if (from_us < world().forming_until_us()) return Excuse::progress_forming;
+  if (world().is_cluster() && operation.outcome == Outcome::refused && to_us < kFoundingUs) {
+    return Excuse::progress_first_second;
+  }
+  if (has_fault_points_ && from_us < quiet_from_us_) return Excuse::progress_late_fault_point;
   // ALL waits until a lost replica is replaced, and any level may wait for a resync that the
   // simulator has slowed down. CopiesChecker bounds that time.
-  const bool may_wait_for_resync =
-      operation.is_at_all || QUORIS_LIMIT("data: resyncs go in tiny slices", false, true);
-  const bool has_failed = operation.outcome != Outcome::ok;
-  if (has_failed && may_wait_for_resync && from_us < all_in_sync_from_us_) return true;
-  if (disturbances_.of_node(operation.node, from_us, to_us)) return true;
-  const bool is_newcomer = world().is_cluster() && operation.error == "LOADING";
-  // A wiped node is refused until its former self is declared down, and then backs off once.
-  if (is_newcomer && !world().machine(operation.node).is_first_of_its_name()) {
-    from_us -= std::min(from_us, bus::BusOptions().refused_backoff_us);
+  if (has_failed && from_us < all_in_sync_from_us_) {
+    if (operation.is_at_all) return Excuse::progress_resync_at_all;
+    if (QUORIS_LIMIT("data: resyncs go in tiny slices", false, true)) {
+      return Excuse::progress_slow_resync;
+    }
   }
-  if (!world().shares_data() && !is_newcomer) return false;
-  if (disturbances_.of_network(from_us, to_us)) return true;
   // TCP's back-off can outlast the grace period of a network fault.
-  if (operation.outcome != Outcome::ok && had_stalled_link(world(), from_us)) return true;
-  for (size_t node = 0; node < world().nodes(); ++node) {
-    Machine& machine = world().machine(node);
-    if (!machine.is_deployed()) continue;
-    if (disturbances_.of_node(node, from_us, to_us)) return true;
+  if (needs_peers && has_failed && had_stalled_link(world(), from_us)) {
+    return Excuse::progress_retransmission;
   }
-  return is_newcomer && !has_good_clock(world(), world().machine(operation.node));
+  if (!is_newcomer) return std::nullopt;
+  Machine& machine = world().machine(operation.node);
+  // A wiped node is refused until its former self is declared down, and then backs off once.
+  const uint64_t refused_us = from_us - std::min(from_us, bus::BusOptions().refused_backoff_us);
+  if (!machine.is_first_of_its_name() &&
+      (find_fault(refused_us, to_us) || had_stalled_link(world(), refused_us))) {
+    return Excuse::progress_join_backoff;
+  }
+  if (!has_good_clock(world(), machine)) return Excuse::progress_join_clock;
+  return std::nullopt;
+}
+
+// Until the faults end, a failure only lowers the success rate, which on_end() judges.
+void ProgressChecker::note_excused(Excuse reason) {
+  if (is_quiet_) return excuse(reason);
+  ++excused_[reason];
 }
 
 void ProgressChecker::on_operation(const Operation& operation) {
-  if (is_excused(operation)) {
+  const bool is_done = operation.outcome == Outcome::ok;
+  if (const std::optional<Excuse> reason = find_excuse(operation)) {
+    if (!is_done) note_excused(*reason);
     // One node that still starts excuses all there is where data is shared.
-    const bool is_done = operation.outcome == Outcome::ok;
     if (world().shares_data() && is_quiet_ && is_done) ++kept_in_quiet_;
     return;
   }
   ++promised_;
-  if (operation.outcome == Outcome::ok || operation.command == "BGSAVE") {
+  if (is_done || operation.command == "BGSAVE") {
+    if (!is_done) note_excused(Excuse::progress_bgsave);
     ++kept_;
     if (is_quiet_) ++kept_in_quiet_;
     return;
@@ -101,7 +126,13 @@ void ProgressChecker::on_end() {
       complain(fmt::format("{} does not serve at the end", world().machine(i).name()));
     }
   }
-  if (promised_ >= kOperationsMin && kept_ * 100 < promised_ * kPromisedPercent) {
+  const auto is_too_few = [this](uint64_t total) {
+    return total >= kOperationsMin && kept_ * 100 < total * kPromisedPercent;
+  };
+  for (const auto& [reason, failures] : excused_) {
+    if (is_too_few(promised_ + failures)) excuse(reason, failures);
+  }
+  if (is_too_few(promised_)) {
     complain(fmt::format("only {} of {} operations that nothing stood in the way of were done",
                          kept_, promised_));
   }

@@ -36,13 +36,16 @@ class ProgressChecker final : public Checker {
 
   void on_end() override;
 
-  [[nodiscard]] bool is_excused(const Operation& operation);
+  [[nodiscard]] std::optional<Excuse> find_excuse(const Operation& operation);
+  [[nodiscard]] std::optional<Excuse> find_fault(uint64_t from_us, uint64_t to_us);
+  void note_excused(Excuse reason);
 
   const Disturbances& disturbances_;
   bool has_fault_points_;
   uint64_t promised_ = 0;
   uint64_t kept_ = 0;
   uint64_t kept_in_quiet_ = 0;
+  ExcuseCounts excused_;  // failures before the faults ended
   bool is_quiet_ = false;
   uint64_t quiet_from_us_ = 0;
   uint64_t next_look_us_ = 0;

@@ -89,8 +89,11 @@ void RegisterChecker::check_shared(const Name& name, History& history) {
   Part part{.entries = std::move(history.entries), .initial = {}};
   const Slot slot = slot_of_target(name.second);
   if (map != nullptr) {
-    for (const Losses::Loss& loss : losses_.of(map->partition_of(slot))) {
-      losses_.count_excuse();
+    const std::span<const Losses::Loss> losses = losses_.of(map->partition_of(slot));
+    if (!losses.empty() && needs_excuse(part.entries, part.initial, expiry_slack_us())) {
+      losses_.count_excuse(Excuse::registers_loss);
+    }
+    for (const Losses::Loss& loss : losses) {
       // Nobody can say on which side of the loss they were.
       std::erase_if(part.entries, [&](Entry& entry) {
         if (entry.invoked_us > loss.until_us || entry.returned_us < loss.at_us) return false;
@@ -124,6 +127,11 @@ void RegisterChecker::close_part(const Name& name, const Recovery& recovery,
     (entry.invoked_us > recovery.cut_us ? later : before).push_back(std::move(entry));
   }
   check(name, before, part.initial, "");
+  if (value != nullptr) {
+    before.push_back(seen_at(recovery.at_us, name.second, *value));
+    if (needs_excuse(before, part.initial, expiry_slack_us())) excuse(Excuse::registers_loss);
+    before.pop_back();
+  }
   std::erase_if(before, [&](Entry& entry) {
     if (entry.has_result && entry.returned_us < recovery.lost_since_us) return false;
     entry.has_result = false;
@@ -142,8 +150,7 @@ void RegisterChecker::close_part(const Name& name, const Recovery& recovery,
   part.entries = std::move(later);
 }
 
-void RegisterChecker::check(const Name& name, const std::vector<Entry>& entries,
-                            const RegisterState& initial, std::string_view what) {
+std::vector<Call> RegisterChecker::calls_of(const std::vector<Entry>& entries) {
   std::vector<Call> calls;
   calls.reserve(entries.size());
   for (const Entry& entry : entries) {
@@ -153,14 +160,35 @@ void RegisterChecker::check(const Name& name, const std::vector<Entry>& entries,
                      .has_result = entry.has_result,
                      .lane = entry.connection});
   }
-  LinearizabilityOptions options{.configurations_max = options_.configurations_max};
-  if (options_.time != nullptr) {
-    options.expiry_slack_us = options_.time->expiry_slack_us().value_or(RegisterState::kNever);
-  }
-  const LinearizabilityVerdict verdict = check_register(calls, initial, options);
+  return calls;
+}
+
+uint64_t RegisterChecker::expiry_slack_us() const {
+  if (options_.time == nullptr) return LinearizabilityOptions().expiry_slack_us;
+  return options_.time->expiry_slack_us().value_or(RegisterState::kNever);
+}
+
+bool RegisterChecker::needs_excuse(const std::vector<Entry>& entries, const RegisterState& initial,
+                                   uint64_t slack_us) {
+  const LinearizabilityOptions options{.configurations_max = 20'000, .expiry_slack_us = slack_us};
+  return check_register(calls_of(entries), initial, options).outcome != Linearizability::holds;
+}
+
+void RegisterChecker::check(const Name& name, const std::vector<Entry>& entries,
+                            const RegisterState& initial, std::string_view what) {
+  const LinearizabilityOptions options{.configurations_max = options_.configurations_max,
+                                       .expiry_slack_us = expiry_slack_us()};
+  const LinearizabilityVerdict verdict = check_register(calls_of(entries), initial, options);
   configurations_ += verdict.configurations;
   if (verdict.outcome == Linearizability::undecided) return note_undecided();
-  if (verdict.outcome == Linearizability::holds) return;
+  if (verdict.outcome == Linearizability::holds) {
+    const uint64_t usual_us = LinearizabilityOptions().expiry_slack_us;
+    if (options.expiry_slack_us > usual_us && is_volatile(name.second) &&
+        needs_excuse(entries, initial, usual_us)) {
+      excuse(Excuse::registers_clocks);
+    }
+    return;
+  }
   const std::string where =
       name.first == Machine::kSharedKeyspace ? std::string()
       : name.first > Machine::kSharedKeyspace

@@ -90,6 +90,11 @@ class RegisterChecker final : public Checker {
   void check_shared(const Name& name, History& history);
   void close_part(const Name& name, const Recovery& recovery,
                   const std::optional<std::string>* value, Part& part);
+  [[nodiscard]] static std::vector<Call> calls_of(const std::vector<Entry>& entries);
+  [[nodiscard]] uint64_t expiry_slack_us() const;
+  // Returns true unless a short search finds a linearization. It only decides what is counted.
+  [[nodiscard]] static bool needs_excuse(const std::vector<Entry>& entries,
+                                         const RegisterState& initial, uint64_t slack_us);
   void check(const Name& name, const std::vector<Entry>& entries, const RegisterState& initial,
              std::string_view what);
 

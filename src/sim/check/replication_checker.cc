@@ -149,7 +149,7 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
   if (known >= replica.acknowledged || copy.is_installing()) return;
   const data::Position forgotten = std::exchange(replica.acknowledged, {});
   const topology::Partition& newest = newest_map(world())->partitions[raw(index)];
-  if (has_left_after(newest, number, forgotten.synced)) return;
+  if (has_left_after(newest, number, forgotten.synced)) return excuse(Excuse::replication_left);
   complain_of(index, fmt::format("{} has acknowledged {}, but now only knows of {}", machine.name(),
                                  position_text(forgotten), position_text(known)));
 }
@@ -169,7 +169,8 @@ void ReplicationChecker::look_at_primary(Machine& machine, PartitionIndex index)
   if (promised.by_quorum) {
     const data::Position position{.synced = entry.epoch, .count = *promised.by_quorum};
     const bool is_lost = entry.epoch < state.epoch && !losses_.of(index).empty();
-    if (!is_lost && (!state.promised || position > *state.promised)) {
+    if ((!state.promised || position > *state.promised) &&
+        !excuse_if(is_lost, Excuse::replication_deposed)) {
       state.promised = position;
       check_lineage(index);
       check_majority(index, newest_map(world())->partitions[raw(index)]);
@@ -216,7 +217,9 @@ void ReplicationChecker::check_lineage(PartitionIndex index) {
   if (!state.promised || state.promised->synced >= state.epoch) return;
   if (includes(state.lineage, *state.promised)) return;
   const data::Position lost = *std::exchange(state.promised, std::nullopt);
-  if (losses_.of(index).size() > state.losses_seen) return losses_.count_excuse();
+  if (losses_.of(index).size() > state.losses_seen) {
+    return losses_.count_excuse(Excuse::replication_loss);
+  }
   complain_of(index, fmt::format("{} was acknowledged, but epoch {} goes on without it",
                                  position_text(lost), raw(state.epoch)));
 }
@@ -235,6 +238,7 @@ void ReplicationChecker::check_majority(PartitionIndex index, const topology::Pa
     if (losses_.is_discarded(node)) ++discarded;
   }
   if (entry.epoch > state.promised->synced && holders > 0 && discarded == holders) {
+    excuse(Excuse::replication_discarded);
     return losses_.note_all_discarded(index, entry.epoch);
   }
   complain_of(index, fmt::format("{} is acknowledged, but no majority of epoch {} has logged it",

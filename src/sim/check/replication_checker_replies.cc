@@ -74,7 +74,8 @@ bool ReplicationChecker::is_vouched_for(PartitionIndex index, const topology::Pa
 void ReplicationChecker::on_reply(PartitionIndex index, const topology::Partition& entry,
                                   const Reply& reply) {
   if (listener_ != nullptr) listener_->on_reply(reply);
-  if (raw(index) >= states_.size() || has_second_founder()) return;
+  if (raw(index) >= states_.size()) return;
+  if (has_second_founder()) return excuse(Excuse::replication_second_cluster);
   losses_.note_reply(index, entry);
   State& state = states_[raw(index)];
   state.answered = std::max(state.answered, {.synced = entry.epoch, .count = reply.count});
@@ -156,7 +157,8 @@ void ReplicationChecker::on_local_read(const data::Coordinator& coordinator, Nod
     if (step < barrier) due = std::max(due, shown);
   }
   // Replicas that the operator has given up may go on among themselves.
-  if (position < due && (position.synced == due.synced || losses_.of(index).empty())) {
+  if (position < due && !excuse_if(position.synced != due.synced && !losses_.of(index).empty(),
+                                   Excuse::replication_stale_read)) {
     complain_of(index, fmt::format("a local read shows {}, but an earlier reply has shown {}",
                                    position_text(position), position_text(due)));
   }
@@ -170,7 +172,7 @@ void ReplicationChecker::on_move_complete(PartitionIndex index, const topology::
   // A stranded move ends without the removed members.
   if (Machine* const primary = machine_of(world(), entry.primary.node)) {
     const auto awaited = topology::awaited_replicas(primary->control()->map(), entry);
-    if (is_on_majority(index, awaited, answered)) return;
+    if (is_on_majority(index, awaited, answered)) return excuse(Excuse::replication_stranded);
   }
   complain_of(index, fmt::format("a move ends before a majority of the new replicas has logged {}, "
                                  "which was answered",

@@ -16,8 +16,6 @@ namespace {
 
 // Other errors, such as -OOM or -NOREPLICAS, follow from the command or from a setting.
 bool reports_outage(std::string_view error) {
-  if (error == command::errors::kCopyingSource)
-    return false;  // the operator has asked for REPLICAOF
   static constexpr auto kPrefixes = std::to_array<std::string_view>(
       {"BUSY ", "CLOSED by the node", "CLUSTERDOWN", "LOADING", "MISCONF", "NOPRIMARY", "TRYAGAIN",
        "UNAVAILABLE", "UNCERTAIN", "the connection broke"});
@@ -64,13 +62,21 @@ void ServiceChecker::on_turn(Machine& machine) {
 }
 
 void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
-  if (calm_since_us_ == kNever || !world().machine(reply.node).is_deployed()) return;
-  QUORIS_REACHED("sim: a reply is judged in a calm cluster");
+  const bool is_calm = calm_since_us_ != kNever && world().machine(reply.node).is_deployed();
+  if (is_calm) QUORIS_REACHED("sim: a reply is judged in a calm cluster");
   const uint64_t now_us = world().now_us();
+  const bool is_outage = reports_outage(reply.error);
+  if (!is_outage && now_us - reply.awaited_since_us <= kWaitMaxUs) return;
+  if (!is_calm || is_disturbed()) return excuse(Excuse::service_not_calm);
   const uint64_t waited_us = now_us - std::max(reply.awaited_since_us, calm_since_us_);
-  const bool has_failed = reply.sent_us >= calm_since_us_ && reports_outage(reply.error);
-  const bool has_starved = waited_us > kWaitMaxUs && !may_block(reply.command) && !reply.may_wait;
-  if ((!has_failed && !has_starved) || is_disturbed()) return;
+  const bool has_failed =
+      is_outage && !excuse_if(reply.sent_us < calm_since_us_, Excuse::service_not_calm) &&
+      !excuse_if(reply.error == command::errors::kCopyingSource, Excuse::service_replicaof);
+  if (!has_failed) {
+    if (waited_us <= kWaitMaxUs) return;
+    if (may_block(reply.command)) return excuse(Excuse::service_blocking);
+    if (reply.may_wait) return excuse(Excuse::service_long_wait);
+  }
   complain(fmt::format("{} us: {}: {} at node {} gets '{}' after {} us; calm since {} us", now_us,
                        has_failed ? "an error without a fault" : "starvation", reply.command,
                        reply.node + 1, reply.error.empty() ? "its reply" : reply.error, waited_us,

@@ -60,8 +60,10 @@ std::string SpreadChecker::violation() {
                        voters.size());
   }
   const bool is_symmetric = are_weights_equal && sizes.back() <= sizes.front() + 1;
-  if (!is_symmetric || !topology::spreads_replicas(map)) return {};
-  return crowded_partition(world(), map, sizes.size());
+  if (!topology::spreads_replicas(map)) return {};
+  std::string crowded = crowded_partition(world(), map, sizes.size());
+  if (crowded.empty() || excuse_if(!is_symmetric, Excuse::spread_uneven)) return {};
+  return crowded;
 }
 
 void SpreadChecker::on_rest() {

@@ -211,7 +211,7 @@ void StampsChecker::judge(const Name& name, const Writes& writes, uint64_t& unse
     const bool is_missing = write.taker != Write::kNobody && !write.has_come && !write.is_replaced;
     if (!write.is_answered || (stamp <= has && !is_missing)) continue;
     if (is_excused(write)) {
-      losses_.count_excuse();
+      losses_.count_excuse(Excuse::stamps_lost_hint);
       continue;
     }
     // A hint may reach its primary long after it was answered.
@@ -225,6 +225,7 @@ void StampsChecker::judge(const Name& name, const Writes& writes, uint64_t& unse
     }
     if (is_missing && stamp < has && write.at_us <= unseen_us_ && unseen > 0) {
       --unseen;
+      excuse(Excuse::stamps_conflict_overflow);
     } else if (is_missing) {
       complain(
           fmt::format("{}: {} was answered by node {} at {} us, and came neither to its "

@@ -77,16 +77,20 @@ void TimeChecker::note_majorities() {
 void TimeChecker::check(Machine& machine) {
   if (machine.control() == nullptr || machine.node() == nullptr) return;
   const int64_t true_us = SimClock::kStartUs + static_cast<int64_t>(machine.clock().now_us());
-  const int64_t allowed_us = majority_error_us_ + kClocksAgreeUs + kTimeNoiseUs;
+  const auto is_too_far = [this](int64_t error_us) {
+    const int64_t excess_us = error_us - kClocksAgreeUs - kTimeNoiseUs;
+    return excess_us > 0 &&
+           !excuse_if(excess_us <= majority_error_us_, Excuse::time_wrong_majority);
+  };
   const std::optional<int64_t> time_us =
       machine.observe([](control::Control& control) { return control.cluster_time_us(); });
-  if (time_us && std::abs(*time_us - true_us) > allowed_us) {
+  if (time_us && is_too_far(std::abs(*time_us - true_us))) {
     complain(fmt::format("{} us: the time of {} is off by {} ms, but no majority of clocks was",
                          world().now_us(), machine.name(), (*time_us - true_us) / 1'000));
   }
   const int64_t version_ms = store::version_ms(machine.node()->storage().store().versions().last());
   const int64_t ahead_us = version_ms * int64_t{kUsPerMs} - true_us;
-  if (ahead_us > allowed_us + kVersionsAheadUs) {
+  if (is_too_far(ahead_us - kVersionsAheadUs)) {
     complain(fmt::format("{} us: the versions of {} are {} ms ahead, but no majority of clocks was",
                          world().now_us(), machine.name(), ahead_us / 1'000));
   }

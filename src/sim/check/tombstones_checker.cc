@@ -76,13 +76,14 @@ void TombstonesChecker::check_floors(Machine& machine) {
 void TombstonesChecker::check_replica(Machine& machine, PartitionIndex index,
                                       const std::vector<Removal>& removals) {
   const data::Replica& copy = replicator_of(machine)->partition(index).replica();
-  if (!copy.is_in_sync() || in_doubt_.contains(index)) return;
+  if (!copy.is_in_sync()) return;
   const data::Tombstones& tombstones = hint_delivery_of(machine)->tombstones();
   const auto missing = std::ranges::find_if(removals, [&](const Removal& one) {
     return tombstones.of(index, one.hash, one.database) < one.version &&
            copy.state().passed(one.position);
   });
   if (missing == removals.end()) return;
+  if (in_doubt_.contains(index)) return excuse(Excuse::tombstones_loss);
   complain(fmt::format("{} us: partition {}: {} is in sync, but lacks the tombstone {} of {}",
                        world().now_us(), raw(index), machine.name(), raw(missing->version),
                        missing->key));

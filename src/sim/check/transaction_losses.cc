@@ -21,7 +21,7 @@ bool TransactionLosses::excuses(std::string_view key, uint64_t from_us, uint64_t
   const PartitionIndex own =
       topology::partition_of(topology::slot_of(key), world_.options().partitions);
   return losses_.excuses_period(own, from_us, to_us) ||
-         losses_.excuses_period(kSequencerPartition, from_us, to_us);
+         losses_.excuses_period(kSequencerPartition, from_us, to_us, Excuse::lost_commit_record);
 }
 
 void TransactionLosses::on_batch(Machine& machine, std::span<const store::Mutation> batch) {

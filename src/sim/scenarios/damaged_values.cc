@@ -131,7 +131,9 @@ class DamagedValuesScenario final : public ClientScenario {
   void watch() {
     if (is_finished()) return;
     Round& round = *round_;
-    if (round.is_excused || !needs_repair(round)) return end_round(*std::exchange(round_, nullptr));
+    if (excuse_if(round.is_excused, Excuse::damage_repair) || !needs_repair(round)) {
+      return end_round(*std::exchange(round_, nullptr));
+    }
     const topology::ClusterMap* const map = newest_map(world());
     const bool is_new_epoch =
         map != nullptr && map->partitions[raw(round.partition)].epoch > round.epoch;
@@ -162,17 +164,19 @@ class DamagedValuesScenario final : public ClientScenario {
 
   // The key may have expired, or been deleted or lost.
   void check(const Round& round, const Reply& reply) {
-    if (!reply.is_ok() || reply.is_null() || round.is_excused) return;
+    if (!reply.is_ok() || reply.is_null()) return;
     Words items;
     if (!round.is_list) items.push_back(reply.value.text);
     for (const resp::Value& item : reply.value.items) items.push_back(item.text);
     if (items.empty() || items == round.items) return;
+    if (round.is_excused) return excuse(Excuse::damage_read);
     complain(fmt::format("a read of {} at ALL returns the value that is damaged on node {} ({})",
                          round.key, *round.damaged.begin() + 1, describe(reply)));
   }
 
   void await_repair(uint64_t until_us) {
-    if (round_ != nullptr && !round_->is_excused && needs_repair(*round_)) {
+    if (round_ != nullptr && !excuse_if(round_->is_excused, Excuse::damage_repair) &&
+        needs_repair(*round_)) {
       if (world().now_us() < until_us) {
         return read(writer_, [this, until_us] {
           writer_.after(kReadPauseMaxUs, [this, until_us] { await_repair(until_us); });

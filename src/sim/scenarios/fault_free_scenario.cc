@@ -16,7 +16,8 @@ void FaultFreeScenario::start() {
 }
 
 void FaultFreeScenario::fail(std::string_view text) {
-  if (!complaints().empty() || !context().options.fault_kinds.empty()) return;
+  if (!complaints().empty()) return;
+  if (!context().options.fault_kinds.empty()) return excuse(Excuse::scenario_has_faults);
   complain(fmt::format("{} us: {}", world().now_us(), text));
 }
 

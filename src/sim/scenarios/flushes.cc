@@ -126,6 +126,7 @@ extern constexpr ScenarioRow kFlushesScenario = {
     .help = "lists are filled and flushed in turn, and no flushed element returns",
     .permille = 25,
     .is_exclusive = true,
+    .allows_upgrade = true,
     .configure = &configure_flushes,
     .make = &make_scenario<FlushesScenario>};
 

@@ -121,7 +121,10 @@ class LivenessScenario final : public OutageScenario {
     const uint64_t to_us = std::min(reply.ended_us, ends_us_);
     if (from_us >= to_us) return;
     after_.push_back(to_us - from_us);
-    if (fault_.may_need_relay(reply.node)) return;
+    if (fault_.may_need_relay(reply.node)) {
+      if (after_.back() > slow_us_) excuse(Excuse::liveness_relay);
+      return;
+    }
     ++direct_replies_;
     if (after_.back() > slow_us_) ++slow_replies_;
   }

@@ -168,7 +168,8 @@ class LongScripts final : public Scenario {
   [[nodiscard]] uint64_t patience_us() const { return context().options.time_us; }
 
   void check_certain(std::string_view key, const Reply& reply) {
-    if (reply.outcome != Outcome::unknown || reply.ended_us >= failed_us_) return;
+    if (reply.outcome != Outcome::unknown) return;
+    if (reply.ended_us >= failed_us_) return excuse(Excuse::long_script_failure);
     complain(
         fmt::format("INCR {}, sent to node {} at {} us, ends as {} although nothing has failed",
                     key, reply.node + 1, reply.sent_us, reply.code()));

@@ -134,8 +134,9 @@ class MinReplicas final : public Scenario {
     const uint64_t now_us = world().now_us();
     const auto missed = std::ranges::upper_bound(term.changed_us, since_us);
     return missed != term.changed_us.end() && *missed + kLagAndSlackUs < now_us &&
-           !context().disturbances.of_network(since_us, now_us) &&
-           !context().disturbances.of_node(primary.index(), since_us, now_us);
+           !excuse_if(context().disturbances.of_network(since_us, now_us) ||
+                          context().disturbances.of_node(primary.index(), since_us, now_us),
+                      Excuse::min_replicas_late_ack);
   }
 
   ScriptedClient client_;

@@ -143,7 +143,8 @@ void OutageScenario::check(Model& model, const Prediction& step, const Reply& re
 }
 
 void OutageScenario::check_error(const Words& command, const Reply& reply) {
-  if (!is_only_fault_ || may_fail(reply)) return;
+  if (!is_only_fault_) return excuse(Excuse::outage_other_faults);
+  if (may_fail(reply)) return excuse(Excuse::outage_expected);
   complain(fmt::format("{:.60} fails with '{}' ({}); {}", fmt::to_string(fmt::join(command, " ")),
                        reply.value.text, describe(reply), describe_outage()));
 }

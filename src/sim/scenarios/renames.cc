@@ -142,6 +142,7 @@ extern constexpr ScenarioRow kRenamesScenario = {
     .help = "a large list is renamed during snapshots and resyncs, and loses nothing",
     .permille = 30,
     .is_exclusive = true,
+    .allows_upgrade = true,
     .configure = &configure_renames,
     .make = &make_scenario<RenamesScenario>};
 

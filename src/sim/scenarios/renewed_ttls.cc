@@ -228,7 +228,7 @@ class RenewedTtls final : public Scenario {
   }
 
   void report(std::string_view key, const std::string& what) {
-    if (!context().time.expiry_slack_us()) return context().losses.count_excuse();
+    if (!context().time.expiry_slack_us()) return excuse(Excuse::ttl_clocks);
     if (transaction_losses_ && transaction_losses_->excuses(key, 0, world().now_us())) return;
     if (!context().losses.excuses(key)) complain(fmt::format("{} {}", key, what));
   }

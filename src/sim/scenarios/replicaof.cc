@@ -69,7 +69,8 @@ class Replicaof final : public Scenario {
   }
 
   void audit() override {
-    if (source_.needless_copies() > 0 && context().losses.allowed() == 0) {
+    if (source_.needless_copies() > 0 &&
+        !excuse_if(context().losses.allowed() > 0, Excuse::replicaof_full_sync)) {
       complain("the cluster made a full copy although it could have continued the stream");
     }
     if (phase_ == Phase::following) await_catch_up(kCatchUpTries);
@@ -360,7 +361,7 @@ class Replicaof final : public Scenario {
     reader_.send(reads, [this](const Replies& replies) {
       const std::vector<resp::Value>& pair = replies.back().value.items;
       if (pair.size() == 2 && pair[0].text != pair[1].text && phase_ <= Phase::following &&
-          context().losses.allowed() == 0) {
+          !excuse_if(context().losses.allowed() > 0, Excuse::replicaof_torn)) {
         complain(fmt::format("node {} shows half of a transaction of the source: {} and {}",
                              replies.back().node, pair[0].text, pair[1].text));
       }
@@ -464,6 +465,7 @@ extern constexpr ScenarioRow kReplicaofScenario = {
     .help = "follows a simulated Redis exactly; nothing of it takes effect after REPLICAOF NO ONE",
     .permille = 120,
     .is_exclusive = true,
+    .allows_upgrade = true,
     .configure = &configure_replicaof,
     .make = &make_scenario<Replicaof>};
 

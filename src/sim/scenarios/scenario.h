@@ -13,6 +13,7 @@
 #include "sim/faults/fault_driver.h"
 #include "sim/observer.h"
 #include "sim/simulation.h"
+#include "sim/upgrade/rolling_upgrade.h"
 #include "sim/world.h"
 
 namespace quoris::sim {
@@ -27,6 +28,7 @@ class Scenario : public Checker {
     FaultDriver& faults;  // for a scenario that plays its own
     Losses& losses;
     const TimeChecker& time;
+    const RollingUpgrade& upgrade;
   };
 
   explicit Scenario(const Context& context) : Checker(context.world), context_(context) {}
@@ -64,6 +66,8 @@ struct ScenarioRow {
   uint16_t permille = 250;
   // It runs without other scenarios and without the register clients.
   bool is_exclusive = false;
+  // It tolerates restarts and members that lack features. All non-exclusive scenarios must.
+  bool allows_upgrade = !is_exclusive;
   // Adds the settings and fault kinds that it needs to the drawn options. May be null.
   void (*configure)(SimRng& rng, SimOptions& options) = nullptr;
   std::unique_ptr<Scenario> (*make)(const Scenario::Context& context) = nullptr;

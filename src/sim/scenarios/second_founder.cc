@@ -86,10 +86,10 @@ class SecondFounder final : public Scenario {
           });
     };
     if (event == ProcessEvent::started && !is_protected_) {
-      later(control::Options().founder_wait_us - kStepInBeforeUs,
-            [this, &machine, from_us = world().now_us()] {
-              return !was_reachable(machine, from_us);
-            });
+      later(control::Options().founder_wait_us - kStepInBeforeUs, [this, &machine,
+                                                                   from_us = world().now_us()] {
+        return excuse_if(!was_reachable(machine, from_us), Excuse::second_founder_unreachable);
+      });
     }
     // Sometimes the supervisor is faster than the operator, and starts it on the same directory.
     if (event == ProcessEvent::gave_up && !(has_time() && client_.rng().chance(300))) {

@@ -47,6 +47,7 @@ class Swarm {
   void draw_scenarios();
   void configure_scenarios();
   void draw_racks();
+  void draw_upgrade();
 
  private:
   [[nodiscard]] SimRng rng(std::string_view dimension) const {
@@ -101,6 +102,21 @@ void Swarm::draw_racks() {
     options_.racks += static_cast<char>('a' + (i < racks ? i : draws.below(racks)));
   }
   if (draws.chance(700)) std::ranges::sort(options_.racks);
+}
+
+// A named scenario is upgraded only on request, and a run without faults has no restarts.
+void Swarm::draw_upgrade() {
+  constexpr uint64_t kUpgradePermille = 200;
+  if (!is_open("upgrade-from") || !is_open("scenario") || options_.fault_kinds.empty()) return;
+  const auto allows_it = [](const std::string& name) {
+    return find_scenario(name)->allows_upgrade;
+  };
+  SimRng draws = rng("upgrade");
+  if (!draws.chance(kUpgradePermille) || !std::ranges::all_of(options_.scenarios, allows_it))
+    return;
+  std::vector<const Release*> urn;
+  for (const Release& release : older_releases()) urn.insert(urn.end(), release.weight, &release);
+  options_.upgrade_from = urn[draws.below(urn.size())];
 }
 
 void Swarm::draw_environment() {
@@ -181,8 +197,11 @@ void Swarm::draw_scenarios() {
     for (const ScenarioRow* row : scenario_rows()) {
       if (row->is_exclusive) urn.insert(urn.end(), row->permille, row->name);
     }
-    options_.scenarios.emplace_back(urn[draws.below(urn.size())]);
-    return;
+    const std::string_view name = urn[draws.below(urn.size())];
+    if (options_.upgrade_from == nullptr || find_scenario(name)->allows_upgrade) {
+      options_.scenarios.emplace_back(name);
+      return;
+    }
   }
   for (const ScenarioRow* row : scenario_rows()) {
     if (row->is_exclusive || !rng(row->name).chance(row->permille)) continue;
@@ -218,7 +237,10 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
     swarm.draw_scenarios();
   }
   swarm.configure_scenarios();
-  if (options.is_search) swarm.draw_racks();  // scenarios may have changed the number of nodes
+  if (options.is_search) {
+    swarm.draw_racks();  // scenarios may have changed the number of nodes
+    swarm.draw_upgrade();
+  }
   return options;
 }
 
@@ -248,6 +270,9 @@ std::string describe_options(const SimOptions& drawn) {
       drawn.time_us / kUsPerSecond, fmt::join(faults, ","), drawn.fault_gap_us / kUsPerMs,
       drawn.scenarios.empty() ? "none" : fmt::format("{}", fmt::join(drawn.scenarios, ",")),
       drawn.link.latency_us, drawn.disk_latency_us, drawn.has_fault_points ? "on" : "off");
+  if (drawn.upgrade_from != nullptr) {
+    text += fmt::format(", upgrade from {}", drawn.upgrade_from->name);
+  }
   if (!drawn.racks.empty()) text += fmt::format(", racks {}", drawn.racks);
   if (!drawn.hosts.empty()) text += fmt::format(", hosts {}", drawn.hosts);
   if (drawn.database != 0) text += fmt::format(", database {}", drawn.database);

@@ -58,7 +58,7 @@ class HangUps final : public TransactionScenario {
     std::array<Words, kDatabases.size()* kKeys> expected = {};  // by database and key
     Reply greeting = {};
     ActivePeriod period = {};
-    bool is_undisturbed = false;
+    std::optional<Excuse> excuse = Excuse::session_failure;
   };
 
   void connect_later(ScriptedClient& client) {
@@ -90,9 +90,10 @@ class HangUps final : public TransactionScenario {
       return client.after(kPollUs, [this, &client, &visit] { await_end(client, visit); });
     }
     visit.period.to_us = world().now_us();
-    visit.is_undisturbed =
-        !sessions_.has_ended(visit.greeting) && !sessions_.has_failure_since(visit.period.from_us);
-    if (visit.is_undisturbed) QUORIS_REACHED("sim: the pipeline of a closed connection is judged");
+    visit.excuse = sessions_.has_ended(visit.greeting)
+                       ? Excuse::session_ended
+                       : sessions_.excuse_since(visit.period.from_us);
+    if (!visit.excuse) QUORIS_REACHED("sim: the pipeline of a closed connection is judged");
     end_visit(client);
   }
 
@@ -146,7 +147,8 @@ class HangUps final : public TransactionScenario {
     Words steps;
     for (const resp::Value& item : value.items) steps.push_back(item.text);
     const bool is_ordered = std::ranges::adjacent_find(steps, std::greater_equal()) == steps.end();
-    if (visit.is_undisturbed ? steps == visit.expected[list] : is_ordered) return;
+    if (steps == visit.expected[list]) return;
+    if (visit.excuse && is_ordered) return excuse(*visit.excuse);
     complain_unless_any_lost(
         {visit.keys[list % kKeys]}, visit.period,
         fmt::format("database {} has the steps [{}] of [{}] (node {}, {} to {} us)",

@@ -260,6 +260,7 @@ extern constexpr ScenarioRow kLocalReadsScenario = {
     .help = "reads from replicas whose frames lag: never stale, torn or out of order",
     .permille = 100,
     .is_exclusive = true,
+    .allows_upgrade = true,
     .configure = &configure_local_reads,
     .make = &make_scenario<LocalReadsScenario>};
 

@@ -30,13 +30,24 @@ void SessionWatch::on_turn(Machine& machine) {
   uint64_t failures = stats.errors;
   for (const auto& ends : stats.levels.reads) failures += ends.refused + ends.uncertain;
   for (const auto& ends : stats.levels.writes) failures += ends.refused + ends.uncertain;
+  if (std::exchange(failures_[{machine.index(), machine.lives()}], failures) != failures) {
+    applied_us_[Excuse::session_failure] = world_.now_us();
+  }
+  if (machine.node()->runtime().formation_gate().is_closed()) {
+    applied_us_[Excuse::session_forming] = world_.now_us();
+  }
   // A node that is cut off closes connections instead of starting their work.
   const member::Replication* const replication = machine.node()->runtime().replication();
-  if (std::exchange(failures_[{machine.index(), machine.lives()}], failures) != failures ||
-      machine.node()->runtime().formation_gate().is_closed() ||
-      (replication != nullptr && replication->is_cut_off())) {
-    failed_us_ = world_.now_us();
+  if (replication != nullptr && replication->is_cut_off()) {
+    applied_us_[Excuse::session_cut_off] = world_.now_us();
   }
+}
+
+std::optional<Excuse> SessionWatch::excuse_since(uint64_t since_us) const {
+  for (const auto& [excuse, at_us] : applied_us_) {
+    if (at_us >= since_us) return excuse;
+  }
+  return std::nullopt;
 }
 
 }  // namespace quoris::sim

@@ -26,16 +26,16 @@ class SessionWatch final : public Observer {
   // Returns the session of that name in the process that sent `reply`, or null.
   [[nodiscard]] const server::Session* find(const Reply& reply, std::string_view name) const;
 
-  // Returns true if a node has counted an error or a failed request of any client since then, or
-  // has kept commands waiting because the cluster was still forming.
-  [[nodiscard]] bool has_failure_since(uint64_t since_us) const { return failed_us_ >= since_us; }
+  // Returns an excuse if, since then, a node has counted an error or a failed request of any client,
+  // has kept commands waiting because the cluster was still forming, or was cut off.
+  [[nodiscard]] std::optional<Excuse> excuse_since(uint64_t since_us) const;
 
  private:
   void on_turn(Machine& machine) override;
 
   World& world_;
   std::map<std::pair<size_t, uint64_t>, uint64_t> failures_;  // by machine and life
-  uint64_t failed_us_ = 0;
+  std::map<Excuse, uint64_t> applied_us_;                     // when each last applied
 };
 
 }  // namespace quoris::sim

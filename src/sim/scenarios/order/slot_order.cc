@@ -53,7 +53,7 @@ class SlotOrder final : public PredictingScenario {
         add_exchange(rng, model, slot, slot + kSlots, pipeline);
       } else if (choice < 18) {
         pipeline.add({"PUBLISH", std::string(name()), "message"});
-      } else if (rng.chance(300) && has_atomic_writes(context().options)) {
+      } else if (rng.chance(300) && has_atomic_writes(context())) {
         add_delete(model, {slot, (slot + 1) % kSlots + kSlots}, pipeline);
       } else {
         add_exchange(rng, model, slot, (slot + 1) % kSlots + kSlots, pipeline);

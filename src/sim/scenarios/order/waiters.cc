@@ -33,6 +33,10 @@ class WaiterOrder final : public TransactionScenario {
   void audit() override {
     for (const Round& round : rounds_) {
       if (round.is_void || std::ranges::is_sorted(round.served)) continue;
+      if (round.excuse) {
+        excuse(*round.excuse);
+        continue;
+      }
       complain_unless_any_lost(
           {round.key}, round.period,
           fmt::format("the waiters at node {} got the elements {} ({} to {} us)", round.node + 1,
@@ -52,6 +56,7 @@ class WaiterOrder final : public TransactionScenario {
     Words served;           // the elements, by waiter
     size_t open_steps = 0;  // requests and polls
     bool is_void = false;
+    std::optional<Excuse> excuse = {};
     ActivePeriod period = {};
   };
 
@@ -71,8 +76,8 @@ class WaiterOrder final : public TransactionScenario {
       if (!reply.is_ok() || reply.is_null()) round.is_void = true;
     }
     if (--round.open_steps > 0) return;
-    if (sessions_.has_failure_since(round.period.from_us)) round.is_void = true;
-    if (!round.is_void) QUORIS_REACHED("sim: the order of waiters is judged");
+    round.excuse = sessions_.excuse_since(round.period.from_us);
+    if (!round.is_void && !round.excuse) QUORIS_REACHED("sim: the order of waiters is judged");
     begin_later();
   }
 

@@ -45,7 +45,9 @@ class WriteRanks final : public TransactionScenario {
     for (Write& write : writes_) {
       if (write.miss.empty()) continue;
       reads.add({"EXISTS", write.key}, [this, &write](const Reply& reply) {
-        if (!write.is_acknowledged && (!write.shows_in(reply) || may_have_failed_probe(write))) {
+        if (!write.is_acknowledged &&
+            (!write.shows_in(reply) ||
+             excuse_if(may_have_failed_probe(write), Excuse::failed_probe))) {
           return;
         }
         complain_unless_any_lost(write.missed_keys, write.period, write.miss);

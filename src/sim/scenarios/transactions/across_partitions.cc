@@ -81,8 +81,11 @@ void configure_transactions(SimRng& rng, SimOptions& options) {
   if (options.partitions == 1 && rng.chance(800)) options.partitions = 4;
 }
 
-bool has_atomic_writes(const SimOptions& options) {
-  return std::ranges::none_of(options.settings, [](const auto& setting) {
+bool has_atomic_writes(const Scenario::Context& context) {
+  if (context.upgrade.may_lack(topology::Feature::sequenced_commands, context.world.now_us())) {
+    return false;
+  }
+  return std::ranges::none_of(context.options.settings, [](const auto& setting) {
     return setting.first == "atomic-multi-key-commands" && setting.second == "no";
   });
 }

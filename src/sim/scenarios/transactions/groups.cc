@@ -143,7 +143,7 @@ class TransactionGroups final : public TransactionScenario {
 
   void add_write(SimRng& rng, Group& group, Pipeline& pipeline) {
     const std::string value = std::to_string(++values_);
-    const uint64_t choice = rng.below(has_atomic_writes(context().options) ? 16 : 10);
+    const uint64_t choice = rng.below(has_atomic_writes(context()) ? 16 : 10);
     Words pairs;
     for (const std::string& key : group.keys) pairs.insert(pairs.end(), {key, value});
     if (choice == 0)

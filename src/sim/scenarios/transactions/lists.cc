@@ -443,6 +443,7 @@ extern constexpr ScenarioRow kTransactionMemoryScenario = {
     .help = "the same at maxmemory, with -OOM or with eviction of other keys",
     .permille = 15,
     .is_exclusive = true,
+    .allows_upgrade = true,
     .configure = &configure_transaction_memory,
     .make = &make_transaction_lists<TransactionLists::Variant::fills_memory>};
 

@@ -222,11 +222,14 @@ class RemoteValuesScenario final : public ClientScenario {
     return context().options.fault_kinds.empty() && !context().options.has_fault_points;
   }
 
-  [[nodiscard]] bool is_excused(const Round& round, const Reply& error) const {
+  [[nodiscard]] bool is_excused(const Round& round, const Reply& error) {
     if (error.value.text != command::errors::kSequencedTooLarge) {
-      return !is_calm() || error.value.text.find("OOM") != std::string::npos;
+      return excuse_if(!is_calm(), Excuse::values_faults) ||
+             excuse_if(error.value.text.find("OOM") != std::string::npos, Excuse::values_oom);
     }
-    return round.kind == Kind::queue && refused_partitions_.contains(partition_of(round.keys[0]));
+    return excuse_if(
+        round.kind == Kind::queue && refused_partitions_.contains(partition_of(round.keys[0])),
+        Excuse::values_pin_refused);
   }
 
   void check(const Round& round, const Replies& replies) {
@@ -237,8 +240,8 @@ class RemoteValuesScenario final : public ClientScenario {
       return complain(fmt::format("a transaction on {} fails with '{}' ({})", key,
                                   failed->value.text, describe(*failed)));
     }
-    if (round.kind == Kind::sum && is_calm() &&
-        count_reruns() > round.reruns_before + kSumRerunsMax) {
+    if (round.kind == Kind::sum && count_reruns() > round.reruns_before + kSumRerunsMax &&
+        !excuse_if(!is_calm(), Excuse::values_faults)) {
       complain(
           fmt::format("the script on {} needs {} runs", key, count_reruns() - round.reruns_before));
     }
@@ -247,7 +250,7 @@ class RemoteValuesScenario final : public ClientScenario {
     if (text == round.expected) return;
     if (round.kind == Kind::damage &&
         (text.starts_with("OK ERR") || loss_reported_us_ >= round.period.from_us))
-      return;
+      return excuse(Excuse::values_damage);
     const auto may_be_lost = [&](const std::string& one) {
       return losses_.excuses(one, round.period.from_us, round.period.to_us);
     };

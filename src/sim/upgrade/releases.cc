@@ -1,0 +1,72 @@
+#include "sim/upgrade/releases.h"
+
+#include <algorithm>
+#include <array>
+
+namespace quoris::sim {
+
+namespace {
+
+constexpr auto kOlderReleases = std::to_array<Release>({
+    {.name = "0.2.0", .bus_version = 10, .weight = 4},
+    {.name = "0.3.0", .bus_version = 11, .weight = 1},
+});
+
+constexpr auto kWireRanges = std::to_array<WireRange>({
+    {"0.2.0", WireFamily::bus_message, 1, 7},
+    {"0.2.0", WireFamily::bus_message, 10, 15},
+    {"0.2.0", WireFamily::bus_message, 20, 28},
+    {"0.2.0", WireFamily::bus_message, 40, 45},
+    {"0.2.0", WireFamily::bus_message, 60, 61},
+    {"0.2.0", WireFamily::bus_message, 70, 73},
+    {"0.2.0", WireFamily::notification, 1, 13},
+    {"0.2.0", WireFamily::item, 0, 47},
+    {"0.2.0", WireFamily::batch_step, 0, 4},
+    {"0.2.0", WireFamily::request, 1, 12},
+    {"0.2.0", WireFamily::map_change, 0, 16},
+    {"0.2.0", WireFamily::mutation, 1, 16},
+    {"0.2.0", WireFamily::data_format, 1, 5},
+    {"0.3.0", WireFamily::bus_message, 46, 47, "upgrade: seed queries begin"},
+    {"0.3.0", WireFamily::bus_message, 80, 82, "upgrade: health messages begin"},
+    {"0.3.0", WireFamily::notification, 14, 14, "upgrade: rerun kills begin"},
+    {"0.3.0", WireFamily::notification, 20, 21, "upgrade: ordered messages begin"},
+    {"0.3.0", WireFamily::notification, 22, 25, "upgrade: shared tables begin"},
+    {"0.3.0", WireFamily::notification, 26, 27, "upgrade: client queries begin"},
+    {"0.3.0", WireFamily::batch_step, 5, 5, "upgrade: selective lock steps begin"},
+    {"0.3.0", WireFamily::request, 16, 16, "upgrade: position probes begin"},
+    {"0.3.0", WireFamily::request_flag, 1, 1, "upgrade: write positions begin"},
+    {"0.3.0", WireFamily::mutation, 17, 17, "upgrade: rename mutations begin"},
+    {"0.3.0", WireFamily::data_format, 6, 6},
+    {"0.3.0", WireFamily::data_format, 7, 7, "upgrade: module types begin"},
+});
+
+}  // namespace
+
+std::span<const Release> older_releases() { return kOlderReleases; }
+
+const Release* find_older_release(std::string_view name) {
+  const auto found = std::ranges::find(kOlderReleases, name, &Release::name);
+  return found == kOlderReleases.end() ? nullptr : &*found;
+}
+
+const WireRange* find_wire_range(WireFamily family, uint64_t ordinal) {
+  const auto found = std::ranges::find_if(kWireRanges, [&](const WireRange& range) {
+    return range.family == family && range.first <= ordinal && ordinal <= range.last;
+  });
+  return found == kWireRanges.end() ? nullptr : &*found;
+}
+
+bool knows(const Release& release, WireFamily family, uint64_t ordinal) {
+  const WireRange* const range = find_wire_range(family, ordinal);
+  const Release* const first = range == nullptr ? nullptr : find_older_release(range->since);
+  return first != nullptr && first <= &release;
+}
+
+std::string_view name_of(WireFamily family) {
+  static constexpr auto kNames = std::to_array<std::string_view>(
+      {"bus message", "notification", "item", "batch step", "request kind", "request flag",
+       "map change", "mutation kind", "data format"});
+  return kNames.at(static_cast<size_t>(family));
+}
+
+}  // namespace quoris::sim
