@@ -4,6 +4,8 @@ import os
 import re
 import subprocess
 
+import pinned
+
 EXEMPT = "tests/tidy/unlinted.txt"
 TEST_FOLDERS = ("tests/", "redis-tests/")
 ENDINGS = {".py": "python", ".sh": "shell", ".bash": "shell",
@@ -11,15 +13,15 @@ ENDINGS = {".py": "python", ".sh": "shell", ".bash": "shell",
 INTERPRETERS = {"python3": "python", "sh": "shell", "bash": "shell", "node": "javascript"}
 COMPLAINT = re.compile(r"^([^\s:(]+)[:(](\d+)[:,](?:\d+\)?:)? *(.*)$", re.MULTILINE)
 
-# Debian's programs, whatever else is on the PATH.
-FLAKE8 = ["/usr/bin/python3", "-m", "flake8", "--isolated", "--max-line-length=100"]
-SHELLCHECK = ["/usr/bin/shellcheck", "--format=gcc", "--external-sources",
-              "--source-path=SCRIPTDIR"]
-ESLINT = ["/usr/bin/eslint", "--format=unix", "--max-warnings=0"]
-MYPY = ["/usr/bin/python3", "-m", "mypy", "--strict", "--scripts-are-modules",
-        "--follow-imports=silent", "--cache-dir=build/mypy"]
-TSC = ["/usr/bin/tsc", "--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2022",
-       "--pretty", "false"]
+OPTIONS = {
+    "flake8": ["--isolated", "--max-line-length=100"],
+    "shellcheck": ["--format=gcc", "--external-sources", "--source-path=SCRIPTDIR"],
+    "eslint": ["--format=unix", "--max-warnings=0"],
+    "mypy": ["--strict", "--scripts-are-modules", "--follow-imports=silent",
+             "--cache-dir=build/mypy"],
+    "tsc": ["--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2022",
+            "--pretty", "false"],
+}
 
 
 def language_of(path, root):
@@ -68,14 +70,18 @@ def run_linters(files, root):
     def product(language):
         return [path for path in linted(language) if not path.startswith(TEST_FOLDERS)]
 
-    yield "flake8", run_linter(FLAKE8, linted("python"), root)
-    yield "shellcheck", run_linter(SHELLCHECK, linted("shell"), root)
-    yield "eslint", run_linter(ESLINT, linted("javascript"), root)
-    yield "mypy", run_linter(MYPY, product("python"), root)
+    def lint(linter, paths, context=()):
+        command = [pinned.PROGRAMS[linter], *OPTIONS[linter]]
+        return linter, pinned.unavailable(linter) or run_linter(command, paths, root, context)
+
+    yield lint("flake8", linted("python"))
+    yield lint("shellcheck", linted("shell"))
+    yield lint("eslint", linted("javascript"))
+    yield lint("mypy", product("python"))
     # The scripts of a page share one global scope, so tsc needs the exempt ones beside them.
     folders = {os.path.dirname(path) for path in product("javascript")}
     beside = [path for path in files if languages[path] == "javascript" and path in exempt
               and os.path.dirname(path) in folders]
-    yield "tsc", run_linter(TSC, product("javascript"), root, beside)
+    yield lint("tsc", product("javascript"), beside)
     yield "unlinted.txt is current", [(EXEMPT, 1, f"no file {path}")
                                       for path in sorted(exempt - set(files))]

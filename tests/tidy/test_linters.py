@@ -4,6 +4,7 @@ import pathlib
 import shutil
 
 import linters
+import pinned
 from scratch_tree import ScratchTreeTest
 
 UNUSED_IMPORT = "import os\n"
@@ -27,6 +28,7 @@ FILES = {
 
 class Linters(ScratchTreeTest):
     def test_each_finds_its_fault_and_no_other(self):
+        pinned.require(*linters.OPTIONS)
         for path, text in FILES.items():
             self.write(path, text)
         shutil.copy(pathlib.Path(__file__).parents[2] / ".eslintrc.json", self.root)

@@ -5,6 +5,7 @@ import os
 import tempfile
 import unittest
 
+import pinned
 import rooms
 import rules
 import tools
@@ -199,6 +200,7 @@ class Text(unittest.TestCase):
 
 class Tools(ScratchTreeTest):
     def test_clang_format_finds_bad_spacing(self):
+        pinned.require("clang-format")
         self.write(".clang-format", "BasedOnStyle: Google\n")
         self.write("src/a.cc", "int a;\n\nint  b ;\n")
         self.write("src/b.cc", "int a;\n")
@@ -207,6 +209,7 @@ class Tools(ScratchTreeTest):
 
     def tidy(self, **sources):
         """What clang-tidy finds in sources of these names."""
+        pinned.require("clang-tidy")
         self.write(".clang-tidy", "Checks: '-*,readability-identifier-naming,"
                    "bugprone-suspicious-include,clang-analyzer-core.*'\n"
                    "HeaderFilterRegex: 'src/.*'\nWarningsAsErrors: '*'\nCheckOptions:\n  - { key: "

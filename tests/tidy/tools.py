@@ -5,21 +5,17 @@ import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import tempfile
 import time
+
+import pinned
 
 GROUP_SIZE = 12  # sources that clang-tidy reads at once; each takes memory until the last is done
 # The static analyzer's budget of path nodes for one function. Its default of 225,000 takes most
 # of clang-tidy's time, so only a deep run uses that.
 QUICK_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
 COMPLAINT = re.compile(r"^(\S+?):(\d+):\d+: (?:error|warning): (.*)$")
-
-
-def find_tool(name):
-    """Debian's version 14, whatever else is on the machine."""
-    return shutil.which(f"{name}-14")
 
 
 def complaints(output, root):
@@ -35,9 +31,7 @@ def complaints(output, root):
 
 
 def run_clang_format(files, root):
-    tool = find_tool("clang-format")
-    if tool is None:
-        return [("tests/tidy/run", 1, "clang-format-14 is not installed")]
+    tool = pinned.PROGRAMS["clang-format"]
     if not files:
         return []
     done = subprocess.run([tool, "--dry-run", "-Werror", *files], cwd=root, text=True,
@@ -101,9 +95,7 @@ def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False):
     includes them all. "UnifiedSource" in its name makes clang's analyzer look into them.
     `note` gets each finished group and its findings. No group starts after `seconds`.
     """
-    tool = find_tool("clang-tidy")
-    if tool is None:
-        return [("tests/tidy/run", 1, "clang-tidy-14 is not installed")]
+    tool = pinned.PROGRAMS["clang-tidy"]
     build = os.path.abspath(build)
     flags = compile_flags(build, root)
     analysis = [] if is_deep else QUICK_ANALYSIS
