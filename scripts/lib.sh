@@ -11,14 +11,19 @@ build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspd
   nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs)
 unit_packages=(ccache catch2 libhiredis-dev mold)
 
-# python3-celery brings 20 small packages along, 10 MB; python3-rq little beside it.
 # iproute2, iptables: for networks of our own. debootstrap: a bare Debian for the package.
-test_packages=(git curl python3 python3-redis python3-rq python3-celery
-  iproute2 iptables debootstrap python3-yaml python3-pytest python3-pytest-xdist
-  python3-pytest-subtests)
+# tzdata: for Celery.
+test_packages=(git curl openssl python3 tzdata iproute2 iptables debootstrap debian-archive-keyring)
+# Never installed: scripts/peers unpacks Debian 12's versions, with their interpreter.
+pinned_python_packages=(python3-redis python3-rq python3-celery python3-yaml python3-pytest
+  python3-pytest-xdist python3-pytest-subtests)
 
-lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
-fuzz_packages=(clang-14 libclang-rt-14-dev)
+# The linters are pinned to Debian 12's versions; elsewhere tests/tidy skips them.
+lint_packages=()
+if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+  lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
+fi
+fuzz_packages=(clang libclang-rt-dev)
 package_packages=(dpkg-dev)
 node_packages=(nodejs npm ca-certificates)
 ruby_packages=(ruby-sidekiq ruby-activesupport)
