@@ -5,11 +5,8 @@ import subprocess
 import threading
 import unittest
 
-try:
-    import redis
-    from redis.sentinel import Sentinel
-except ImportError:
-    redis = None
+import redis
+from redis.sentinel import Sentinel
 
 from support.cluster import Cluster, ClusterTest
 from support.harness import wait_until
@@ -27,7 +24,6 @@ def start_script(name, *ports):
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
 
-@unittest.skipIf(redis is None, "python3-redis is not installed")
 class SideBySide(unittest.TestCase):
     """All of them on one cluster."""
 
@@ -192,7 +188,6 @@ class Failover(ClusterTest):
     def kill(self, port):
         next(node for node in self.nodes.nodes if node.port == port).kill()
 
-    @unittest.skipIf(redis is None, "python3-redis is not installed")
     def test_sentinel_of_redis_py(self):
         sentinel = Sentinel([("127.0.0.1", port) for port in self.ports], decode_responses=True)
         master = sentinel.master_for("mymaster")

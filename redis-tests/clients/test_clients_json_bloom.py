@@ -1,7 +1,7 @@
 """The JSON and Bloom APIs of redis-py and node-redis, on one node and through a cluster that loses
 another node meanwhile.
 
-redis-py is the one that Python finds: Debian's, or a newer one on PYTHONPATH, which adds RESP3.
+redis-py is Debian 12's, or a newer one on TEST_PYTHONPATH, which adds RESP3.
 """
 
 import itertools

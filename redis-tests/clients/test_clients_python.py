@@ -1,17 +1,12 @@
 """python3-redis, as Debian packages it, against the server."""
 
 import threading
-import unittest
 
-try:
-    import redis
-except ImportError:
-    redis = None
+import redis
 
 from support.harness import ServerTest, quoris_is_oracle, wait_until
 
 
-@unittest.skipIf(redis is None, "python3-redis is not installed")
 class PythonRedis(ServerTest):
     def setUp(self):
         super().setUp()

@@ -14,28 +14,14 @@ import tempfile
 import threading
 import unittest
 
-try:
-    import redis
-    from redis.sentinel import Sentinel
-except ImportError:
-    redis = None
-try:
-    import rq
-except ImportError:
-    rq = None
-try:
-    import kombu
-except ImportError:
-    kombu = None
-try:
-    import celery
-    from support.applications import job_celery
-except ImportError:
-    celery = None
+import kombu
+import redis
+import rq
+from redis.sentinel import Sentinel
 
-from support.applications import PROGRAMS, job_tasks
+from support.applications import PROGRAMS, job_celery, job_tasks
 from support.applications.job_places import OneNode, ThreeNodes
-from support.harness import TESTS, quoris_is_oracle, wait_until
+from support.harness import quoris_is_oracle, wait_until
 
 DEADLINE_S = 60
 JOBS = 10  # that wait while one is done
@@ -65,7 +51,8 @@ class Jobs:
             worker = subprocess.Popen(
                 command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=output,
                 stderr=subprocess.STDOUT, start_new_session=True,
-                env={**os.environ, "PYTHONPATH": f"{TESTS}:{self.folder}", "LC_ALL": "C.UTF-8",
+                env={**os.environ, "LC_ALL": "C.UTF-8",
+                     "PYTHONPATH": f"{os.environ['PYTHONPATH']}:{self.folder}",
                      **environment})
         self.addCleanup(worker.wait)
         # With the processes that it has begun.
@@ -102,7 +89,6 @@ class Jobs:
         self.addCleanup(client.close)
         return client
 
-    @unittest.skipIf(rq is None, "python3-rq is not installed")
     def test_rq(self):
         settings = (f"REDIS_URL = 'redis://127.0.0.1:{self.ports[0]}/0'" if len(self.ports) == 1
                     else "SENTINEL = {'MASTER_NAME': 'mymaster', 'INSTANCES': "
@@ -129,7 +115,6 @@ class Jobs:
         failing.refresh()
         self.assertIn("as it should", failing.exc_info)
 
-    @unittest.skipIf(celery is None, "python3-celery is not installed")
     def test_celery(self):
         url = url_of(self.ports)
         self.start_worker(sys.executable, "-m", "celery", "-A", job_celery.__name__, "worker",
@@ -162,7 +147,6 @@ class Jobs:
         self.run_job(["ruby", os.path.join(ruby, "ask.rb"), self.gate],
                      {**os.environ, "PORTS": ports})
 
-    @unittest.skipIf(redis is None, "python3-redis is not installed")
     def test_locks_of_redis_py(self):
         """Nothing but the lock keeps sellers apart; the node is killed while all want it."""
         first = self.open_redis()
@@ -204,7 +188,6 @@ class WhileANodeIsKilled(Jobs, ThreeNodes):
     pass
 
 
-@unittest.skipIf(kombu is None, "python3-kombu is not installed")
 class Kombu(OneNode):
     def setUp(self):
         super().setUp()

@@ -72,8 +72,6 @@ class Examples(ClusterTest):
         return folder
 
     def test_compose(self):
-        if kubernetes_example.yaml is None:
-            self.skipTest("python3-yaml is not installed")
         with open(COMPOSE_FILE, encoding="utf-8") as file:
             text = re.sub(r"\$\{.*?\}", SECRET, file.read())
         services = kubernetes_example.yaml.safe_load(text)["services"]

@@ -9,10 +9,7 @@ import threading
 import unittest
 import warnings
 
-try:
-    import redis
-except ImportError:
-    redis = None
+import redis
 
 from support.cluster import CUT_OFF_S, DOWN_S, JOIN_S, Cluster, ClusterTest
 from support.fixtures.slots_ports import (KEYS, add_with_slots_ports, ask, check_direct_routing,
@@ -227,7 +224,6 @@ class ThreeNodes(SharedCluster):
         self.assertEqual([answered_reads(node) - count for node, count in zip(self.nodes, before)],
                          [0, SCRIPT_KEYS, 0])
 
-    @unittest.skipIf(redis is None, "python3-redis is not installed")
     def test_redis_py_reads_from_replicas_and_flushes_all_masters(self):
         before = redirects(self.nodes)
         with contextlib.closing(
@@ -289,7 +285,6 @@ class PythonLoad(threading.Thread):
         self.client.close()
 
 
-@unittest.skipIf(redis is None, "python3-redis is not installed")
 class UnderLoad(ClusterTest):
     def test_libraries_go_on_through_a_failover_and_a_join(self):
         need_node_packages(self)
@@ -385,7 +380,6 @@ class Changes(ClusterTest):
         cluster.wait(lambda: all(listed_ports(each.slots_port) == wanted for each in cluster.nodes),
                      "the announced ports are listed", 2 * JOIN_S)
 
-    @unittest.skipIf(redis is None, "python3-redis is not installed")
     def test_tls_clients_get_only_tls_ports_and_plain_clients_only_plain_ones(self):
         certificates = Certificates()
         self.addCleanup(certificates.remove)

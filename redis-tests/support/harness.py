@@ -19,7 +19,7 @@ from support.ports import free_port
 from support.resp import Client, Closed
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-TESTS = os.path.join(ROOT, "redis-tests")  # the PYTHONPATH of programs that import `support`
+TESTS = os.path.join(ROOT, "redis-tests")
 QUORIS = os.path.abspath(
     os.environ.get("QUORIS_BINARY", os.path.join(ROOT, "build/release/quoris")))
 PEERS = os.path.join(ROOT, "build/peers/bin")

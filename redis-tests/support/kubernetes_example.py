@@ -2,14 +2,10 @@
 
 import os
 import re
-import unittest
+
+import yaml
 
 from support.harness import ROOT
-
-try:
-    import yaml
-except ImportError:
-    yaml = None
 
 NAMESPACE = "storage"
 SECRET = "secret"
@@ -17,8 +13,6 @@ SECRET = "secret"
 
 class Example:
     def __init__(self):
-        if yaml is None:
-            raise unittest.SkipTest("python3-yaml is not installed")
         with open(os.path.join(ROOT, "docs/kubernetes.yaml"), encoding="utf-8") as file:
             parts = {part["kind"]: part for part in yaml.safe_load_all(file)}
         self.container = parts["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]

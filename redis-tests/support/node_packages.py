@@ -60,4 +60,6 @@ def script_command(name, *words):
 
 
 def script_environment():
-    return {**os.environ, "NODE_PATH": os.path.join(INSTALLED, "node_modules")}
+    preload = os.path.join(os.path.dirname(__file__), "only_pinned.cjs")
+    return {**os.environ, "NODE_PATH": os.path.realpath(os.path.join(INSTALLED, "node_modules")),
+            "NODE_OPTIONS": f'--require "{preload}"'}

@@ -8,7 +8,6 @@ Neither retries after an error, unless its library does.
 
 import collections
 import contextlib
-import importlib.util
 import os
 import re
 import shutil
@@ -20,7 +19,6 @@ import threading
 from support import node_packages
 from support.applications import PROGRAMS
 from support.applications.installed import HAS_LARAVEL, NO_LARAVEL
-from support.harness import TESTS
 
 PORT = "<port>"  # in a command; the programs also get REDIS_URL
 BACKLOG = 10  # the producer pauses while so many jobs wait
@@ -40,13 +38,8 @@ def node_library(name):
 
 
 def python_library(name, *worker):
-    def missing():
-        # find_spec() fails for Celery once another test has imported it.
-        is_installed = name in sys.modules or importlib.util.find_spec(name)
-        return None if is_installed else f"{name} is not installed"
-
     return Library([sys.executable, "-m", f"{__package__}.job_default_{name}"],
-                   [sys.executable, "-m", *worker], missing)
+                   [sys.executable, "-m", *worker], lambda: None)
 
 
 SIDEKIQ = os.path.join(PROGRAMS, "ruby/default_queue.rb")
@@ -82,7 +75,7 @@ class Application:
         return subprocess.Popen(
             [word.replace(PORT, str(port)) for word in command], cwd=self.folder, bufsize=0,
             stdin=stdin, stdout=stdout, stderr=stderr, start_new_session=True,
-            env={**node_packages.script_environment(), "PYTHONPATH": TESTS, "LC_ALL": "C.UTF-8",
+            env={**node_packages.script_environment(), "LC_ALL": "C.UTF-8",
                  "RUNS": self._runs, "REDIS_URL": f"redis://127.0.0.1:{port}"})
 
     def _feed(self):

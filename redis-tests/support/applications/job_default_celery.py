@@ -20,6 +20,3 @@ if __name__ == "__main__":
     for result in results:
         while not result.successful():
             time.sleep(0.02)
-    # Skip the interpreter's shutdown. There each result's destructor reconnects to unsubscribe,
-    # which prints a traceback if python3-hiredis is installed.
-    os._exit(0)

@@ -1,6 +1,6 @@
 """Data directories that earlier programs wrote, packed into tests/data.
 
-    PYTHONPATH=redis-tests python3 -m support.datasets.stored_data \\
+    redis-tests/isolate python3 -m support.datasets.stored_data \\
         PROGRAM alone|members|transaction|producers|renames|json NAME
 
 lets PROGRAM write them anew: `alone` the directory of a node that runs alone, `members` those of a
