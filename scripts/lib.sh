@@ -26,7 +26,7 @@ fi
 fuzz_packages=(clang libclang-rt-dev)
 package_packages=(dpkg-dev)
 node_packages=(nodejs npm ca-certificates)
-ruby_packages=(ruby-sidekiq ruby-activesupport)
+ruby_packages=(ruby-sidekiq ruby-redis ruby-activesupport)
 # Laravel's parts bring 30 small packages along, 2 MB.
 php_packages=(php-cli php-redis php-predis php-illuminate-cache php-illuminate-events
   php-illuminate-queue php-illuminate-redis)

@@ -5,6 +5,7 @@ require "sidekiq/api"
 
 JOBS = 50
 PATIENCE_S = 60
+CLIENT_ERROR = defined?(Redis::BaseError) ? Redis::BaseError : RedisClient::Error # Sidekiq 6 or 7
 
 # What was not done because the server was away is done again.
 def wait_for(what)
@@ -13,7 +14,7 @@ def wait_for(what)
     value = yield
     return value if value
     problem = nil
-  rescue Redis::BaseError => error
+  rescue CLIENT_ERROR => error
     problem = error
   end while Time.now < finish && sleep(0.01)
   abort "not within #{PATIENCE_S} s: #{what} #{problem}"

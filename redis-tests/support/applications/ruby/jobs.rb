@@ -8,7 +8,8 @@ server = places.one? ? places.first : {url: "redis://mymaster", sentinels: place
 Sidekiq.configure_client { |config| config.redis = server }
 Sidekiq.configure_server do |config|
   config.redis = server
-  config.options[:poll_interval_average] = 0.5 # seconds between looks at what is due
+  options = config.respond_to?(:options) ? config.options : config # Sidekiq 6 or 7
+  options[:poll_interval_average] = 0.5 # seconds between looks at what is due
 end
 
 def keep(name, result)
