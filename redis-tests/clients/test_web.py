@@ -11,6 +11,11 @@ from support.applications.installed import HAS_LARAVEL, HAS_PHP, NO_LARAVEL, wor
 from support.applications.job_places import OneNode, ThreeNodes
 from support.harness import quoris_is_oracle
 
+# Laravel 10 starts its scan of a tag at the cursor "0", which newer phpredis takes for the end.
+HAS_BROKEN_CACHE_TAGS = HAS_LARAVEL and works("php", "-r", """
+    $source = (string) @file_get_contents('Illuminate/Cache/RedisTagSet.php', true);
+    exit(str_contains($source, "defaultCursorValue = '0'")
+         && version_compare(phpversion('redis'), '6.1', '>=') ? 0 : 1);""")
 HAS_RAILS = works("ruby", "-e", "require 'active_support'; require 'redis'")
 
 
@@ -26,6 +31,8 @@ class Web:
                      os.environ)
 
     @unittest.skipUnless(HAS_LARAVEL, NO_LARAVEL)
+    @unittest.skipIf(HAS_BROKEN_CACHE_TAGS,
+                     "this Laravel cannot flush a cache tag through this phpredis, even on Redis")
     def test_cache_of_laravel_by_phpredis(self):
         self.run_laravel("laravel_cache.php", "phpredis")
 

@@ -16,6 +16,8 @@ ALLOWED_SKIPS = {
     # Only `scripts/test --full` installs these, and its slow tests may not skip them.
     "sidekiq is not installed": ("test_jobs_defaults.EachLibrary.*sidekiq*",),
     "php-redis, * are not all installed": ("test_jobs_defaults.EachLibrary.*laravel*",),
+    # A bug in Debian 13's libraries.
+    "this Laravel cannot flush a cache tag *": ("test_web.*.test_cache_of_laravel_by_phpredis",),
     # scripts/test does not install these.
     "docker-compose is not installed": ("test_deployment.*.test_compose_accepts_*",),
     "lintian is not installed": ("test_package.*lintian*",),
