@@ -6,26 +6,33 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 jobs=$(nproc 2>/dev/null || echo 2)
 
+is_debian_12() { grep -qsx VERSION_CODENAME=bookworm /etc/os-release; }
+
 # Debian 12's default Boost is too old for Beast's parser.
 boost_package=libboost-dev
-if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then boost_package=libboost1.81-dev; fi
+if is_debian_12; then boost_package=libboost1.81-dev; fi
 # Debian 12 and 13 and Ubuntu 24.04 have all of these names.
 build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
   libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev "$boost_package"
   nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs)
 unit_packages=(ccache catch2 libhiredis-dev mold)
 
-# python3-celery brings 20 small packages along, 10 MB; python3-rq little beside it.
 # iproute2, iptables: for networks of our own. debootstrap: a bare Debian for the package.
-test_packages=(git curl python3 python3-redis python3-rq python3-celery
-  iproute2 iptables debootstrap python3-yaml python3-pytest python3-pytest-xdist
-  python3-pytest-subtests)
+# tzdata: for Celery.
+test_packages=(git curl openssl python3 tzdata iproute2 iptables debootstrap debian-archive-keyring)
+# Never installed: scripts/peers unpacks Debian 12's versions, with their interpreter.
+pinned_python_packages=(python3-redis python3-rq python3-celery python3-yaml python3-pytest
+  python3-pytest-xdist python3-pytest-subtests)
 
-lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
-fuzz_packages=(clang-14 libclang-rt-14-dev)
+# The linters are pinned to Debian 12's versions; elsewhere tests/tidy skips them.
+lint_packages=()
+if is_debian_12; then
+  lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
+fi
+fuzz_packages=(clang libclang-rt-dev)
 package_packages=(dpkg-dev patchelf)
 node_packages=(nodejs npm ca-certificates)
-ruby_packages=(ruby-sidekiq ruby-activesupport)
+ruby_packages=(ruby-sidekiq ruby-redis ruby-activesupport)
 # Laravel's parts bring 30 small packages along, 2 MB.
 php_packages=(php-cli php-redis php-predis php-illuminate-cache php-illuminate-events
   php-illuminate-queue php-illuminate-redis)
