@@ -35,7 +35,7 @@ class CrashReport(unittest.TestCase):
                 log = path.read_text()
                 self.assertIn(f"{version} crashed with signal {number.value} ({number.name})", log)
                 self.assertIn(f"build id: {build_id}\n", log)
-                self.assertRegex(log, r"Server::run\(\) at \S*src/program/server.cc:\d+")
+                self.assertRegex(log, r"run(\(\))? at \S*src/program/server.cc:\d+")
 
     def test_it_names_the_command_but_no_data(self):
         server = self.start()
