@@ -86,7 +86,7 @@ quoris_library(tls DIR src/tls DEPS base)
 add_library(quoris_server ALIAS ${node_library})
 
 target_link_libraries(${base_library} PUBLIC PkgConfig::xxhash fmt::fmt)
-target_link_libraries(${types_library} PRIVATE PkgConfig::simdjson PkgConfig::re2)
+target_link_libraries(${types_library} PRIVATE PkgConfig::simdjson quoris_re2)
 # The store declares the lookup of record types, and src/types/all.cc defines it. This edge is for
 # the linker only, which may need several passes over the cycle.
 target_link_libraries(${store_library} INTERFACE $<LINK_ONLY:${types_library}>)

@@ -15,7 +15,13 @@ pkg_check_modules(zlib REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(simdjson REQUIRED IMPORTED_TARGET simdjson)
-pkg_check_modules(re2 REQUIRED IMPORTED_TARGET re2)
+
+# Not through pkg-config, which takes half a minute to walk the dependencies of a newer RE2.
+find_library(RE2_LIBRARY re2 REQUIRED)
+find_path(RE2_HEADERS re2/re2.h REQUIRED)
+add_library(quoris_re2 INTERFACE)
+target_include_directories(quoris_re2 SYSTEM INTERFACE ${RE2_HEADERS})
+target_link_libraries(quoris_re2 INTERFACE ${RE2_LIBRARY})
 
 # Lua whose errors are C++ exceptions. It is linked statically, so that the program needs no files
 # of Lua where it runs.

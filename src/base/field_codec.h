@@ -128,7 +128,7 @@ class FieldReader {
     } else if constexpr (kIsOptional<T>) {
       bool is_there = false;
       if (!get(is_there)) return false;
-      value.reset();
+      if (!is_there) value.reset();
       return !is_there || get(value.emplace());
     } else if constexpr (kIsVariant<T>) {
       uint64_t index = 0;

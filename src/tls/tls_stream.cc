@@ -29,6 +29,12 @@ std::array<char, kReadBytes>& read_room() {
 
 }  // namespace
 
+// g++ 14 sees that the stream keeps the pointer if `gone_` is set. But then the stream is destroyed.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wdangling-pointer"
+#endif
+
 class TlsStream::Watch {
  public:
   explicit Watch(TlsStream& stream)
@@ -52,6 +58,8 @@ class TlsStream::Watch {
   bool* outer_;
   bool gone_ = false;
 };
+
+#pragma GCC diagnostic pop
 
 TlsStream::TlsStream(const Surroundings& around, const TlsContext& context,
                      const ServerTerms& terms, std::unique_ptr<Stream> inner, OnGreeted on_greeted)
