@@ -109,8 +109,15 @@ bool Member::reaches_majority() const {
 }
 
 bool Member::supports(topology::Feature feature) const {
-  return topology::supports(map(), feature) &&
-         !control_->has_seen_member_before(bus::kVersionOfThirdRelease);
+  if (!topology::supports(map(), feature)) return false;
+  if (!control_->has_seen_member_before(bus::kVersionOfThirdRelease)) return true;
+  // A handshake with an earlier process is outdated: the map has the release of the later one.
+  const bus::Bus& peers = switchboard_->bus();
+  return std::ranges::none_of(map().members, [&](const topology::Member& member) {
+    const std::optional<bus::PeerId> peer = peers.find(member.number);
+    return peer && peers.facts(*peer)->boot >= member.boot &&
+           !control_->speaks(member.number, bus::kVersionOfThirdRelease);
+  });
 }
 
 std::vector<NodeNumber> Member::members_of_first_release() const {

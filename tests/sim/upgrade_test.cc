@@ -74,6 +74,21 @@ TEST_CASE("upgrade: a feature may be off only until all nodes are upgraded", "[s
   }
 }
 
+TEST_CASE("upgrade: a primary accepts new types without a link to the upgraded member", "[sim]") {
+  const SimOptions options =
+      options_of({"--search", "--upgrade-from", "0.2.0", "--scenario", "value-types", "--faults",
+                  "cut_pair", "--nodes", "3", "--clients", "1", "--time", "14s"});
+  const SimReport report = run_simulation(options, 57);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+}
+
+TEST_CASE("upgrade: a restarted node does not refuse new types by its stale map", "[sim]") {
+  const SimReport report = run_simulation(options_of({"--upgrade-from", "0.2.0"}), 54);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+}
+
 TEST_CASE("upgrade: health messages need their gate", "[sim]") {
   check_is_found("upgrade: an older member gets health messages", "none", "bus message 8");
 }
