@@ -7,9 +7,7 @@
 
 #include "base/planted.h"
 #include "base/units.h"
-#include "cluster/member/member.h"
 #include "command/errors.h"
-#include "command/upgrade_errors.h"
 #include "command/valkey_errors.h"
 #include "server/connection/backpressure.h"
 #include "server/connection/connections.h"
@@ -21,6 +19,7 @@
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
+#include "server/exec/type_refusal.h"
 #include "server/exec/unknown_command.h"
 #include "server/exec/watching.h"
 #include "server/runtime/runtime.h"
@@ -505,13 +504,8 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
 std::string Dispatcher::mode_error(Session& session, const command::Command& command) {
   const command::CommandSpec& spec = *command.spec;
   // The primary checks this again, but one of an older release would not know the command.
-  if (!runtime_.allows_format(command.format)) [[unlikely]] {
-    // Until a restarted node finds its own start in the map, that map may predate the upgrade.
-    const member::Member& cluster = *runtime_.cluster();
-    const topology::Member* const self = cluster.map().find(cluster.number());
-    const bool is_stale = self != nullptr && self->boot != cluster.boot();
-    return std::string(is_stale ? errors::kLoading : errors::kTypeNeedsUpgrade);
-  }
+  if (!runtime_.allows_format(command.format)) [[unlikely]]
+    return std::string(type_refusal(*runtime_.cluster()));
   // With shared data the primary of the keys checks it.
   if (requires_replicas(runtime_.values()) && runtime_.replication() == nullptr) [[unlikely]] {
     if (has_write(session, command) && lacks_good_replicas(runtime_, session.db)) {

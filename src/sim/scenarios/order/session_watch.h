@@ -26,7 +26,7 @@ class SessionWatch final : public Observer {
   // Returns the session of that name in the process that sent `reply`, or null.
   [[nodiscard]] const server::Session* find(const Reply& reply, std::string_view name) const;
 
-  // Returns an excuse if, since then, a node has counted an error or a failed request of any client,
+  // Returns an excuse if, since then, a node has counted any error or failed request,
   // has kept commands waiting because the cluster was still forming, or was cut off.
   [[nodiscard]] std::optional<Excuse> excuse_since(uint64_t since_us) const;
 
