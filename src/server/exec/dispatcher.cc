@@ -9,7 +9,6 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "command/errors.h"
-#include "command/upgrade_errors.h"
 #include "command/valkey_errors.h"
 #include "server/connection/backpressure.h"
 #include "server/connection/connections.h"
@@ -22,6 +21,7 @@
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
 #include "server/exec/reply_behind_messages.h"
+#include "server/exec/type_refusal.h"
 #include "server/exec/unknown_command.h"
 #include "server/exec/watching.h"
 #include "server/runtime/runtime.h"
@@ -475,7 +475,7 @@ std::string Dispatcher::mode_error(Session& session, const command::Command& com
   const command::CommandSpec& spec = *command.spec;
   // The primary checks this again, but one of an older release would not know the command.
   if (!runtime_.allows_format(command.format)) [[unlikely]]
-    return std::string(command::errors::kTypeNeedsUpgrade);
+    return std::string(type_refusal(*runtime_.cluster()));
   // With shared data the primary of the keys checks it.
   if (requires_replicas(runtime_.values()) && runtime_.replication() == nullptr) [[unlikely]] {
     if (has_write(session, command) && lacks_good_replicas(runtime_, session.db)) {
