@@ -86,6 +86,10 @@ quoris_library(tls DIR src/tls DEPS base)
 add_library(quoris_server ALIAS ${node_library})
 
 target_link_libraries(${base_library} PUBLIC PkgConfig::xxhash fmt::fmt)
+if(CMAKE_CXX_FLAGS_DEBUG MATCHES -Og)
+  # Since xxHash 0.8.2, its forced inlining is an error with -Og.
+  target_compile_definitions(${base_library} PRIVATE XXH_NO_INLINE_HINTS=1)
+endif()
 target_link_libraries(${types_library} PRIVATE PkgConfig::simdjson quoris_re2)
 # The store declares the lookup of record types, and src/types/all.cc defines it. This edge is for
 # the linker only, which may need several passes over the cycle.
