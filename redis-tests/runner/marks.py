@@ -17,6 +17,7 @@ MARKS = {
         "test_cluster_long_transactions.*",
         "test_cluster_overload.*",
         "test_crash.Crash.*",
+        "test_crash_report.*",
         "test_disk_trouble.*",
         "test_failover.*",
         "test_history.Bank.*",

@@ -11,7 +11,7 @@ from support.cluster import JOIN_S, ClusterTest
 from support.datasets.contents import contents
 from support.datasets.stored_data import BESIDE, USERS_FILE, found_beside, unpack
 from support.datasets.stream_data import ADDS, IDS
-from support.harness import start_quoris
+from support.harness import start_quoris, wait_until
 
 
 class StoredData(ClusterTest):
@@ -23,6 +23,7 @@ class StoredData(ClusterTest):
         return folder, unpack(name, folder)
 
     def check_same(self, client, wanted, *databases):
+        wait_until(lambda: not client.raw("DBSIZE").startswith(b"-LOADING"), "it has loaded")
         beside = [name for name in BESIDE if name in wanted]
         found = {**contents(client, *databases), **found_beside(client, beside)}
         self.assertEqual(found.keys(), wanted.keys())
