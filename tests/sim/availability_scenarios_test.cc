@@ -2,20 +2,22 @@
 // planted bugs.
 #include <catch2/catch.hpp>
 #include <string>
+#include <vector>
 
 #include "tests/sim/runs.h"
 
 namespace quoris::sim {
 
 TEST_CASE("availability: each scenario fails only with a planted bug", "[sim]") {
-  const auto check = [](const std::string& scenario, const PlantedBug& bug) {
-    check_fails_only_with({bug}, options_of({"--search", "--scenario", scenario}),
+  const auto check = [](const std::string& scenario, const std::vector<PlantedBug>& bugs) {
+    check_fails_only_with(bugs, options_of({"--search", "--scenario", scenario}),
                           {.checker = scenario});
   };
-  check("degraded-nodes", {"server: a degraded master keeps its clients", {.likely = 2}});
-  check("worker-hang-ups", {"server: a hang-up drops the rest of a pipeline"});
-  check("pin-expiry", {"pins: an expiry ignores maxmemory", {.likely = 4}});
-  check("rolling-restart", {"server: a draining node is ready", {.likely = 2}});
+  check("degraded-nodes", {{"server: a degraded master keeps its clients", {.likely = 2}}});
+  check("worker-hang-ups", {{"server: a hang-up drops the rest of a pipeline"}});
+  check("pin-expiry", {{"pins: an expiry ignores maxmemory", {.likely = 4}},
+                       {"pins: a pin never expires", {.likely = 4}}});
+  check("rolling-restart", {{"server: a draining node is ready", {.likely = 2}}});
 }
 
 }  // namespace quoris::sim

@@ -53,6 +53,26 @@ TEST_CASE("client scenarios: values that are too large to fetch are pinned", "[s
   CHECK(unreached.empty());
 }
 
+TEST_CASE("client scenarios: faults of fetched values are reported", "[sim]") {
+  const SimOptions options = options_of({"--shared", "--scenario", "transaction-values", "--nodes",
+                                         "4", "--replication-factor", "2", "--partitions", "8",
+                                         "--clients", "1", "--faults", "none", "--time", "15s"});
+  check_fails_only_with({{"values: a mutation that fails is not reported"},
+                         {"values: a placeholder has no expiry"},
+                         {"values: a script finds one key in each run"},
+                         {"values: a value that was not fetched counts as absent"}},
+                        options, {.checker = "transaction-values"});
+}
+
+TEST_CASE("client scenarios: faults of requests to a busy node are reported", "[sim]") {
+  const SimOptions options =
+      options_of({"--shared", "--scenario", "long-scripts", "--partitions", "4", "--clients", "1",
+                  "--faults", "none", "--time", "20s"});
+  check_fails_only_with(
+      {{"data: a busy primary is taken for lost"}, {"data: a withdrawn request runs"}}, options,
+      {.checker = "long-scripts"});
+}
+
 TEST_CASE("client scenarios: a failover causes no error at the other nodes", "[sim]") {
   const SimOptions options =
       options_of({"--search", "--scenario", "failover", "--time", "20s", "--partitions", "4"});

@@ -18,6 +18,7 @@
 #include "store/write/corrupt.h"
 #include "store/write/renames.h"
 #include "store/write/undo_log.h"
+#include "tests/fails_with.h"
 #include "tests/types/subject.h"
 
 namespace quoris::types::testing::conformance_test {
@@ -199,6 +200,7 @@ void check_resync(Subject& subject, size_t restart_at) {
 }
 
 TEST_CASE("conformance: a resync sends a value under writes", "[types]") {
+  fails_with("store: a resync drops the records of a value in transit");
   for_each_subject([](Subject& subject) { check_resync(subject, SIZE_MAX); }, {kLargeSize});
 }
 

@@ -4,6 +4,7 @@
 
 #include "cluster/control/health_meters.h"
 #include "tests/cluster/topology/test_cluster.h"
+#include "tests/fails_with.h"
 
 namespace quoris::control {
 namespace {
@@ -88,6 +89,7 @@ struct JudgedCluster {
 
 TEST_CASE("health judge: a slow node is marked, then failed over, and gets nothing back",
           "[health]") {
+  fails_with("health: the leader waits for a sick node's transfers");
   JudgedCluster test(3);
   test.delay_node(3, 100);
   CHECK(test.after(3) == "...");
@@ -108,6 +110,8 @@ TEST_CASE("health judge: no failover is ordered that would need the degraded nod
 }
 
 TEST_CASE("health judge: a node that is not clearly at fault is not degraded", "[health]") {
+  fails_with("health: a busy node is degraded");
+  fails_with("health: nodes are not compared");
   JudgedCluster test(3);
   test.delay_node(3, 900);
   SECTION("all nodes are slow") { test.delay_link(1, 2, 200); }
@@ -145,6 +149,7 @@ TEST_CASE("health judge: two sick nodes of five do not discredit the others", "[
 
 TEST_CASE("health judge: recovery needs half the threshold, and longer after a relapse",
           "[health]") {
+  fails_with("health: a node stays degraded");
   JudgedCluster test(3);
   const auto check_hold = [&test](uint64_t seconds) {
     test.delay_node(2, 60);
@@ -161,6 +166,7 @@ TEST_CASE("health judge: recovery needs half the threshold, and longer after a r
 }
 
 TEST_CASE("health judge: three failures in a minute are flapping", "[health]") {
+  fails_with("health: a flapping node regains its partitions");
   JudgedCluster test(3);
   test.freeze(3);
   test.run(60);
@@ -184,6 +190,7 @@ TEST_CASE("health judge: two freezes in quick succession are flapping", "[health
 }
 
 TEST_CASE("health judge: a node that confirms its stuck links is replaced at once", "[health]") {
+  fails_with("health: a node with stuck links is judged slowly");
   JudgedCluster test(3);
   for (const NodeNumber other : {node(1), node(2)}) {
     test.reports[other].links[2].round_trip_us = kStuckUs;
@@ -210,6 +217,7 @@ TEST_CASE("health judge: a node's own word does not make it stuck", "[health]") 
 }
 
 TEST_CASE("health judge: the limit is halved for a node that lags alone", "[health]") {
+  fails_with("health: short stalls are tolerated");
   JudgedCluster test(3);
   test.delay_node(3, 30);
   CHECK(test.after(6) == "...");
@@ -220,6 +228,7 @@ TEST_CASE("health judge: the limit is halved for a node that lags alone", "[heal
 }
 
 TEST_CASE("health judge: a sick node is shunned as leader, but only for a while", "[health]") {
+  fails_with("health: a starved leader is not shunned");
   JudgedCluster test(3);
   for (const NodeNumber other : {node(1), node(2)}) {
     test.reports[other].links[2].round_trip_us = kUnreachableUs;
@@ -244,6 +253,7 @@ TEST_CASE("health judge: a leader is not shunned once its links work again", "[h
 }
 
 TEST_CASE("health judge: a disk is slow only if others are faster and clients wait", "[health]") {
+  fails_with("health: a slow disk is ignored");
   JudgedCluster test(3);
   for (auto& [author, report] : test.reports) report.sync_us = 100'000;
   test.reports[node(3)].awaits_syncs = true;
@@ -261,6 +271,7 @@ TEST_CASE("health judge: a disk is slow only if others are faster and clients wa
 }
 
 TEST_CASE("health judge: only a minority is degraded, and a sick node comes first", "[health]") {
+  fails_with("health: a majority is degraded");
   JudgedCluster test(3);
   for (int i = 0; i < 2; ++i) {
     test.freeze(3);

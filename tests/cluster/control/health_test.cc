@@ -5,6 +5,7 @@
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
 #include "tests/cluster/control/shared_world.h"
+#include "tests/fails_with.h"
 
 namespace quoris::control::testing {
 namespace {
@@ -23,6 +24,20 @@ class HealthWorld : public SharedWorld {
     for (size_t other = 0; other < world.size(); ++other) {
       world.network().set_quality(world.node(other).host(), world.node(index).host(), quality);
     }
+  }
+
+  // The link loses large packets. Both ends have seen large messages, so their probes get stuck.
+  void stall_data_link(size_t one, size_t other) {
+    for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
+      world.network().set_quality(world.node(from).host(), world.node(to).host(),
+                                  {.packet_bytes_max = 1'400});
+      world.control(to).health().note_data(world.control(from).number(), 4'000);
+    }
+  }
+
+  void propose(size_t index, std::string_view name, const std::string& value) {
+    world.control(index).propose(topology::SetSetting{.name = std::string(name), .value = value},
+                                 [](const ProposalResult& /*result*/) {});
   }
 
   [[nodiscard]] Degradation mark_of(size_t index) {
@@ -49,6 +64,8 @@ class HealthWorld : public SharedWorld {
 }  // namespace
 
 TEST_CASE("health: a delayed leader loses every role, and is a primary again later", "[health]") {
+  fails_with("health: a degraded node stays the leader");
+  fails_with("health: a degraded node stays the clients' master");
   HealthWorld test(3);
   test.set_links_of(0, {.latency_us = 100'000});
   test.world.until([&] { return !test.has_a_role(0); }, 9'000, "n1 has no role");
@@ -77,9 +94,7 @@ TEST_CASE("health: a node that is short of CPU loses every role", "[health]") {
 TEST_CASE("health: a node that loses large packets stays degraded until they pass", "[health]") {
   HealthWorld test(3);
   test.set_links_of(2, {.packet_bytes_max = 1'400});
-  test.world.control(0).propose(
-      topology::SetSetting{.name = "large", .value = std::string(4'000, 'v')},
-      [](const ProposalResult& /*result*/) {});
+  test.propose(0, "large", std::string(4'000, 'v'));
   test.world.until([&] { return !test.has_a_role(2); }, 9'000, "n3 has no role");
   test.world.advance_ms(30'000);
   CHECK_FALSE(test.has_a_role(2));
@@ -121,8 +136,7 @@ TEST_CASE("health: if no node reaches all others, maps and leases are relayed", 
   test.world.cut(2, 3);
   test.world.cut(4, 1);
   test.world.advance_ms(3'000);
-  test.world.control(1).propose(topology::SetSetting{.name = "relayed", .value = "yes"},
-                                [](const ProposalResult& /*result*/) {});
+  test.propose(1, "relayed", "yes");
   test.world.advance_ms(1'000);
   CHECK(test.world.control(1).map().find_setting("relayed") != nullptr);
   test.check_stable();
@@ -130,6 +144,7 @@ TEST_CASE("health: if no node reaches all others, maps and leases are relayed", 
 }
 
 TEST_CASE("health: a returning node hears a relaying leader that its map lacks", "[health]") {
+  fails_with("health: a leader that the map lacks is not heard");
   HealthWorld test(5);
   ControlWorld& world = test.world;
   world.node(4).kill();
@@ -144,8 +159,13 @@ TEST_CASE("health: a returning node hears a relaying leader that its map lacks",
   world.cut(4, 6);
   REQUIRE(world.node(4).start());
   world.advance_ms(3'000);
+  // A new connection suspends the relay until the next probe round, which is too short at this delay.
+  const size_t leader = world.leader();
+  world.network().set_quality(world.node(4).host(), world.node(leader).host(),
+                              {.latency_us = 300'000});
   world.mend();
   world.until([&] { return world.control(4).map().members.size() == 7; }, 10'000, "the new map");
+  CHECK(world.leader() == leader);
 }
 
 TEST_CASE("health: without its rules, broken links cost leases or leaders", "[health]") {
@@ -161,6 +181,35 @@ TEST_CASE("health: without its rules, broken links cost leases or leaders", "[he
   plant_bug({});
   CHECK(
       (test.world.control(1).lease_left_us() == 0 || test.world.control(0).raft()->term() > term));
+}
+
+TEST_CASE("health: a stalled data link is bypassed", "[health]") {
+  fails_with("health: a stalled link is not bypassed");
+  HealthWorld test(3);
+  test.stall_data_link(1, 2);
+  test.world.advance_ms(3'000);
+  CHECK(test.world.control(1).health().bypassed() == std::set{test.world.control(2).number()});
+}
+
+TEST_CASE("health: a leader with stuck links steps down without being degraded", "[health]") {
+  fails_with("health: a leader with stuck links stays");
+  HealthWorld test(3);
+  test.propose(0, topology::kDegradedLatencySetting, "0");
+  test.stall_data_link(0, 1);
+  test.stall_data_link(0, 2);
+  test.world.advance_ms(3'000);
+  CHECK((test.world.leader() == 1 || test.world.leader() == 2));
+  CHECK(test.mark_of(0) == Degradation::none);
+}
+
+TEST_CASE("health: a report of stuck links reaches the leader through a peer", "[health]") {
+  fails_with("health: a report of stuck links is not passed on");
+  HealthWorld test(3);
+  test.stall_data_link(2, 0);
+  test.stall_data_link(2, 1);
+  test.propose(2, "large", std::string(4'000, 'v'));  // blocks the control link to the leader
+  test.world.advance_ms(2'500);
+  CHECK(test.mark_of(2) == Degradation::unreachable);
 }
 
 }  // namespace quoris::control::testing

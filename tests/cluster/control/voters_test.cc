@@ -4,6 +4,7 @@
 #include <set>
 
 #include "tests/cluster/topology/located_cluster.h"
+#include "tests/fails_with.h"
 
 namespace quoris::control {
 namespace {
@@ -68,6 +69,8 @@ struct Electorate {
 }  // namespace
 
 TEST_CASE("voters: no rack or host keeps a majority", "[control]") {
+  fails_with("control: the number of voters ignores racks");
+  fails_with("control: voters stay in their racks");
   const auto [layout, wanted] =
       GENERATE(table<std::string, std::string>({{"aabc", "abc"},
                                                 {"aaabc", "abc"},

@@ -4,6 +4,7 @@
 
 #include "cluster/data/primary/queue_limit.h"
 #include "cluster/data/transactions/transaction_queue.h"
+#include "tests/fails_with.h"
 
 namespace quoris::data {
 namespace {
@@ -42,6 +43,7 @@ std::vector<uint64_t> commit_transactions(TransactionQueue& queue, int count) {
 }  // namespace
 
 TEST_CASE("overload: only a connection's oldest request may use the reserve", "[data]") {
+  fails_with("overload: a full queue has no reserve");
   QueueLimit limit({.requests = 10, .bytes = 100});
   CHECK(limit.admit(kOverloader, pipelined_request(12, 11), {.requests = 9, .bytes = 99}));
   CHECK_FALSE(limit.admit(kOverloader, pipelined_request(13, 11), {.requests = 10, .bytes = 0}));
@@ -72,6 +74,7 @@ TEST_CASE("overload: a refusal holds back only its connection's later requests",
 }
 
 TEST_CASE("overload: connections take turns at the sequencer", "[data]") {
+  fails_with("overload: transactions run in the order of arrival");
   using Ids = std::vector<uint64_t>;
   TransactionQueue queue;
   add_transactions(queue, {10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 21, 22});

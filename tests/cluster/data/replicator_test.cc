@@ -110,15 +110,6 @@ struct PlantedBug {
   uint64_t likely_seed = 0;  // is tried first, which only saves time
 };
 
-// Wrong turns that few worlds survive. stories_test.cc tells one for each, and for the others.
-constexpr PlantedBug kPlanted[] = {
-    {.name = "data: a place is known by its count", .likely_seed = 3},
-    {.name = "data: a copy out of line takes changes", .likely_seed = 9},
-    {.name = "data: one copy decides a takeover", .likely_seed = 46},
-    {.name = "data: a reply does not wait for a quorum", .likely_seed = 4},
-    {.name = "data: a write is sent twice", .likely_seed = 9},
-};
-
 std::string complaint_about(std::string_view bug, uint64_t seed) {
   DataWorld world({.seed = seed});
   plant_bug(bug);
@@ -130,6 +121,14 @@ std::string complaint_about(std::string_view bug, uint64_t seed) {
 // DATA_PLANTED: up to so many seeds for each.
 TEST_CASE("data: planted bugs are found", "[data]") {
   if (!kHasPlantedBugs) return;
+  // Wrong turns that few worlds survive. stories_test.cc tells one for each, and for the others.
+  constexpr PlantedBug kPlanted[] = {
+      {.name = "data: a place is known by its count", .likely_seed = 3},
+      {.name = "data: a copy out of line takes changes", .likely_seed = 9},
+      {.name = "data: one copy decides a takeover", .likely_seed = 46},
+      {.name = "data: a reply does not wait for a quorum", .likely_seed = 4},
+      {.name = "data: a write is sent twice", .likely_seed = 9},
+  };
   const uint64_t last = number_of("DATA_PLANTED", 150);
   for (const PlantedBug& planted : kPlanted) {
     std::string found = complaint_about(planted.name, planted.likely_seed);

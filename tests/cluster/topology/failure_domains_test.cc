@@ -8,6 +8,7 @@
 #include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 #include "tests/cluster/topology/located_cluster.h"
+#include "tests/fails_with.h"
 
 namespace quoris::topology {
 namespace {
@@ -45,6 +46,7 @@ TEST_CASE("features: every member counts, even one that is down", "[topology]") 
 }
 
 TEST_CASE("failure domains: replicas are spread in any order of joining", "[topology]") {
+  fails_with("topology: replicas may share a rack");
   const auto [layout, factor, most] =
       GENERATE(table<std::string, int, size_t>({{"aabc", 3, 1},
                                                 {"aabbc", 3, 1},
@@ -70,6 +72,7 @@ TEST_CASE("failure domains: replicas are spread in any order of joining", "[topo
 }
 
 TEST_CASE("failure domains: any placement is repaired in domains of similar size", "[topology]") {
+  fails_with("topology: replicas are not swapped");
   const auto seed = GENERATE(range(0U, 60U));
   std::mt19937 random(seed);
   const size_t domains = 3 + random() % 2;
@@ -87,6 +90,7 @@ TEST_CASE("failure domains: any placement is repaired in domains of similar size
 }
 
 TEST_CASE("failure domains: two replicas in one rack are on different hosts", "[topology]") {
+  fails_with("topology: hosts are ignored");
   const LocatedCluster cluster({.racks = "aaaabbbb", .hosts = "11223344"});
   CHECK(most_in_one_domain(cluster.map, DomainKind::rack) == 2);
   CHECK(most_in_one_domain(cluster.map, DomainKind::host) == 1);

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "tests/cluster/topology/test_cluster.h"
+#include "tests/fails_with.h"
 
 namespace quoris::topology::testing {
 namespace {
@@ -43,6 +44,7 @@ TEST_CASE("pins: only the pinned partition moves, and it stays when nodes join",
 }
 
 TEST_CASE("pins: a pin never reduces the number of racks", "[topology]") {
+  fails_with("pins: racks are ignored");
   PinCluster cluster("aabbcc");
   const auto chosen = choose_pinned_replicas(cluster.map, cluster.remote, nodes({1, 2, 3}));
   std::set<std::string> racks;

@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/data/replicator.h"
+#include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {
@@ -59,6 +60,7 @@ std::string times_over(size_t count, std::string_view text) {
 }  // namespace
 
 TEST_CASE("buffers: only keys count against maxmemory, whatever else the heap holds", "[server]") {
+  fails_with("server: replication buffers count as data");
   SmallBuffers members;
   members.set_all("maxmemory-policy", "allkeys-lru");
   members.set_all("maxmemory", "2000000");  // half of it is the empty process
@@ -82,6 +84,7 @@ TEST_CASE("buffers: only keys count against maxmemory, whatever else the heap ho
 }
 
 TEST_CASE("buffers: large replies to a pipeline at another node wait for room", "[server]") {
+  fails_with("data: replies to another node's clients have no limit");
   constexpr size_t kReads = 200;
   SmallBuffers members;
   members.machine(0).set("replica-reads", "no");
@@ -139,6 +142,27 @@ TEST_CASE("buffers: a pipeline of large writes waits for its replicas", "[server
   CHECK(client.received() == times_over(kWrites, "+OK\r\n"));
   // No replica of the first node fell so far behind that changes were dropped.
   CHECK(has(members.ask(0, {"INFO", "replication"}), "copies_changes_resent:0\r\n"));
+}
+
+TEST_CASE("buffers: a client is not read while its earlier commands are paused", "[server]") {
+  fails_with("overload: the input of a paused client piles up");
+  SmallBuffers members;
+  const std::string key = members.key_led_by(1);
+  // Each WATCH pauses the pipeline until the primary has answered.
+  const std::string pipeline = times_over(
+      20'000, TestClient::request_of({"WATCH", key}) + TestClient::request_of({"INCR", key}));
+  std::string_view input = pipeline;
+  DurableMachine::Client client = members.machine(0).connect();
+  members.feed(0, client, input);
+  const size_t unread = input.size();
+  for (int ms = 0; ms < 20; ++ms) {
+    members.world.advance_ms(1);
+    members.machine(0).node().run_turn();  // may end the pause, but runs no further command
+    members.feed(0, client, input);
+    for (const size_t index : {0, 1, 2}) members.machine(index).advance_ms(1);
+  }
+  CHECK(has(client.received(), ":3\r\n"));
+  CHECK(input.size() == unread);
 }
 
 TEST_CASE("buffers: a publisher waits for a slow link, but not long for a frozen node",

@@ -3,6 +3,7 @@
 
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
+#include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server::client_failover_test {
@@ -37,6 +38,7 @@ void degrade(ThreeMembers& members, size_t index) {
 }  // namespace
 
 TEST_CASE("client failover: an isolated master closes older connections", "[server]") {
+  fails_with("server: an isolated node keeps its clients");
   ThreeMembers members;
   DurableMachine& master = members.machine(0);
   Client unnamed = master.connect();

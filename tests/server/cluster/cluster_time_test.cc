@@ -4,6 +4,7 @@
 
 #include "base/planted.h"
 #include "store/collections/hash/hash_value.h"
+#include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {
@@ -52,6 +53,7 @@ TEST_CASE("cluster time: one node's clock jumps, and nothing follows it", "[serv
 }
 
 TEST_CASE("cluster time: a node that starts cut off does not use its wall clock", "[server]") {
+  fails_with("control: the wall clock counts until the time is known");
   ThreeMembers members;
   const std::string key = members.key_led_by(2);
   REQUIRE(members.ask(0, {"SET", key, "v", "EX", "3600"}) == "+OK\r\n");

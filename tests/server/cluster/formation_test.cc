@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "server/admin/monitoring/readiness.h"
+#include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {
@@ -60,6 +61,7 @@ TEST_CASE("formation: commands wait through the founder's wait, in their order",
 }
 
 TEST_CASE("formation: a founder that lost its disk answers nothing, and exits", "[server]") {
+  fails_with("control: a founder on an empty disk serves at once");
   NewCluster cluster(3, "0");
   REQUIRE(cluster.form_of_three());
   cluster.lose_disk(0);
@@ -85,6 +87,7 @@ TEST_CASE("formation: the time that a founder is frozen is no part of its wait",
 }
 
 TEST_CASE("formation: a stranger does not stop a cluster of one that has served", "[server]") {
+  fails_with("control: a stranger stops a founder that has served");
   NewCluster cluster(3, "0");
   REQUIRE(cluster.form_of_three());
   cluster.lose_disk(0);
@@ -100,6 +103,7 @@ TEST_CASE("formation: a stranger does not stop a cluster of one that has served"
 
 TEST_CASE("formation: bootstrap-expect blocks until the members hold their replicas, once",
           "[server]") {
+  fails_with("topology: bootstrap-expect counts members without replicas");
   NewCluster cluster(3, "3");
   cluster.join(1);
   cluster.run(3'500);

@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 
 namespace quoris::server {
@@ -33,6 +34,7 @@ void slow_moves_down(ThreeMembers& members) {
 }  // namespace
 
 TEST_CASE("readiness: a node with an empty disk is ready when all replicas have come", "[server]") {
+  fails_with("member: a node is ready before its replicas arrive");
   ThreeMembers members;
   slow_moves_down(members);
   const bool is_paused = GENERATE(false, true);

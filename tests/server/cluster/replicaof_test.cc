@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 #include "tests/server/replica_source.h"
 
@@ -99,6 +100,7 @@ TEST_CASE("cluster replicaof: a holder that restarts after NO ONE changes nothin
 }
 
 TEST_CASE("cluster replicaof: what a cut-off holder has sent is fenced", "[replica]") {
+  fails_with("server: an ended link is not fenced");
   FollowingMembers members;
   members.copy(dump({}));
   const size_t leader = members.world.leader();
@@ -134,6 +136,7 @@ TEST_CASE("cluster replicaof: uncertain commands are applied once, without a ful
 }
 
 TEST_CASE("cluster replicaof: another node continues the stream of a dead holder", "[replica]") {
+  fails_with("server: no node takes over the link to a source");
   FollowingMembers members;
   members.copy(dump({{"n", "100"}}));
   members.write({"SET", "session", "x", "PXAT", "1"});
@@ -188,6 +191,7 @@ TEST_CASE("cluster replicaof: commands across partitions are applied once", "[re
 }
 
 TEST_CASE("cluster replicaof: every node answers LOADING during a full copy", "[replica]") {
+  fails_with("server: readers see a full copy in progress");
   FollowingMembers members;
   std::vector<std::pair<std::string, std::string>> keys;
   for (int i = 0; i < 50; ++i) keys.emplace_back(std::to_string(i), "x");
@@ -228,6 +232,27 @@ TEST_CASE("cluster replicaof: markers are not seen, counted or evicted", "[repli
     entries += full.node().storage().store().db(DbIndex{i}).size();
   }
   CHECK(entries == 1);
+}
+
+TEST_CASE("cluster replicaof: readers never see half of a transaction", "[replica]") {
+  fails_with("server: a transaction of the source is always split");
+  FollowingMembers members;
+  members.copy(dump({}));
+  const std::string a = members.key_led_by(0);
+  const std::string b = members.key_led_by(2);
+  auto& world = members.world;
+  world.network().set_quality(world.node(kHome).host(), world.node(2).host(),
+                              {.latency_us = 100'000});
+  members.write({"MULTI"});
+  members.write({"SET", a, "1"});
+  members.write({"SET", b, "1"});
+  members.write({"EXEC"});
+  std::string count;
+  REQUIRE(members.run_until([&] {
+    count = members.ask(0, {"EXISTS", a, b});
+    return count != ":0\r\n";
+  }));
+  CHECK(count == ":2\r\n");
 }
 
 }  // namespace quoris::server::replica_test

@@ -11,7 +11,8 @@ class ThreeMembers : public Members {
   static constexpr uint16_t kPartitions = 8;
 
   // `spare`: nodes that join later, if at all.
-  explicit ThreeMembers(size_t spare = 0) : Members(3 + spare, kPartitions) {
+  explicit ThreeMembers(size_t spare = 0, uint16_t partitions = kPartitions)
+      : Members(3 + spare, partitions) {
     REQUIRE(begin_life(0));
     for (const size_t newcomer : {1, 2}) static_cast<void>(begin_life(newcomer));
     REQUIRE(run_until([this] { return is_settled(); }, 60'000));

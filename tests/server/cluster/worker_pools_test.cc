@@ -3,9 +3,51 @@
 
 #include <catch2/catch.hpp>
 
+#include "tests/fails_with.h"
 #include "tests/server/cluster/three_members.h"
 
-namespace quoris::server {
+namespace quoris::server::worker_pools_test {
+namespace {
+
+// Workers at the first node, and a queue at each of the other two.
+class BlockedPool : public ThreeMembers {
+ public:
+  static constexpr size_t kWorkers = 20;
+
+  BlockedPool() { REQUIRE(ask(0, {"SINTER", queues[0], queues[1]}) == "*0\r\n"); }
+
+  DurableMachine::Client& add_worker(std::initializer_list<std::string_view> command) {
+    machine(0).send(workers_.emplace_back(machine(0).connect()), command);
+    return workers_.back();
+  }
+
+  void block(std::initializer_list<std::string_view> command) {
+    while (workers_.size() < kWorkers) add_worker(command);
+    await_blocked(kWorkers);
+  }
+
+  // Atomically pushes kWorkers + 1 jobs to one or two queues, and waits until no worker is blocked.
+  void push_jobs(const std::vector<std::string>& keys) {
+    const std::string push = fmt::format(
+        "for _, key in ipairs(KEYS) do for i = 0, {} do redis.call('RPUSH', key, i) end end",
+        kWorkers);
+    REQUIRE(ask(1, {"EVAL", push, std::to_string(keys.size()), keys.front(), keys.back()}) ==
+            "$-1\r\n");
+    await_blocked(0);
+  }
+
+  const std::array<std::string, 2> queues = {key_led_by(1), key_led_by(2)};
+
+ private:
+  void await_blocked(size_t count) {
+    const Clients& clients = machine(0).node().connections().clients();
+    REQUIRE(run_until([&] { return clients.blocked_count() == count; }));
+  }
+
+  std::vector<DurableMachine::Client> workers_;
+};
+
+}  // namespace
 
 TEST_CASE("worker pools: only clients that came before an attempt share it", "[server]") {
   DurableMachine machine;
@@ -73,31 +115,42 @@ TEST_CASE("worker pools: idle workers cost few requests, and are served in order
 }
 
 TEST_CASE("worker pools: a queued client that hangs up takes no job", "[server]") {
-  constexpr size_t kWorkers = 20;
-  ThreeMembers members;
-  DurableMachine& machine = members.machine(0);
-  const std::array queues = {members.key_led_by(1), members.key_led_by(2)};
-  REQUIRE(members.ask(0, {"SINTER", queues[0], queues[1]}) == "*0\r\n");
-  std::vector<DurableMachine::Client> workers;
-  const auto add_worker = [&] {
-    machine.send(workers.emplace_back(machine.connect()), {"BLPOP", queues[0], queues[1], "0"});
-  };
-  while (workers.size() < kWorkers) add_worker();
-  const Clients& clients = machine.node().connections().clients();
-  REQUIRE(members.run_until([&] { return clients.blocked_count() == kWorkers; }));
+  fails_with("server: a worker that has hung up pops");
+  BlockedPool pool;
+  const auto& [first, second] = pool.queues;
+  pool.block({"BLPOP", first, second, "0"});
 
   // The pool pauses after its last attempt, so this worker is queued.
-  add_worker();
-  machine.send(workers.back(), {"SET", "behind", "1"});
-  machine.turn();
-  REQUIRE(workers.back().handler->on_end());
-  const std::string push =
-      fmt::format("for i = 0, {} do redis.call('RPUSH', KEYS[1], i) end return 1", kWorkers);
-  REQUIRE(members.ask(1, {"EVAL", push, "1", queues[0]}) == ":1\r\n");
-  REQUIRE(members.run_until(
-      [&] { return workers.back().record->closed_after_write && clients.blocked_count() == 0; }));
-  CHECK(members.ask(0, {"LLEN", queues[0]}) == ":1\r\n");
-  CHECK(members.ask(0, {"EXISTS", "behind"}) == ":0\r\n");
+  DurableMachine::Client& worker = pool.add_worker({"BLPOP", first, second, "0"});
+  pool.machine(0).send(worker, {"SET", "behind", "1"});
+  pool.machine(0).turn();
+  REQUIRE(worker.handler->on_end());
+  pool.push_jobs({first});
+  REQUIRE(pool.run_until([&] { return worker.record->closed_after_write; }));
+  CHECK(pool.ask(0, {"LLEN", first}) == ":1\r\n");
+  CHECK(pool.ask(0, {"EXISTS", "behind"}) == ":0\r\n");
 }
 
-}  // namespace quoris::server
+TEST_CASE("worker pools: workers prefer the queue that they name first", "[server]") {
+  fails_with("server: a pool ignores the priority of keys");
+  BlockedPool pool;
+  const auto& [first, second] = pool.queues;
+  pool.block({"BLPOP", first, second, "0"});
+  pool.run(200);
+  // The workers hear of the second queue's jobs sooner.
+  auto& world = pool.world;
+  world.network().set_quality(world.node(1).host(), world.node(0).host(), {.latency_us = 20'000});
+  pool.push_jobs({first, second});
+  CHECK(pool.ask(0, {"LLEN", first}) == ":1\r\n");
+}
+
+TEST_CASE("worker pools: BLMOVE reaches a destination in another partition", "[server]") {
+  fails_with("server: a pool retries BLMOVE in one partition");
+  BlockedPool pool;
+  const auto& [source, destination] = pool.queues;
+  pool.block({"BLMOVE", source, destination, "LEFT", "RIGHT", "0"});
+  pool.push_jobs({source});
+  CHECK(pool.ask(0, {"LLEN", destination}) == fmt::format(":{}\r\n", BlockedPool::kWorkers));
+}
+
+}  // namespace quoris::server::worker_pools_test

@@ -1,0 +1,119 @@
+// The requests of a cluster's REPLICAOF link run once and in order, however they arrive.
+#include <catch2/catch.hpp>
+#include <string>
+#include <vector>
+
+#include "base/field_codec.h"
+#include "server/exec/link_gate.h"
+#include "server/interop/replicaof/link_sequencer.h"
+#include "server/routing/remote_request.h"
+#include "tests/fails_with.h"
+#include "tests/server/durable_machine.h"
+
+namespace quoris::server::link_order_test {
+namespace {
+
+using Verdict = LinkAnswer::Verdict;
+
+constexpr uint64_t kGeneration = 7;
+
+LinkPosition position_at(uint64_t offset) { return {.is_in_stream = true, .number = offset}; }
+
+LinkState state_at(uint64_t offset, uint64_t generation = kGeneration) {
+  return {.generation = generation, .marker = {.position = position_at(offset)}};
+}
+
+struct Follower {
+  Follower() {
+    REQUIRE(machine.start());
+    runtime().upstream().source.emplace().generation = kGeneration;
+  }
+
+  Runtime& runtime() { return machine.node().runtime(); }
+
+  // Returns the request that the link sends for the command at this offset of the stream.
+  static std::string stamped(LinkSequencer& link, uint64_t offset, PartitionIndex partition,
+                             const std::vector<std::string_view>& words) {
+    link.expect({.commands = 1, .marker = {.position = position_at(offset)}});
+    member::Command request;
+    request.partition = partition;
+    request.content = encode_command(ForwardedCaller("", ""), words);
+    static_cast<void>(link.stamp(request, {}));
+    link.end_command(std::nullopt);
+    return request.content;
+  }
+
+  Verdict admit_command(std::string_view request) {
+    const auto stamp = decode_fields<LinkStamp>(RemoteRequestReader(request).word());
+    REQUIRE(stamp);
+    return admit_link_request(runtime(), machine.node().storage(), DbIndex{0}, *stamp, run).verdict;
+  }
+
+  // The transaction has the offsets 20 to 23, and follows offset 10 in both of its partitions.
+  Verdict admit_transaction(const LinkState& first, const LinkState& second) {
+    member::LinkStates states = {{PartitionIndex{0}, encode_fields(first)},
+                                 {PartitionIndex{1}, encode_fields(second)}};
+    const LinkTransactionStamp stamp{
+        .generation = kGeneration,
+        .first = position_at(20),
+        .position = position_at(23),
+        .chains = {{PartitionIndex{0}, position_at(10)}, {PartitionIndex{1}, position_at(10)}}};
+    Storage& storage = machine.node().storage();
+    storage.outbox().begin();
+    const Verdict verdict = admit_link_transaction(runtime(), storage, states, stamp, run).verdict;
+    storage.outbox().end();
+    return verdict;
+  }
+
+  DurableMachine machine;
+  int runs = 0;
+  LinkRequest run = [this](std::string& /*reply*/) {
+    ++runs;
+    return true;
+  };
+};
+
+}  // namespace
+
+TEST_CASE("link order: a command runs once, after its predecessor", "[replica]") {
+  fails_with("server: a command of the source is skipped");
+  fails_with("server: a command of the source is applied twice");
+  Follower node;
+  LinkSequencer link(node.runtime().commands(), kGeneration, 1);
+  const std::string first = Follower::stamped(link, 10, PartitionIndex{0}, {"INCR", "a"});
+  const std::string second = Follower::stamped(link, 20, PartitionIndex{0}, {"INCR", "a"});
+  CHECK(node.admit_command(second) == Verdict::gap);
+  CHECK(node.admit_command(first) == Verdict::ran);
+  CHECK(node.admit_command(first) == Verdict::duplicate);
+  CHECK(node.admit_command(second) == Verdict::ran);
+  CHECK(node.runs == 2);
+}
+
+TEST_CASE("link order: a command waits for an earlier transaction and for any lock", "[replica]") {
+  fails_with("server: a command of the source overtakes a transaction");
+  fails_with("server: a request of a link ignores locks");
+  Follower node;
+  LinkSequencer link(node.runtime().commands(), kGeneration, 1);
+  Follower::stamped(link, 10, member::sequencer_of(1), {"RENAME", "a", "b"});
+  const std::string command = Follower::stamped(link, 20, PartitionIndex{0}, {"INCR", "c"});
+  CHECK(node.admit_command(command) == Verdict::gap);
+  member::Footprint footprint;
+  FootprintFinder(node.runtime().commands()).find(command, footprint);
+  CHECK(footprint.is_open_ended);
+}
+
+TEST_CASE("link order: a transaction runs only if it is next in every partition", "[replica]") {
+  fails_with("server: a transaction of an ended link is not fenced");
+  fails_with("server: a transaction of the source overtakes a command");
+  fails_with("server: a split transaction of the source runs again as a whole");
+  fails_with("server: a transaction of the source is applied twice");
+  Follower node;
+  CHECK(node.admit_transaction(state_at(10), state_at(10, kGeneration + 1)) == Verdict::fenced);
+  CHECK(node.admit_transaction(state_at(10), state_at(5)) == Verdict::gap);
+  CHECK(node.admit_transaction(state_at(21), state_at(10)) == Verdict::partial);
+  CHECK(node.admit_transaction(state_at(23), state_at(30)) == Verdict::duplicate);
+  CHECK(node.admit_transaction(state_at(10), state_at(10)) == Verdict::ran);
+  CHECK(node.runs == 1);
+}
+
+}  // namespace quoris::server::link_order_test
