@@ -159,7 +159,7 @@ TEST_CASE("health: a returning node hears a relaying leader that its map lacks",
   world.cut(4, 6);
   REQUIRE(world.node(4).start());
   world.advance_ms(3'000);
-  // A new connection suspends the relay until the next probe round, which is too short at this delay.
+  // A new connection suspends the relay for one probe round. This delay outlasts that round.
   const size_t leader = world.leader();
   world.network().set_quality(world.node(4).host(), world.node(leader).host(),
                               {.latency_us = 300'000});
