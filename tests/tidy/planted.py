@@ -48,6 +48,7 @@ def find_bugs(files, root):
             code = read_code(root / path)
             for match in PLANT.finditer(code):
                 bugs[match[1]] = (path, code.count("\n", 0, match.start()) + 1)
+    bugs.pop("", None)  # QUORIS_PLANTED("") asks whether no bug is planted
     return bugs
 
 
