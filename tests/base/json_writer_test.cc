@@ -6,7 +6,7 @@
 namespace quoris {
 namespace {
 
-std::string quoted(std::string_view bytes) {
+std::string as_json(std::string_view bytes) {
   std::string out;
   JsonWriter(out).text(bytes);
   return out;
@@ -36,17 +36,18 @@ TEST_CASE("json writer: commas stand between values, and behind no name", "[json
 }
 
 TEST_CASE("json writer: any bytes are text that a page may hold", "[json]") {
-  CHECK(quoted("a\"b\\c\n\x01\x7f") == R"("a\"b\\c\u000a\u0001\u007f")");
-  CHECK(quoted("</script>&") == R"("\u003c/script\u003e\u0026")");
-  CHECK(quoted("\xe2\x80\xa8|\xe2\x80\xa9") == R"("\u2028|\u2029")");
-  CHECK(quoted("gr\xc3\xbc\xc3\x9f \xf0\x9f\x99\x82") == "\"gr\xc3\xbc\xc3\x9f \xf0\x9f\x99\x82\"");
+  CHECK(as_json("a\"b\\c\n\x01\x7f") == R"("a\"b\\c\u000a\u0001\u007f")");
+  CHECK(as_json("</script>&") == R"("\u003c/script\u003e\u0026")");
+  CHECK(as_json("\xe2\x80\xa8|\xe2\x80\xa9") == R"("\u2028|\u2029")");
+  CHECK(as_json("gr\xc3\xbc\xc3\x9f \xf0\x9f\x99\x82") ==
+        "\"gr\xc3\xbc\xc3\x9f \xf0\x9f\x99\x82\"");
 }
 
 TEST_CASE("json writer: what isn't UTF-8 is replaced byte by byte", "[json]") {
   const std::string_view bad = GENERATE("\xff", "\xc3", "\xc0", "\x80", "\xf5");
-  CHECK(quoted(std::string(bad) + "z") == "\"\xef\xbf\xbdz\"");
-  CHECK(quoted("\xed\xa0\x80") == "\"\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\"");  // half a pair
-  CHECK(quoted("\xe0\x80\xaf") == "\"\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\"");  // too long
+  CHECK(as_json(std::string(bad) + "z") == "\"\xef\xbf\xbdz\"");
+  CHECK(as_json("\xed\xa0\x80") == "\"\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\"");  // half a pair
+  CHECK(as_json("\xe0\x80\xaf") == "\"\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\"");  // too long
 }
 
 }  // namespace
