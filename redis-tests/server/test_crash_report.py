@@ -1,5 +1,6 @@
 """A server that dies of a signal leaves a report in its log, without users' data."""
 
+import contextlib
 import pathlib
 import re
 import resource
@@ -8,6 +9,7 @@ import subprocess
 import unittest
 
 from support.harness import QUORIS, STOP_DEADLINE_S, quoris_is_oracle, start_quoris, wait_until
+from support.resp import Closed
 
 
 @unittest.skipIf(quoris_is_oracle(), "Redis has another report")
@@ -48,3 +50,25 @@ class CrashReport(unittest.TestCase):
         self.assertIn("crash: command: eval\n", server.output())
         self.assertIn("end of the report", server.output())
         self.assertNotIn("private", server.output())
+
+    def test_a_script_cannot_catch_a_failed_allocation_in_a_command(self):
+        """The limit rises until the command fits. It must never stay half done."""
+        server = self.start("--appendonly", "yes", "--appendfsync", "always")
+        with server.client() as client:
+            client.pipeline([("RPUSH", "list", "x" * 2**20)] * 40)
+        reports = ""
+        for spare_mb in range(20, 400, 30):
+            with server.client() as client:
+                wait_until(lambda: client.ask("LLEN", "list").value == 40, "it has loaded")
+                status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
+                limit = int(re.search(r"VmData:\s*(\d+)", status)[1]) * 1024 + spare_mb * 2**20
+                resource.prlimit(server.pid, resource.RLIMIT_CORE, (0, 0))
+                resource.prlimit(server.pid, resource.RLIMIT_DATA, (limit, limit))
+                with contextlib.suppress(Closed):
+                    script = "return redis.call('SORT', 'list', 'ALPHA', 'STORE', 'sorted')"
+                    self.assertEqual(client.call("EVAL", script, 0), 40)
+                    break
+            self.assertEqual(server.process.wait(STOP_DEADLINE_S), -signal.SIGABRT)
+            reports += server.output()
+            server.start()
+        self.assertIn("end of the report", reports)

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "script/context.h"
 #include "script/debugger.h"
+#include "script/outside_lua.h"
 #include "script/sandbox.h"
 #include "script/values.h"
 
@@ -55,7 +56,7 @@ void poll_host(lua_State* lua) {
   context.work = 0;
   if (context.host == nullptr) return;
   if (!context.is_killed) {
-    const auto wanted = static_cast<size_t>(context.host->interrupt());
+    const auto wanted = static_cast<size_t>(outside_lua([&] { return context.host->interrupt(); }));
     if (wanted > 0) {
       const auto steps = static_cast<int>(std::min(wanted, 1 + kScannedPerPollMax / context.used));
       if (steps != lua_gethookcount(lua)) watch(lua, context, steps);

@@ -11,6 +11,7 @@
 #include "script/context.h"
 #include "script/debugger.h"
 #include "script/libraries.h"
+#include "script/outside_lua.h"
 #include "script/sandbox.h"
 #include "script/sha1.h"
 #include "script/shebang.h"
@@ -103,7 +104,8 @@ std::string call_host(lua_State* lua, Context& context) {
   resp::ReplyWriter writer(context.reply, context.protocol);
   {
     const ChainCap cap(context.reply, context.limit);
-    std::string refusal = context.host->call(context.arguments, writer);
+    std::string refusal =
+        outside_lua([&] { return context.host->call(context.arguments, writer); });
     lua_settop(lua, 0);  // the arguments may fill the stack
     if (!cap.is_exceeded()) return refusal;
   }
