@@ -95,6 +95,10 @@ if(QUORIS_UBSAN_TRAP)
   target_sources(quoris_options INTERFACE
                  $<${is_program}:${CMAKE_SOURCE_DIR}/tests/sanitizer_options.cc>)
 endif()
+if(QUORIS_SANITIZE MATCHES address AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  # g++ defines this itself. The store then allocates exact sizes, so that small overruns show.
+  target_compile_definitions(quoris_options INTERFACE __SANITIZE_ADDRESS__=1)
+endif()
 if(QUORIS_SANITIZE MATCHES address AND NOT QUORIS_FUZZERS)
   # Each test case is a process, which would first relocate the sanitizer's tables.
   target_compile_options(quoris_options INTERFACE -fno-pie)
@@ -141,7 +145,7 @@ function(quoris_add_library library is_cold first_module)
   endif()
 endfunction()
 
-# quoris_group(<name> [COLD] MODULES <modules>...): with QUORIS_GROUPS, these modules are one library
+# quoris_group(<name> [COLD] MODULES <modules>...): with QUORIS_GROUPS, the modules are one library
 # and one translation unit, so that their common headers and templates are compiled once. The first
 # module decides about -Og.
 function(quoris_group name)

@@ -263,7 +263,7 @@ char* MutationEncoder::encode_one(const Mutation& mutation, char* out) {
   }
   state_ = {.stamp = stamp, .low_bits = low_bits, .db = mutation.db};
   if ((parts & kBase) != 0 && mutation.base_version != kNoVersion) {
-    QUORIS_DCHECK(mutation.base_version < mutation.version);
+    QUORIS_ASSERT(mutation.base_version < mutation.version);
     flags |= kHasBase;
     const uint64_t base_low_bits = low_bits_of(mutation.base_version);
     const bool differs = base_low_bits != low_bits;

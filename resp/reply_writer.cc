@@ -21,7 +21,7 @@ void ReplyWriter::line(char kind, std::string_view text) {
 }
 
 void ReplyWriter::simple(std::string_view text) {
-  QUORIS_DCHECK(text.find_first_of(kLineEnds) == std::string_view::npos);
+  QUORIS_ASSERT(text.find_first_of(kLineEnds) == std::string_view::npos);
   line('+', text);
 }
 

@@ -104,7 +104,8 @@ configure() {
     ! grep -qxF "CMAKE_HOME_DIRECTORY:INTERNAL=$root" "$dir/CMakeCache.txt"; then
     rm -rf "$dir"
   fi
-  if [ -n "${QUORIS_CI-}" ] && ! grep -qsxF "QUORIS_WERROR:BOOL=$QUORIS_CI" "$dir/CMakeCache.txt"; then
+  if [ -n "${QUORIS_CI-}" ] &&
+    ! grep -qsxF "QUORIS_WERROR:BOOL=$QUORIS_CI" "$dir/CMakeCache.txt"; then
     rm -f "$dir/build.ninja"
   fi
   if [ ! -f "$dir/build.ninja" ] || [ "$root/CMakePresets.json" -nt "$dir/build.ninja" ]; then

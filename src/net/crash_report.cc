@@ -39,7 +39,7 @@ constexpr std::array<FatalSignal, 7> kFatalSignals = {{{SIGSEGV, "SIGSEGV"},
                                                        {SIGSYS, "SIGSYS"}}};
 
 // A blocked log or a held lock must not keep a crashed process alive for longer than this.
-constexpr unsigned kReportSecondsMax = 5;
+constexpr unsigned kReportSecondsMax = 10;
 constexpr size_t kReportLineBytesMax = 2048;
 constexpr size_t kSignalStackBytes = size_t{512} << 10;
 
@@ -48,6 +48,8 @@ struct CrashState {
   std::string_view version;
   std::array<char, PATH_MAX> log_path{};
   bool is_in_journal = false;
+  // Released for the log, the executable and its debug symbols.
+  std::array<int, 3> spare_descriptors{};
   std::atomic<pid_t> reporting_thread = 0;
   std::atomic<int> signal = 0;
   std::atomic<const std::type_info*> uncaught = nullptr;
@@ -142,6 +144,7 @@ void on_fatal_signal(int signal, siginfo_t* info, void* /*context*/) {
   std::signal(SIGALRM, &die_of_first_signal);
   alarm(kReportSecondsMax);
   if (!is_process_copy()) {
+    for (const int spare : crash_state.spare_descriptors) ::close(spare);
     const CrashLog log;
     log_cause(log, *info);
     log_stack(log);
@@ -157,6 +160,7 @@ void install_crash_report(std::string_view version, const std::string& log_path)
   auto& path = crash_state.log_path;
   path[log_path.copy(path.data(), path.size() - 1)] = '\0';
   crash_state.is_in_journal = log_path.empty() && is_output_in_journal();
+  for (int& spare : crash_state.spare_descriptors) spare = ::open("/", O_PATH | O_CLOEXEC);
 
   static std::array<char, kSignalStackBytes> memory;
   const stack_t stack{.ss_sp = memory.data(), .ss_flags = 0, .ss_size = memory.size()};

@@ -29,7 +29,7 @@ std::array<char, kReadBytes>& read_room() {
 
 }  // namespace
 
-// g++ 14 sees that the stream keeps the pointer if `gone_` is set. But then the stream is destroyed.
+// g++ 14 sees that the stream keeps the pointer if `gone_` is set, but it is destroyed by then.
 #pragma GCC diagnostic push
 #ifndef __clang__
 #pragma GCC diagnostic ignored "-Wdangling-pointer"

@@ -87,6 +87,18 @@ TEST_CASE("crash report: a stack overflow is reported", "[net]") {
   CHECK_THAT(child.log(), Contains("recurse(int)") && Contains("end of the report"));
 }
 
+TEST_CASE("crash report: it needs no free descriptor", "[net]") {
+  const Child child;
+  const int signal = child.run([] {
+    const rlimit few{.rlim_cur = 256, .rlim_max = 256};
+    setrlimit(RLIMIT_NOFILE, &few);
+    while (dup(STDERR_FILENO) >= 0) continue;
+    fail_assertion();
+  });
+  CHECK(signal == SIGABRT);
+  CHECK_THAT(child.log(), Contains("fail_assertion"));
+}
+
 TEST_CASE("crash report: standard error takes it if the log cannot be written", "[net]") {
   Child child;
   child.log_path = GENERATE(as<std::string>{}, "/dev/full", "/no/such/folder/log");

@@ -1,5 +1,5 @@
-// While a session's own command runs, messages to the session come before the command's reply, never
-// within it.
+// While a session's own command runs, messages to the session come before the command's reply,
+// never within it.
 #pragma once
 
 #include <cstddef>
