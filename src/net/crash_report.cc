@@ -171,6 +171,7 @@ void install_crash_report(std::string_view version, const std::string& log_path)
 
     sigaction(fatal.number, nullptr, &action);
     if (action.sa_handler != SIG_DFL && action.sa_handler != SIG_IGN) continue;
+    sigemptyset(&action.sa_mask);
     action.sa_sigaction = &on_fatal_signal;
     action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER;
     sigaction(fatal.number, &action, nullptr);
