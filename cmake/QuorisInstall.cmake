@@ -22,7 +22,7 @@ install(CODE [=[
   file(GLOB pages "${manual}/docs/*.md")
   foreach(page IN LISTS pages)
     file(READ "${page}" text)
-    string(REGEX REPLACE "\\[([^][]*)\\]\\(\\.\\./[^RC)][^)]*\\)" "\\1" text "${text}")
+    string(REGEX REPLACE "\\[([^][]*)\\]\\(\\.\\./([^RC)]|CON)[^)]*\\)" "\\1" text "${text}")
     file(WRITE "${page}" "${text}")
   endforeach()
   file(READ "${manual}/README.md" text)
