@@ -377,11 +377,15 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
     reject(session, command, reply, errors::wrong_arity(command->full_name));
     return true;
   }
-  std::string error;
   const bool is_counted = planned.is_counted || std::exchange(session.has_counted_next, false);
-  if (session.is_limited && !is_counted) [[unlikely]]
-    error = exec_.rights().rates().refusal(session, *command);
-  if (error.empty()) error = error_of(session, *command, arguments);
+  if (session.is_limited && !is_counted) [[unlikely]] {
+    const std::string refusal = exec_.rights().rates().refusal(session, *command);
+    if (!refusal.empty()) {
+      reject(session, command, reply, refusal);
+      return true;
+    }
+  }
+  const std::string error = error_of(session, *command, arguments);
   if (error.empty()) return false;
   reject(session, command, reply, error);
   return true;
@@ -400,9 +404,8 @@ std::string Dispatcher::right_error(Session& session, const command::Command& co
 
 std::string Dispatcher::error_of(Session& session, const command::Command& command,
                                  std::span<const std::string_view> arguments) {
-  std::string error;
-  if (!is_traced_exec(runtime_.commands(), session, command, arguments)) [[likely]]
-    error = permission_error(session, command);
+  const bool is_traced = is_traced_exec(runtime_.commands(), session, command, arguments);
+  std::string error = is_traced ? std::string() : permission_error(session, command);
   if (session.is_limited) [[unlikely]]
     error = right_error(session, command, arguments, std::move(error));
   if (error.empty() && runtime_.formation_gate().is_closed()) [[unlikely]]
