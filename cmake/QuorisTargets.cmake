@@ -128,7 +128,7 @@ endif()
 # The batch size for the simulator and the tests, which are too large for one translation unit.
 set(limited_batch_size 48)
 if(CMAKE_UNITY_BUILD_BATCH_SIZE)
-  set(limited_batch_size ${CMAKE_UNITY_BUILD_BATCH_SIZE})
+  math(EXPR limited_batch_size "(${CMAKE_UNITY_BUILD_BATCH_SIZE} + 1) / 2")
 endif()
 
 function(quoris_add_library library is_cold first_module)
