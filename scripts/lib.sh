@@ -100,6 +100,7 @@ ensure_packages() {
 # when a CMakeLists.txt changes.
 configure() {
   local dir="$root/build/$1"
+  command -v cmake >/dev/null || die "CMake 3.25 or later is needed"
   if [ -f "$dir/CMakeCache.txt" ] &&
     ! grep -qxF "CMAKE_HOME_DIRECTORY:INTERNAL=$root" "$dir/CMakeCache.txt"; then
     rm -rf "$dir"

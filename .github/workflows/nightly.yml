@@ -24,7 +24,7 @@ jobs:
       - name: Search fresh seeds
         run: scripts/search --minutes 60 --first-seed "$((GITHUB_RUN_NUMBER * 1000000))"
       - uses: actions/upload-artifact@v4
-        if: failure()
+        if: failure() || cancelled()
         with:
           name: search-failures
           path: build/search-failures

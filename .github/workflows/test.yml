@@ -49,7 +49,7 @@ jobs:
           restore-keys: debian${{ matrix.debian }}-
       - run: .ci/run ${OPTIONS:+"$OPTIONS"}
       - uses: actions/upload-artifact@v4
-        if: failure()
+        if: failure() || cancelled()
         with:
           name: test-logs-debian${{ matrix.debian }}
           path: build/test-logs
