@@ -2,6 +2,7 @@
 
 import grp
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -30,6 +31,14 @@ class Settings(unittest.TestCase):
         need_quoris()
         self.folder = tempfile.TemporaryDirectory(prefix="quoris-settings-")
         self.addCleanup(self.folder.cleanup)
+
+    def as_nobody(self):
+        """Options of Popen. That user runs a copy, because the clone may be in root's home."""
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="quoris-settings-"))
+        program = shutil.copy(QUORIS, folder)
+        for path in (folder, program):
+            os.chmod(path, 0o755)
+        return {**AS_NOBODY, "executable": program}
 
     def file(self, name, text):
         path = os.path.join(self.folder.name, name)
@@ -292,7 +301,7 @@ class Settings(unittest.TestCase):
         process = subprocess.Popen(
             [QUORIS, "--port", str(port), "--bind", "127.0.0.1", "--dir", folder, "--save", '""',
              "--appendonly", "no"], cwd="/", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-            env=clean_environment(), **(AS_NOBODY if os.getuid() == 0 else {}))
+            env=clean_environment(), **(self.as_nobody() if os.getuid() == 0 else {}))
         client = self.client_of(process, port)
         self.assertEqual(client.call("SET", "a", "1"), b"OK")
         for setting in (("appendonly", "yes"), ("save", "60 1")):
@@ -556,7 +565,7 @@ class Settings(unittest.TestCase):
     def test_standard_input_that_belongs_to_another_user(self):
         # The pipe is root's: who opens /dev/stdin anew is refused.
         os.chown(self.folder.name, AS_NOBODY["user"], AS_NOBODY["group"])
-        client = self.start_with_input(b"hz 20\nbind 127.0.0.1\n", **AS_NOBODY)
+        client = self.start_with_input(b"hz 20\nbind 127.0.0.1\n", **self.as_nobody())
         self.assertEqual(client.call("CONFIG", "GET", "hz")[1], b"20")
 
     def test_huge_pages_are_off_unless_they_are_wanted(self):
