@@ -90,9 +90,10 @@ class HangUps final : public TransactionScenario {
       return client.after(kPollUs, [this, &client, &visit] { await_end(client, visit); });
     }
     visit.period.to_us = world().now_us();
-    visit.excuse = sessions_.has_ended(visit.greeting)
-                       ? Excuse::session_ended
-                       : sessions_.excuse_since(visit.period.from_us);
+    // A node that shuts down may close the idle connection before the pipeline arrives.
+    const bool has_ended = sessions_.has_ended(visit.greeting) ||
+                           world().machine(visit.greeting.node).node()->runtime().is_leaving();
+    visit.excuse = has_ended ? Excuse::session_ended : sessions_.excuse_since(visit.period.from_us);
     if (!visit.excuse) QUORIS_REACHED("sim: the pipeline of a closed connection is judged");
     end_visit(client);
   }
