@@ -6,6 +6,7 @@
 #include "persistence/paths.h"
 #include "persistence/restore_files.h"
 #include "persistence/segment.h"
+#include "persistence/spill_file.h"
 
 namespace quoris::persistence {
 
@@ -15,7 +16,7 @@ constexpr std::string_view kReserveName = "quoris.reserve";
 constexpr size_t kReserveBytes = size_t{16} << 10;
 
 constexpr auto kOurPrefixes =
-    std::to_array<std::string_view>({"log-", "snapshot-", "raft-", "quoris."});
+    std::to_array<std::string_view>({"log-", "snapshot-", "raft-", "quoris.", kSpillPrefix});
 
 bool is_leftover(std::string_view name) {
   if (name == kCopiedName) return true;  // the log goes on from here

@@ -42,6 +42,7 @@
 #include "server/settings/man_page.h"
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"
+#include "server/settings/usable_memory.h"
 #include "server/settings/versions.h"
 #include "tools/backup.h"
 #include "tools/load.h"
@@ -93,6 +94,7 @@ Status load_settings(const CommandLine& line, server::Settings& settings) {
     all.push_back(std::move(each));
   }
   all.insert(all.end(), line.assignments.begin(), line.assignments.end());
+  settings.set_usable_memory(server::usable_memory(config_files()));
   server::resolve_container_values(all, config_files());
   return settings.apply_all(all);
 }

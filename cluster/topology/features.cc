@@ -29,25 +29,7 @@ Release parse_release(std::string_view text) {
 }
 
 Release first_release_with(Feature feature) {
-  switch (feature) {
-    case Feature::node_health:
-    case Feature::slots_ports:
-    case Feature::host_domains:
-    case Feature::partition_pins:
-    case Feature::grant_metadata:
-    case Feature::rerun_kill:
-    case Feature::rename_mutation:
-    case Feature::sequenced_commands:
-    case Feature::order_rules:
-    case Feature::message_order:
-    case Feature::shared_tables:
-    case Feature::client_queries:
-    case Feature::write_positions:
-    case Feature::local_reads:
-    case Feature::module_types:
-      break;
-  }
-  return {.major_number = 0, .minor_number = 3};
+  return {.major_number = 0, .minor_number = feature <= Feature::module_types ? 3U : 4U};
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ namespace quoris::topology {
 struct ClusterMap;
 struct Member;
 
-// Not persisted and not sent.
+// In the order of their releases. Not persisted and not sent.
 enum class Feature : uint8_t {
   node_health,         // reports about the data path, and degraded members in the map
   slots_ports,         // a member announces and withdraws its slots ports
@@ -31,6 +31,15 @@ enum class Feature : uint8_t {
   write_positions,     // a primary reports the position of a write at ONE, for WAIT
   local_reads,         // primaries tell the replicas that read what they have logged
   module_types,        // store::DataFormat::modules
+
+  // Since 0.4.0.
+  large_transfers,    // bytes that move count as progress of a request
+  cold_eviction,      // primaries share eviction by the coldness of their keys
+  wait_leases,        // registrations of blocked clients are withdrawn
+  directed_messages,  // messages go only to nodes with subscribers
+  number_reuse,       // a new member may get the number of a former one
+  host_ids,           // members announce the machine that they run on
+  shared_link,        // every node knows the status of the REPLICAOF link
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <optional>
 
 #include "base/text.h"
 #include "base/text_file.h"
+#include "server/settings/usable_memory.h"
 
 namespace quoris::server {
 namespace {
@@ -41,33 +41,6 @@ void read_secret_file(Assignment& assignment, std::span<const Assignment> all,
   assignment.words = {secret.substr(0, secret.find_last_not_of("\r\n") + 1)};
   // An empty secret would turn authentication off.
   assignment.problem = assignment.words.front().empty() ? "the file is empty" : "";
-}
-
-// Returns nothing if the file is missing or has no number, such as "max".
-std::optional<uint64_t> first_number_in_file(const std::string& path, const ConfigFiles& files) {
-  const Result<std::string> text = files.read(path);
-  const size_t begin = text ? text->find_first_of("0123456789") : std::string::npos;
-  if (begin == std::string::npos) return std::nullopt;
-  return parse_uint64(text->substr(begin, text->find_first_not_of("0123456789", begin) - begin));
-}
-
-// Returns the lowest of the machine's memory and the limits of the process's cgroup and its
-// ancestors, or 0 if the machine's memory is unknown.
-uint64_t usable_memory(const ConfigFiles& files) {
-  uint64_t lowest = first_number_in_file("/proc/meminfo", files).value_or(0) * 1024;
-  const Result<std::string> cgroups = files.read("/proc/self/cgroup");
-  if (!cgroups) return lowest;
-  for (const std::string_view line : text_file::lines(*cgroups)) {
-    const bool is_v2 = line.starts_with("0::/");
-    if (!is_v2 && line.find(":memory:/") == std::string_view::npos) continue;
-    const std::string_view root = is_v2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
-    const char* const file = is_v2 ? "/memory.max" : "/memory.limit_in_bytes";
-    std::string folder = std::string(root).append(line.substr(line.find('/')));
-    for (; folder.size() >= root.size(); folder.resize(folder.rfind('/'))) {
-      lowest = std::min(lowest, first_number_in_file(folder + file, files).value_or(lowest));
-    }
-  }
-  return lowest;
 }
 
 // Leaves Redis's notation and malformed values to the setting's own parser.

@@ -129,6 +129,7 @@ struct SettingValues {
   bool disable_thp = true;
   Supervised supervised = Supervised::no;
   uint64_t maxmemory = 0;
+  uint64_t memory_limit = 0;  // of the whole process; 0: unknown
   uint64_t repl_backlog_size = uint64_t{64} << 20;
   uint64_t replication_buffer_limit = 64 * kMiB;
   int64_t repair_interval_s = 30;
@@ -165,6 +166,9 @@ struct SettingValues {
   int64_t stream_idmp_duration_s = 100;
   int64_t stream_idmp_maxsize = 100;
   bool stream_idmp_always_show = false;
+  int64_t bf_initial_size = 100;
+  double bf_error_rate = 0.01;
+  int64_t bf_expansion_factor = 2;
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
   uint64_t script_memory_limit = 1024 * kMiB;
@@ -220,6 +224,7 @@ struct SettingValues {
   int64_t cluster_announce_tls_slots_port = 0;
   int64_t cluster_announce_tls_slots_replica_port = 0;
   std::string announce_host;
+  std::string host_id;
   std::string rack;
   bool spread_replicas = true;
   int64_t weight = 0;

@@ -92,6 +92,9 @@ class Settings {
   // Those that the start is given, ready to be taken over (admin/start_users.h).
   void set_users(std::vector<std::string> lines) { values_.users = std::move(lines); }
 
+  // Sets the default of `memory-limit`. Called before any assignment is applied.
+  void set_usable_memory(uint64_t bytes) { values_.memory_limit = bytes; }
+
   void lower_maxclients(int64_t maxclients) { values_.maxclients = maxclients; }
 
   // Puts a value of the cluster's map in force, in the form of CONFIG GET. False: it is none.

@@ -1,0 +1,45 @@
+#include "server/settings/usable_memory.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/text.h"
+#include "base/text_file.h"
+
+namespace quoris::server {
+namespace {
+
+// Returns the number that follows `label`. Returns nothing if the file is missing or has a word
+// there, such as "max".
+std::optional<uint64_t> number_in_file(const std::string& path, std::string_view label,
+                                       const ConfigFiles& files) {
+  const Result<std::string> text = files.read(path);
+  const size_t found = text ? text->find(label) : std::string::npos;
+  if (found == std::string::npos) return std::nullopt;
+  const size_t begin = std::min(text->find_first_not_of(' ', found + label.size()), text->size());
+  return parse_uint64(text->substr(begin, text->find_first_not_of("0123456789", begin) - begin));
+}
+
+}  // namespace
+
+uint64_t usable_memory(const ConfigFiles& files) {
+  uint64_t lowest = number_in_file("/proc/meminfo", "MemTotal:", files).value_or(0) * 1024;
+  for (const std::string_view limit : {"Max data size", "Max address space"}) {
+    lowest = std::min(lowest, number_in_file("/proc/self/limits", limit, files).value_or(lowest));
+  }
+  const Result<std::string> cgroups = files.read("/proc/self/cgroup");
+  if (!cgroups) return lowest;
+  for (const std::string_view line : text_file::lines(*cgroups)) {
+    const bool is_v2 = line.starts_with("0::/");
+    if (!is_v2 && line.find(":memory:/") == std::string_view::npos) continue;
+    const std::string_view root = is_v2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
+    const char* const file = is_v2 ? "/memory.max" : "/memory.limit_in_bytes";
+    std::string folder = std::string(root).append(line.substr(line.find('/')));
+    for (; folder.size() >= root.size(); folder.resize(folder.rfind('/'))) {
+      lowest = std::min(lowest, number_in_file(folder + file, "", files).value_or(lowest));
+    }
+  }
+  return lowest;
+}
+
+}  // namespace quoris::server
