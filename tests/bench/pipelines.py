@@ -44,6 +44,8 @@ PIPELINES = (
     Pipeline("a script that finds a key", 4.5, 1, [("EVAL", FINDS_KEY, "1", "pointer:{a}")]),
     Pipeline("50 x (SET, PUBLISH)", 5, 50, [SET, ("PUBLISH", "channel", "v")]),
     Pipeline("50 x (MULTI of two keys, SET)", 10, 50, [*MULTI, SET]),
+    Pipeline("50 x MULTI in one slot", 3, 50,
+             [("MULTI",), ("LPUSH", "log:{a}", "v"), ("LTRIM", "log:{a}", "0", "9"), ("EXEC",)]),
     Pipeline("50 x (RPOPLPUSH, GET)", 10, 50,
              [("RPOPLPUSH", "list:{x}", "done:{b}"), ("GET", "string:{a}")]),
     Pipeline("100 x (HSET, LPUSH)", 6, 100,

@@ -18,7 +18,7 @@ TEST_CASE("order: pipelines stay within their limits of round trips", "[sim]") {
   const SimReport report = run_simulation(options_of({"--scenario", "round-trips"}), 1);
   INFO(complaints_of(report));
   CHECK(report.passed());
-  CHECK(report.measurements.size() == 12);
+  CHECK(report.measurements.size() == 13);
 }
 
 TEST_CASE("order: connections keep their order under crashes and partitions", "[sim]") {
@@ -43,6 +43,7 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
       {"strict-order", "order: a strict request overtakes another partition's"},
       {"transaction-groups", "order: MSET and DEL are split"},
       {"transaction-groups", "order: a strict connection's commands are split"},
+      {"write-ranks", "order: a MULTI has only its highest rank"},
       {"write-ranks", "order: a delete overtakes a write"},
       {"write-ranks", "order: a message overtakes a write"},
       {"write-ranks", "order: a push overtakes a write"},

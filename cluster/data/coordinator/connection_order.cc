@@ -217,7 +217,7 @@ void ConnectionOrder::close(Ticket ticket) {
 
 void ConnectionOrder::on_ended(const Command& command, Outcome outcome) {
   if (outcome == Outcome::uncertain) {
-    note_unsettled(command.connection, command.partition, command.order.rank);
+    note_unsettled(command.connection, command.partition, command.order.lowest_rank());
   }
   close({.connection = command.connection, .number = command.ticket});
 }

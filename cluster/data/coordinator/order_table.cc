@@ -84,6 +84,10 @@ void OpenWork::add(const OrderedWork& work, bool is_held) {
     return;
   }
   by_rank_[raw(work.order.rank)].add(work, is_held);
+  if (work.order.lower_rank != WriteRank::none &&
+      !QUORIS_PLANTED("order: a MULTI has only its highest rank")) {
+    by_lower_rank_[raw(work.order.lower_rank)].add(work, is_held);
+  }
   if (!has(Work::plan)) requests_.add(work, is_held);
   // A transaction holds all later requests anyway.
   if (!is_held || has(Work::transaction)) return;
@@ -116,6 +120,10 @@ bool OpenWork::awaits_lower_rank(const OrderedWork& work) const {
   }
   for (size_t lower = raw(WriteRank::plain); lower < raw(rank); ++lower) {
     if (!by_rank_[lower].is_ahead_in_lane_of(work)) return true;
+    // MULTI blocks compare lowest with lowest, so that blocks of one shape don't wait for each other.
+    if (lower < raw(work.order.lowest_rank()) && !by_lower_rank_[lower].is_ahead_in_lane_of(work)) {
+      return true;
+    }
   }
   return false;
 }

@@ -40,10 +40,16 @@ enum class Sequencing : uint8_t {
 
 struct Order {
   WriteRank rank = WriteRank::none;
+  // The lowest rank among the writes of a MULTI, whose `rank` is the highest.
+  WriteRank lower_rank = WriteRank::none;
   bool is_strict = false;  // strict-order: it follows all earlier work of its connection
   Sequencing sequencing = Sequencing::never;
   std::optional<Slot> slot = {};  // empty if the request may use any key of its partition
   uint64_t key = 0;               // a hash of its only key and its database; else 0
+
+  [[nodiscard]] WriteRank lowest_rank() const {
+    return lower_rank == WriteRank::none ? rank : lower_rank;
+  }
 };
 
 // One piece of a connection's work. Requests, scripts, local reads and hints have a partition.

@@ -94,6 +94,15 @@ WriteRank rank_of_queue(Session& session) {
   return rank;
 }
 
+WriteRank lowest_rank_of(const Session& session, const Transaction& transaction) {
+  WriteRank lowest = WriteRank::none;
+  for (const QueuedCommand& queued : transaction.queue) {
+    const WriteRank rank = rank_of(session, *queued.command);
+    if (rank != WriteRank::none && (lowest == WriteRank::none || rank < lowest)) lowest = rank;
+  }
+  return lowest;
+}
+
 member::Order order_of(const Session& session, const command::Command& command,
                        std::span<const std::string_view> arguments, PlannedKey key) {
   member::Order order{.rank = rank_of(session, command), .is_strict = session.strict_order};

@@ -11,6 +11,7 @@
 namespace quoris::server {
 
 class Session;
+struct Transaction;
 
 // Returns true for PUBLISH and SPUBLISH.
 [[nodiscard]] inline bool is_publish(const command::Command& command) {
@@ -31,6 +32,9 @@ class Session;
 [[nodiscard]] WriteRank rank_of(const Session& session, const command::Command& command);
 // Returns the highest rank in the session's MULTI queue.
 [[nodiscard]] WriteRank rank_of_queue(Session& session);
+
+// Returns the lowest rank among the writes of a transaction, or `none` if it only reads.
+[[nodiscard]] WriteRank lowest_rank_of(const Session& session, const Transaction& transaction);
 
 // Describes a command that is one request to one partition.
 [[nodiscard]] member::Order order_of(const Session& session, const command::Command& command,

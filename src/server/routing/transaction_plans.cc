@@ -10,6 +10,7 @@
 #include "cluster/member/replication.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
+#include "server/routing/command_order.h"
 #include "server/routing/merging.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
@@ -109,11 +110,11 @@ class ExecPlan final : public Plan {
         may_redirect_(may_redirect),
         publishes_at_primary_(publishes_at_primary(runtime, session)) {}
 
-  // Later commands follow a transaction at the sequencer by themselves, and those of the REPLICAOF
-  // link by their stamps. But none may start before the local commands have run.
+  // Later commands follow the request by the connection's order, and those of the REPLICAOF link by
+  // their stamps. But none may start before the local commands have run, or overtake a redirect.
   [[nodiscard]] bool holds_connection() const override {
-    const bool is_ordered = partition_ == member::sequencer_of(runtime_.partitions()) ||
-                            (session_.is_source && runtime_.upstream().link != nullptr);
+    const bool is_ordered =
+        session_.is_source ? runtime_.upstream().link != nullptr : script_ == 0 || !may_redirect_;
     return !is_ordered || has_local_command(transaction_) || !refused_.empty();
   }
 
@@ -132,6 +133,7 @@ class ExecPlan final : public Plan {
     Request request = Request::of(context.levels, partition_, is_read, content.take());
     request.command.attachments = std::move(scripts);
     request.command.runs_script = script_ != 0;
+    request.command.order.lower_rank = lowest_rank_of(session_, transaction_);
     if (may_redirect_) request.allow_redirect(script_);
     // A transaction that both reads and writes must satisfy the stricter of the two levels.
     if (!is_read && (transaction_.flags_of_all & command::readonly) != 0) {

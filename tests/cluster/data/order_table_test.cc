@@ -32,6 +32,22 @@ TEST_CASE("order table: a write waits exactly for lower ranks in other lanes", "
   }
 }
 
+TEST_CASE("order table: writes wait for the lowest rank in a MULTI, but its like don't", "[data]") {
+  const auto block = [](WriteRank lowest, uint16_t slot) {
+    OrderedWork work = request(WriteRank::push, slot);
+    work.order.lower_rank = lowest;
+    return work;
+  };
+  OpenWork open;
+  open.add(block(WriteRank::plain, 0), kStarted);
+  CHECK(open.may_start(block(WriteRank::plain, 32)));
+  CHECK(open.may_start(request(WriteRank::plain, 32)));
+  CHECK(open.may_start(request(WriteRank::remove, 1)));
+  CHECK_FALSE(open.may_start(request(WriteRank::remove, 32)));
+  CHECK_FALSE(open.may_start(request(WriteRank::push, 32)));
+  CHECK_FALSE(open.may_start(block(WriteRank::push, 32)));
+}
+
 TEST_CASE("order table: a held write is not ahead in its lane", "[data]") {
   OpenWork open;
   open.add(request(WriteRank::remove, 0), kHeld);

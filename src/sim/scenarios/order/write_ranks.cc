@@ -174,6 +174,11 @@ class WriteRanks final : public TransactionScenario {
       case Kind::set:
         return pipeline.add({"SET", key, value}, note);
       case Kind::hset:
+        // The ZADD raises the block's highest rank, which must not hide the HSET from later writes.
+        if (id % 2 == 0) {
+          return pipeline.add_multi(
+              {{"ZADD", key, "XX", "1", value}, {"HSET", key, "field", value}}, note);
+        }
         return pipeline.add({"HSET", key, "field", value}, note);
       case Kind::del:
         return pipeline.add({rng.chance(500) ? "DEL" : "UNLINK", key}, note);
