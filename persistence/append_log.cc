@@ -237,7 +237,15 @@ AppendLog::Start AppendLog::stop() const {
 LogPosition AppendLog::acknowledged() const {
   if (options_.policy == SyncPolicy::always) return synced_;
   const bool holds = sync_is_late_ && options_.policy == SyncPolicy::every_second;
-  return holds ? std::min(written_, held_at_) : written_;
+  const LogPosition within_budget = synced_ + std::min(distance(synced_, written_), unsynced_max_);
+  const LogPosition allowed = std::max(within_budget, acknowledged_min_);
+  return holds ? std::min(allowed, held_at_) : allowed;
+}
+
+void AppendLog::set_memory_budget(uint64_t sync_bytes, uint64_t unsynced_max) {
+  acknowledged_min_ = acknowledged();
+  options_.sync_bytes = sync_bytes;
+  unsynced_max_ = unsynced_max;
 }
 
 SyncTask AppendLog::next_sync(LogPosition to) {
@@ -255,7 +263,8 @@ bool AppendLog::sync_is_due() const {
   if (sync_in_flight_ || written_ == synced_) return false;
   if (options_.policy == SyncPolicy::always) return !write_in_flight_;
   const bool is_never = options_.policy == SyncPolicy::never;
-  const uint64_t bytes_max = is_never ? options_.kept_bytes : options_.sync_bytes;
+  const uint64_t bytes_max =
+      std::min(is_never ? options_.kept_bytes : UINT64_MAX, options_.sync_bytes);
   if (sync_wanted_ > synced_ || buffer_.retained() >= bytes_max) return true;
   return options_.policy == SyncPolicy::every_second && sync_timer_ == TimerId{0} &&
          clock_.monotonic_ns() >= next_sync_ns_;

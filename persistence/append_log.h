@@ -144,6 +144,13 @@ class AppendLog {
     return failed_ && !write_in_flight_ && !sync_in_flight_ && !is_preparing_;
   }
 
+  // Starts an fsync once `sync_bytes` are unsynced, and keeps acknowledged() within `unsynced_max`
+  // of synced(), which slows writers down to the speed of the disk. acknowledged() may have grown
+  // afterwards.
+  void set_memory_budget(uint64_t sync_bytes, uint64_t unsynced_max);
+
+  [[nodiscard]] bool is_over_budget() const { return buffer_.retained() > unsynced_max_; }
+
   // acknowledged() may have grown afterwards.
   void set_policy(SyncPolicy policy);
 
@@ -206,8 +213,10 @@ class AppendLog {
   LogBuffer buffer_;
   LogPosition written_;
   LogPosition synced_;
-  LogPosition sync_wanted_{0};  // request_sync()
-  LogPosition held_at_{0};      // acknowledged() doesn't pass it while sync_is_late_
+  LogPosition sync_wanted_{0};       // request_sync()
+  LogPosition held_at_{0};           // acknowledged() doesn't pass it while sync_is_late_
+  LogPosition acknowledged_min_{0};  // a smaller budget takes no acknowledgement back
+  uint64_t unsynced_max_ = UINT64_MAX;
   std::deque<SegmentPtr> segments_;
   uint64_t last_sequence_ = 0;
 

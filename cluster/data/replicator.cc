@@ -62,6 +62,12 @@ void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool i
   }
 }
 
+void Replicator::set_memory_limits(const member::MemoryLimits& limits) {
+  context_.backlog().set_limit(limits.backlog);
+  context_.set_buffer_limit(limits.peer_buffer);
+  hint_delivery_.limit_tombstones(limits.tombstones);
+}
+
 void Replicator::log_replica_states() {
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();

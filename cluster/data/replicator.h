@@ -26,6 +26,7 @@
 #include "cluster/data/transactions/sequencer.h"
 #include "cluster/data/transport/prefetcher.h"
 #include "cluster/data/transport/reused_messages.h"
+#include "cluster/member/contract/memory.h"
 #include "store/write/outbox.h"
 
 namespace quoris::data {
@@ -144,15 +145,12 @@ class Replicator final : public store::BatchListener {
     return at(partition).is_led_here() ? at(partition).leadership().outvoted_by() : std::nullopt;
   }
 
-  // --- limits -----------------------------------------------------------------------------------
-  void set_buffer_limit(size_t bytes) { context_.set_buffer_limit(bytes); }
+  void set_memory_limits(const member::MemoryLimits& limits);
+  [[nodiscard]] member::MemoryUse memory_use() const;
 
   void set_timeouts(member::Timeouts timeouts) { context_.set_timeouts(timeouts); }
 
   void set_transaction_limit(size_t bytes) { context_.set_transaction_limit(bytes); }
-
-  // Sets the size of the replication backlog.
-  void set_backlog_max(size_t bytes) { context_.backlog().set_limit(bytes); }
 
   // --- the turn ---------------------------------------------------------------------------------
   void tick();

@@ -82,6 +82,14 @@ void Replicator::note_redirected(uint64_t script) {
   connection_order().note_redirected(script);
 }
 
+member::MemoryUse Replicator::memory_use() const {
+  return {.backlog = backlog_bytes(),
+          .peer_buffers = peers().memory(),
+          .tombstones = tombstones_memory(),
+          .results = *context_.result_bytes(),
+          .results_limit = context_.result_limits().node_bytes};
+}
+
 size_t Replicator::memory() const {
   return backlog_bytes() + awaiting_ + tombstones_memory() + *context_.unanswered_bytes() +
          *context_.result_bytes() + admission_.memory() + sequencer_.memory() + peers().memory();

@@ -27,8 +27,10 @@ struct RecoveredReplicas {
 
 class ReplicaRecovery {
  public:
-  ReplicaRecovery(uint16_t partitions, HashSecret secret)
-      : partitions_(partitions), state_scanner_(partitions), tombstones_(partitions, secret) {}
+  ReplicaRecovery(uint16_t partitions, HashSecret secret, size_t tombstone_bytes_max)
+      : partitions_(partitions), state_scanner_(partitions), tombstones_(partitions, secret) {
+    tombstones_.set_memory_limit(tombstone_bytes_max);
+  }
 
   // Makes recovery pass each log batch to this object, which must outlive the recovery.
   void watch(persistence::Recovery::Options& recovery);

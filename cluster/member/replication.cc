@@ -107,7 +107,7 @@ Replication::~Replication() = default;
 void Replication::watch(persistence::Recovery::Options& recovery) {
   recovery_ = std::make_unique<ReplicaRecovery>(
       static_cast<uint16_t>(parts_.member.map().partitions.size()),
-      parts_.store.db(DbIndex{0}).secret());
+      parts_.store.db(DbIndex{0}).secret(), memory_limits_.tombstones);
   recovery_->watch(recovery);
 }
 
@@ -169,8 +169,6 @@ void Replication::start(RecoveredReplicas found) {
           .self = parts_.member.number(),
           .boot = parts_.member.boot(),
           .lease_us = parts_.member.lease_max_us(),
-          .backlog_bytes_max = backlog_bytes_max_,
-          .waiting_bytes_max = buffer_limit_,
           .resyncs =
               QUORIS_LIMIT("data: resyncs go in tiny slices", data::ResyncSizes(), kTinySlices),
           .anti_entropy_interval_us = anti_entropy_interval_us_,
@@ -197,6 +195,7 @@ void Replication::start(RecoveredReplicas found) {
     const bool is_doubtful = found.was_unlogged || found.is_forgotten;
     replicator_->hint_delivery().restore(std::move(*found.tombstones), is_doubtful);
   }
+  replicator_->set_memory_limits(memory_limits_);
   has_events_ = true;
   tick();
 }
@@ -224,11 +223,6 @@ bool Replication::has_work() const {
 }
 
 size_t Replication::memory() const { return replicator_ == nullptr ? 0 : replicator_->memory(); }
-
-void Replication::set_backlog_max(size_t bytes) {
-  backlog_bytes_max_ = bytes;
-  if (replicator_ != nullptr) replicator_->set_backlog_max(bytes);
-}
 
 void Replication::set_timeouts(Timeouts timeouts) {
   timeouts_ = timeouts;

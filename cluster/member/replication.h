@@ -139,10 +139,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns the bytes in the replication backlog, in send buffers, and in data received for local
   // replicas but not yet applied.
   [[nodiscard]] size_t memory() const;
-  // Sets the size of the replication backlog.
-  void set_backlog_max(size_t bytes);
-  // Sets `replication-buffer-limit`.
-  void set_buffer_limit(size_t bytes);
+  void set_memory_limits(const MemoryLimits& limits);
 
   // Sets `transaction-size-limit`.
   void set_transaction_limit(size_t bytes);
@@ -303,8 +300,7 @@ class Replication final : public DataPath, public store::BatchListener {
   std::optional<RemoteEviction> remote_eviction_;
   uint16_t partitions_ = 0;
 
-  size_t backlog_bytes_max_ = size_t{64} << 20;
-  size_t buffer_limit_ = size_t{64} << 20;
+  MemoryLimits memory_limits_;
   Timeouts timeouts_;
   size_t transaction_limit_ = size_t{256} << 20;
   uint64_t anti_entropy_interval_us_ = 0;

@@ -10,9 +10,9 @@
 
 namespace quoris::member {
 
-void Replication::set_buffer_limit(size_t bytes) {
-  buffer_limit_ = bytes;
-  if (replicator_ != nullptr) replicator_->set_buffer_limit(bytes);
+void Replication::set_memory_limits(const MemoryLimits& limits) {
+  memory_limits_ = limits;
+  if (replicator_ != nullptr) replicator_->set_memory_limits(limits);
 }
 
 size_t Replication::queued_bytes(NodeNumber node) {
@@ -26,7 +26,8 @@ size_t Replication::queued_bytes(NodeNumber node) {
 }
 
 bool Replication::has_congested_link() {
-  const size_t threshold = std::min(buffer_limit_, data::Pipe::kWaitingMax) / data::kPeerShare;
+  const size_t threshold =
+      std::min(memory_limits_.peer_buffer, data::Pipe::kWaitingMax) / data::kPeerShare;
   bool is_congested = false;
   for (const topology::Member& member : parts_.member.map().members) {
     if (parts_.member.links().queued_bytes(member.number, bus::LinkKind::data) < threshold) {

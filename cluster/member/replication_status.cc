@@ -48,7 +48,7 @@ ReplicationStatus Replication::status() const {
           .reads_agreed = replicator_->coordinator().agreed(),
           .retries = replicator_->coordinator().retries(),
           .memory = replicator_->memory(),
-          .backlog_bytes = replicator_->backlog_bytes(),
+          .budgeted = replicator_->memory_use(),
           .may_store_hints = hint_delivery.may_take(),
           .pending_hints = hint_delivery.hints().size(),
           .lost_writes = hint_delivery.conflicts().total(),

@@ -13,6 +13,7 @@
 
 #include "base/ids.h"
 #include "cluster/bus/link_counters.h"
+#include "cluster/member/contract/memory.h"
 #include "cluster/member/contract/stats.h"
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/slots_ports.h"
@@ -129,10 +130,10 @@ struct LocalReplica {
 struct ReplicationStatus {
   ReplicationStats total;
   ResyncCounts resyncs;
-  uint64_t reads_agreed = 0;     // reads that replicas answered while the primary was silent
-  uint64_t retries = 0;          // requests sent again after their primary was lost
-  size_t memory = 0;             // Replication::memory()
-  size_t backlog_bytes = 0;      // the part of `memory` that is the replication backlog
+  uint64_t reads_agreed = 0;  // reads that replicas answered while the primary was silent
+  uint64_t retries = 0;       // requests sent again after their primary was lost
+  size_t memory = 0;
+  MemoryUse budgeted;            // the parts of `memory` that the memory budget names
   bool may_store_hints = false;  // this node may accept writes as hints
   size_t pending_hints = 0;
   uint64_t lost_writes = 0;  // writes that lost a conflict

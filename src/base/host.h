@@ -49,6 +49,13 @@ struct AllocatorStats {
   uint64_t resident = 0;
   uint64_t mapped = 0;
   uint64_t retained = 0;
+  uint64_t padding = 0;     // the part of `active` that is an extra page per large allocation
+  uint64_t free_pages = 0;  // the part of `resident` that is kept for reuse
+
+  // Returns the unused bytes in the active pages.
+  [[nodiscard]] uint64_t fragmentation() const {
+    return active > allocated + padding ? active - allocated - padding : 0;
+  }
 };
 
 class Host {
@@ -68,6 +75,10 @@ class Host {
   // What the calling thread has allocated and not freed: a nanosecond, for limits that are checked
   // per command. Off by what other threads allocated or freed for it; 0 where unknown.
   [[nodiscard]] virtual uint64_t thread_heap_bytes() = 0;
+
+  // Returns the bytes that the calling thread has ever allocated, plus those that it has freed. As
+  // cheap as thread_heap_bytes(); 0 where unknown.
+  [[nodiscard]] virtual uint64_t thread_heap_turnover() { return 0; }
 
   // Null where the allocator does not say how its allocations stand.
   [[nodiscard]] virtual Relocator* relocator() { return nullptr; }

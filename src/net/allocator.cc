@@ -51,12 +51,19 @@ AllocatorStats read_allocator_stats() {
   uint64_t epoch = 1;
   size_t size = sizeof epoch;
   mallctl("epoch", &epoch, &size, &epoch, size);
+  static_assert(MALLCTL_ARENAS_ALL == 4096);
+  static const auto page = read_control<size_t>("arenas.page", 0);
+  static const bool pads = read_control<bool>("opt.cache_oblivious", false);
+  const uint64_t large = read_control<uint64_t>("stats.arenas.4096.large.nmalloc", 0) -
+                         read_control<uint64_t>("stats.arenas.4096.large.ndalloc", 0);
   return {.allocated = read_control<size_t>("stats.allocated", 0),
           .active = read_control<size_t>("stats.active", 0),
           .metadata = read_control<size_t>("stats.metadata", 0),
           .resident = read_control<size_t>("stats.resident", 0),
           .mapped = read_control<size_t>("stats.mapped", 0),
-          .retained = read_control<size_t>("stats.retained", 0)};
+          .retained = read_control<size_t>("stats.retained", 0),
+          .padding = pads ? large * page : 0,
+          .free_pages = read_control<size_t>("stats.arenas.4096.pdirty", 0) * page};
 }
 
 uint64_t read_thread_heap_bytes() {
@@ -66,6 +73,12 @@ uint64_t read_thread_heap_bytes() {
   const uint64_t allocated = *counters.allocated;
   const uint64_t deallocated = *counters.deallocated;
   return allocated > deallocated ? allocated - deallocated : 0;
+}
+
+uint64_t read_thread_heap_turnover() {
+  thread_local const ThreadCounters counters;
+  if (counters.allocated == nullptr || counters.deallocated == nullptr) return 0;
+  return *counters.allocated + *counters.deallocated;
 }
 
 void purge_allocator_pages() {
@@ -143,6 +156,8 @@ uint64_t read_thread_heap_bytes() {
   // One reactor thread does nearly all of the allocating.
   return read_allocator_stats().allocated;
 }
+
+uint64_t read_thread_heap_turnover() { return 0; }
 
 void purge_allocator_pages() { malloc_trim(0); }
 

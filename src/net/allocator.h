@@ -17,6 +17,9 @@ namespace quoris::net {
 
 [[nodiscard]] uint64_t read_thread_heap_bytes();
 
+// See Host::thread_heap_turnover().
+[[nodiscard]] uint64_t read_thread_heap_turnover();
+
 void purge_allocator_pages();
 
 // Null where the allocator has no such thing.

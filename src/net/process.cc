@@ -85,6 +85,8 @@ Relocator* Process::relocator() { return allocator_relocator(); }
 
 uint64_t Process::thread_heap_bytes() { return read_thread_heap_bytes(); }
 
+uint64_t Process::thread_heap_turnover() { return read_thread_heap_turnover(); }
+
 void Process::purge_allocator() { purge_allocator_pages(); }
 
 uint64_t Process::raise_open_files(uint64_t wanted) {

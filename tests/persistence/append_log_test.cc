@@ -39,6 +39,23 @@ TEST_CASE("append log: what was written is there after a kill, under every polic
   }
 }
 
+TEST_CASE("append log: above its memory budget, writers wait for an fsync", "[persistence]") {
+  LogBench bench;
+  bench.options.policy = GENERATE(SyncPolicy::every_second, SyncPolicy::never);
+  bench.start();
+  bench.turn(100);
+  const LogPosition before = bench.log->acknowledged();
+  bench.log->set_memory_budget(100, 200);
+  REQUIRE(bench.log->acknowledged() == before);
+  bench.advance_ms(10);
+  bench.turn(100);
+  REQUIRE(bench.log->is_over_budget());
+  REQUIRE(bench.log->acknowledged() < bench.log->written());
+  bench.advance_ms(10);
+  REQUIRE_FALSE(bench.log->is_over_budget());
+  REQUIRE(bench.log->acknowledged() == bench.log->appended());
+}
+
 TEST_CASE("append log: everysec writes within the turn, always after a job that syncs",
           "[persistence]") {
   LogBench bench;

@@ -94,6 +94,8 @@ class HintDelivery {
                      const TombstoneSet& tombstones);
 
   // --- tombstones --------------------------------------------------------------------------------
+  void limit_tombstones(size_t bytes) { tombstones_.set_memory_limit(bytes); }
+
   [[nodiscard]] const Tombstones& tombstones() const { return tombstones_; }
 
   // Sends the partition's tombstones to a replica that this node resyncs.

@@ -28,14 +28,6 @@ bool is_installation_slice(std::span<const Mutation> batch, size_t state_db) {
   });
 }
 
-std::vector<KeyVersion> sorted_versions(const std::unordered_map<uint64_t, uint64_t>& by_hash) {
-  std::vector<KeyVersion> keys;
-  keys.reserve(by_hash.size());
-  for (const auto& [hash, version] : by_hash) keys.push_back({.hash = hash, .version = version});
-  std::ranges::sort(keys);
-  return keys;
-}
-
 }  // namespace
 
 Tombstones::Tombstones(uint16_t partitions, HashSecret secret, size_t keys_max)
@@ -73,17 +65,12 @@ store::Version Tombstones::of(PartitionIndex partition, uint64_t hash, DbIndex n
   const auto numbered = numbered_.find({partition, number});
   if (number != DbIndex{0} && numbered == numbered_.end()) return store::kNoVersion;
   const Memory& memory = number == DbIndex{0} ? partitions_[raw(partition)] : numbered->second;
-  const auto key = memory.keys.find(hash);
-  return store::Version{std::max(memory.all, key == memory.keys.end() ? uint64_t{0} : key->second)};
+  return store::Version{std::max(memory.all, memory.keys.find(hash))};
 }
 
 void Tombstones::remember(Memory& memory, uint64_t hash, uint64_t version) {
-  const auto [key, is_new] = memory.keys.try_emplace(hash, version);
-  key->second = std::max(key->second, version);
-  if (!is_new) return;
-  ++keys_;
-  const size_t keyspaces = partitions_.size() + numbered_.size();
-  if (keys_ > keys_max_ && memory.keys.size() > keys_max_ / keyspaces) shorten(memory);
+  if (memory.keys.raise(hash, version)) ++keys_;
+  enforce_limit(memory);
 }
 
 void Tombstones::remember_all(Memory& memory, uint64_t version) {
@@ -93,28 +80,25 @@ void Tombstones::remember_all(Memory& memory, uint64_t version) {
 }
 
 void Tombstones::drop_until(Memory& memory, uint64_t version) {
-  keys_ -= std::erase_if(memory.keys, [version](const auto& key) { return key.second <= version; });
+  keys_ -= memory.keys.drop_until(version);
 }
 
-void Tombstones::shorten(Memory& memory) {
-  std::vector<uint64_t> versions;
-  versions.reserve(memory.keys.size());
-  for (const auto& [hash, version] : memory.keys) versions.push_back(version);
-  const auto middle = versions.begin() + static_cast<ptrdiff_t>(versions.size() / 2);
-  std::ranges::nth_element(versions, middle);
-  remember_all(memory, *middle);
+void Tombstones::enforce_limit(Memory& memory) {
+  const size_t keyspaces = partitions_.size() + numbered_.size();
+  while (keys_ > keys_max_ && memory.keys.size() > keys_max_ / keyspaces) {
+    remember_all(memory, memory.keys.median_version());
+  }
 }
 
 // --- notes --------------------------------------------------------------------------------------
 
 TombstoneSet Tombstones::whole(PartitionIndex partition) const {
   const Memory& memory = partitions_[raw(partition)];
-  TombstoneSet tombstones{.all = memory.all, .keys = sorted_versions(memory.keys)};
+  TombstoneSet tombstones{.all = memory.all, .keys = memory.keys.sorted()};
   for (auto one = numbered_.lower_bound({partition, DbIndex{0}});
        one != numbered_.end() && one->first.first == partition; ++one) {
-    tombstones.numbered.push_back({.number = one->first.second,
-                                   .all = one->second.all,
-                                   .keys = sorted_versions(one->second.keys)});
+    tombstones.numbered.push_back(
+        {.number = one->first.second, .all = one->second.all, .keys = one->second.keys.sorted()});
   }
   return tombstones;
 }
@@ -165,17 +149,23 @@ void Tombstones::load(const Kept& kept) {
   Memory& memory = partitions_[raw(kept.partition)];
   keys_ -= memory.keys.size();
   memory = Memory();
-  remember_all(memory, kept.tombstones.all);
-  for (const KeyVersion& key : kept.tombstones.keys) remember(memory, key.hash, key.version);
+  load(memory, kept.tombstones.all, kept.tombstones.keys);
+}
+
+void Tombstones::load(Memory& memory, uint64_t all, std::span<const KeyVersion> keys) {
+  remember_all(memory, all);
+  memory.keys.reserve(memory.keys.size() + keys.size());
+  for (const KeyVersion& key : keys) {
+    if (memory.keys.raise(key.hash, key.version)) ++keys_;
+  }
+  enforce_limit(memory);
 }
 
 void Tombstones::load(const KeptNumbered& kept) {
   if (raw(kept.partition) >= partitions_.size()) return;
   for (const DatabaseTombstones& database : kept.databases) {
     if (raw(database.number) >= layout_.databases()) continue;
-    Memory& memory = memory_of(layout_.keyspace(kept.partition, database.number));
-    remember_all(memory, database.all);
-    for (const KeyVersion& key : database.keys) remember(memory, key.hash, key.version);
+    load(memory_of(layout_.keyspace(kept.partition, database.number)), database.all, database.keys);
   }
 }
 
@@ -190,7 +180,7 @@ void Tombstones::load(const Told& told) {
   for (Memory& memory : partitions_) purge(memory);
   for (auto& [name, memory] : numbered_) purge(memory);
   std::erase_if(numbered_,
-                [](const auto& one) { return one.second.all == 0 && one.second.keys.empty(); });
+                [](const auto& one) { return one.second.all == 0 && one.second.keys.size() == 0; });
 }
 
 }  // namespace quoris::data

@@ -8,7 +8,7 @@
 //
 // Keys are identified by their hash under the cluster's secret. A collision (1 in 2^64) could lose
 // a hint.
-// Limit: above kKeysMax tombstones, a keyspace with more than its share merges its older half into
+// Limit: above the memory budget, a keyspace with more than its share merges its older half into
 // one tombstone for all absent keys. An older hint for an absent key then goes to the conflict log.
 // docs/protocol.md, "Hints".
 #pragma once
@@ -16,13 +16,13 @@
 #include <cstdint>
 #include <map>
 #include <span>
-#include <unordered_map>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "base/fields.h"
 #include "base/hash.h"
+#include "cluster/data/hints/version_table.h"
 #include "cluster/data/transport/messages.h"
 #include "store/partition_layout.h"
 #include "store/write/outbox.h"
@@ -31,10 +31,12 @@ namespace quoris::data {
 
 class Tombstones {
  public:
-  // The limit for all partitions together. Each tombstone takes about 50 bytes.
+  // The default limit for all partitions together.
   static constexpr size_t kKeysMax = size_t{1} << 20;
 
   Tombstones(uint16_t partitions, HashSecret secret, size_t keys_max = kKeysMax);
+
+  void set_memory_limit(size_t bytes) { keys_max_ = bytes / kKeyBytes; }
 
   // Updates the tombstones from a batch. Must be called for every batch on this node, in order.
   void on_batch(std::span<const store::Mutation> batch);
@@ -70,11 +72,11 @@ class Tombstones {
   void keep_all(store::Outbox& outbox, store::Version version) const;
 
  private:
-  static constexpr size_t kKeyBytes = 50;
+  static constexpr size_t kKeyBytes = 48;  // at most, with free slots and size classes
 
   struct Memory {
-    uint64_t all = 0;  // every absent key counts as deleted at this version
-    std::unordered_map<uint64_t, uint64_t> keys;  // the version of each delete, by key hash
+    uint64_t all = 0;   // every absent key counts as deleted at this version
+    VersionTable keys;  // the version of each delete, by key hash
   };
 
   struct Kept {
@@ -113,7 +115,8 @@ class Tombstones {
   void remember(Memory& memory, uint64_t hash, uint64_t version);
   void remember_all(Memory& memory, uint64_t version);
   void drop_until(Memory& memory, uint64_t version);
-  void shorten(Memory& memory);
+  void load(Memory& memory, uint64_t all, std::span<const KeyVersion> keys);
+  void enforce_limit(Memory& memory);
 
   HashSecret secret_;
   size_t keys_max_;

@@ -23,6 +23,10 @@ constexpr size_t kWindowShareMin = 16 * kCommandCostMin;
 
 }  // namespace
 
+void Backpressure::set_memory_limit(size_t bytes) {
+  cost_per_byte_ = (kWindowBytes + bytes - 1) / bytes;
+}
+
 size_t Backpressure::open_request(const member::Command& command) {
   size_t cost = command.runs_script ? kScriptCostMin : kCommandCostMin;
   const bool may_be_sequenced =
@@ -30,7 +34,7 @@ size_t Backpressure::open_request(const member::Command& command) {
   if (may_be_sequenced || replication_.requests().is_transaction(command)) {
     cost = kTransactionCostMin;
   }
-  cost = std::max(cost, command.content.size());
+  cost = std::max(cost, command.content.size() * cost_per_byte_);
   ++open_requests_;
   window_used_ += cost;
   command_cost_ += cost;

@@ -40,6 +40,9 @@ class Backpressure {
       stop_publisher(session);
   }
 
+  // Limits the bytes of the open requests. Their number is not affected.
+  void set_memory_limit(size_t bytes);
+
   // Counts a request as open. Returns its cost, which must be passed to close_request() at its end.
   [[nodiscard]] size_t open_request(const member::Command& command);
 
@@ -71,6 +74,7 @@ class Backpressure {
   std::vector<SlotId> stopped_;  // empty reply slots that keep publishers paused
   size_t open_requests_ = 0;
   size_t window_used_ = 0;
+  size_t cost_per_byte_ = 1;
   size_t command_cost_ = 0;  // of the requests that the running command has opened
   uint64_t pauses_ = 0;
 };

@@ -40,15 +40,16 @@ bool Session::has_backlog() const {
       awaits_replicas || (last_command != nullptr && last_command->has(command::blocking));
   const bool awaits_pop =
       (awaits_requests || output_.is_on_hold) && may_block && reader_.buffered() < kReadPerTurnMax;
+  if (output_.is_held && connections_.storage_.durability().is_log_over_budget()) return true;
   return progress.is_behind || (awaits_barrier && fills_its_share(reader_.buffered())) ||
          ((progress.is_paused || output_.is_full || awaits_requests) && !awaits_pop);
 }
 
 // The more clients there are, the less each may read ahead of the commands that have run.
 bool Session::fills_its_share(size_t bytes) const {
-  constexpr size_t kReadAheadOfAll = size_t{16} << 20;
+  const size_t of_all = connections_.storage_.budget().requests / 2;
   return bytes >= kReadPerTurnMax ||
-         (bytes * connections_.clients().count() >= kReadAheadOfAll && !reader_.commands().empty());
+         (bytes * connections_.clients().count() >= of_all && !reader_.commands().empty());
 }
 
 void Session::drop_read_barriers() {

@@ -174,6 +174,7 @@ bool Node::wants_turn() const {
 }
 
 void Node::note_turn() {
+  storage_.resident_memory().end_turn();
   const uint64_t cpu = runtime_.env().clock.thread_cpu_ns();
   runtime_.stats().turn_cpu.record(cpu - last_turn_cpu_ns_);
   last_turn_cpu_ns_ = cpu;
@@ -191,8 +192,12 @@ void Node::settings_changed() {
   storage_.durability().settings_changed();
   exec_.rights().settings_changed();
   if (shared_data_ != nullptr) {
-    shared_data_->replication().set_backlog_max(now.repl_backlog_size);
-    shared_data_->replication().set_buffer_limit(now.replication_buffer_limit);
+    const MemoryBudget& budget = storage_.budget();
+    shared_data_->replication().set_memory_limits({.backlog = budget.backlog,
+                                                   .peer_buffer = budget.peer_buffer,
+                                                   .tombstones = budget.tombstones,
+                                                   .staging = budget.staging});
+    shared_data_->backpressure().set_memory_limit(budget.requests);
     shared_data_->replication().set_transaction_limit(now.transaction_size_limit);
     shared_data_->replication().set_timeouts(member::Timeouts::from_ms(now.request_timeout_ms));
     shared_data_->replication().set_anti_entropy_interval(
@@ -225,6 +230,7 @@ void Node::tick() {
   stats.input_rate.sample(stats.input_bytes, now);
   stats.output_rate.sample(stats.output_bytes, now);
   runtime_.hot_keys().tick(runtime_.env().clock.monotonic_ns() / kNsPerMs);
+  storage_.resident_memory().tick();
   storage_.note_memory();
   look_for_cluster();
   update_formation_gate();
@@ -249,7 +255,9 @@ void Node::tick() {
     if (stats.recent_latency.is_due(now_s)) {
       stats.recent_latency.note(client_latency(modules_), now_s);
     }
-    if (storage_.may_change_data()) storage_.defragmentation().begin_if_due();
+    if (storage_.may_change_data()) {
+      storage_.defragmentation().begin_if_due(runtime_.host().allocator_stats());
+    }
     storage_.durability().tick();
   }
   runtime_.edge().run_unmetered([this, now_ns] { recorder_->tick(now_ns); });

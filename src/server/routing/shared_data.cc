@@ -92,6 +92,12 @@ uint64_t SharedData::synced() const {
 }
 
 uint64_t SharedData::room() const {
+  // Writers don't wait for the slowest replica. So if its disk falls behind until its memory is
+  // almost used up, the replica has to stop, and resync later.
+  if (storage_.durability().is_log_over_budget() &&
+      storage_.used_memory() + storage_.budget().headroom / 4 > runtime_.values().memory_limit) {
+    return 0;
+  }
   const persistence::AppendLog* log = storage_.durability().log();
   const bool is_wanted = runtime_.values().appendonly && log != nullptr;
   return is_wanted ? log->room() : std::numeric_limits<uint64_t>::max();

@@ -9,6 +9,7 @@
 #include "base/join_strings.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "server/settings/memory_budget.h"
 
 namespace quoris::server {
 namespace {
@@ -94,7 +95,7 @@ class Rewriter {
   }
 
   void put(const SettingRow& row, const SettingValues& values) {
-    static const SettingValues defaults;
+    const SettingValues defaults = defaults_beside(values);
     const auto found = places_.find(&row);
     const bool is_there = found != places_.end();
     const std::string_view name = is_there ? found->second.name : row.name;
@@ -186,7 +187,7 @@ std::string rewrite_config(std::string_view old_text, const SettingValues& value
 }
 
 std::string describe_config(const SettingValues& values) {
-  static const SettingValues defaults;
+  const SettingValues defaults = defaults_beside(values);
   std::string text;
   for (const SettingRow& row : setting_rows()) {
     const std::vector<std::string> lines = setting_lines(row, values, row.name);

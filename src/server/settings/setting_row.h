@@ -139,6 +139,7 @@ struct SettingRow {
 [[nodiscard]] std::span<const SettingRow> listener_rows();
 [[nodiscard]] std::span<const SettingRow> encryption_rows();
 [[nodiscard]] std::span<const SettingRow> http_rows();
+[[nodiscard]] std::span<const SettingRow> memory_rows();
 [[nodiscard]] std::span<const SettingRow> set_encoding_rows();
 [[nodiscard]] std::span<const SettingRow> command_log_rows();
 [[nodiscard]] std::span<const SettingRow> sequencer_rows();

@@ -129,7 +129,8 @@ struct SettingValues {
   bool disable_thp = true;
   Supervised supervised = Supervised::no;
   uint64_t maxmemory = 0;
-  uint64_t memory_limit = 0;  // of the whole process; 0: unknown
+  uint64_t memory_limit = 0;   // of the whole process; 0: unknown
+  uint64_t usable_memory = 0;  // not a setting: the default of `memory_limit`
   uint64_t repl_backlog_size = uint64_t{64} << 20;
   uint64_t replication_buffer_limit = 64 * kMiB;
   int64_t repair_interval_s = 30;

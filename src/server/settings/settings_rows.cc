@@ -205,25 +205,6 @@ constexpr SettingRow kRows[] = {
      .help = "How long eviction may delay one command, from 0 (not at all) to 100 (until memory "
              "is below the limit); 10 is half a millisecond. Eviction then continues in the "
              "background."},
-    {.name = "activedefrag",
-     .group = SettingGroup::limits,
-     .kind = YesNo{.field = &V::activedefrag},
-     .help = "Enables active defragmentation, which returns memory to the system after many "
-             "deletes. Redis has this off by default."},
-    {.name = "active-defrag-ignore-bytes",
-     .group = SettingGroup::limits,
-     .kind = MemorySize{.field = &V::active_defrag_ignore_bytes, .low = 1, .high = kUint64Max},
-     .help = "Defragmentation runs only if fragmentation wastes more than this many bytes, and "
-             "also exceeds `active-defrag-threshold-lower`."},
-    {.name = "active-defrag-threshold-lower",
-     .group = SettingGroup::limits,
-     .kind = Integer{.field = &V::active_defrag_threshold_lower, .low = 0, .high = 1000},
-     .help = "Defragmentation runs only if fragmentation wastes more than this percentage of "
-             "used memory, and also exceeds `active-defrag-ignore-bytes`."},
-    {.name = "active-defrag-cycle-max",
-     .group = SettingGroup::limits,
-     .kind = Integer{.field = &V::active_defrag_cycle_max, .low = 1, .high = 99},
-     .help = "Maximum percentage of time spent on defragmentation, in slices of a millisecond."},
     {.name = "client-query-buffer-limit",
      .group = SettingGroup::limits,
      .kind = MemorySize{.field = &V::client_query_buffer_limit,
@@ -624,7 +605,8 @@ constexpr SettingRow kRows[] = {
      .kind = MemorySize{.field = &V::repl_backlog_size, .low = 1, .high = kUint64Max},
      .help = "Size of the replication backlog, in addition to `maxmemory`. A returning replica "
              "catches up from the backlog. If it has missed more than the backlog holds, it "
-             "needs a resync, which is slower and costs both nodes CPU time."},
+             "needs a resync, which is slower and costs both nodes CPU time. The memory budget may "
+             "lower the default."},
     {.name = "replication-buffer-limit",
      .group = SettingGroup::cluster,
      .flags = not_in_redis,
@@ -632,7 +614,7 @@ constexpr SettingRow kRows[] = {
      .help = "Memory limit, per peer node, for changes that the peer has not yet received. This "
              "memory is in addition to `maxmemory`. A replica that falls further behind needs a "
              "resync. Requests are throttled while replies and unacknowledged writes exceed a "
-             "fraction of this limit."},
+             "fraction of this limit. The memory budget may lower the default."},
     {.name = "repair-interval",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
@@ -772,6 +754,7 @@ std::span<const SettingRow> setting_rows() {
     const auto insert_before = [&all](std::string_view name, std::span<const SettingRow> more) {
       all.insert(std::ranges::find(all, name, &SettingRow::name), more.begin(), more.end());
     };
+    insert_before("client-query-buffer-limit", memory_rows());
     insert_before("lfu-log-factor", retention_rows());
     insert_before("zset-max-listpack-entries", set_encoding_rows());
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);

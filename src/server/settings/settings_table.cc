@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/join_strings.h"
 #include "base/text.h"
+#include "server/settings/memory_budget.h"
 #include "server/settings/redis_names.h"
 #include "store/partition_layout.h"
 
@@ -146,7 +147,21 @@ Status Settings::apply(const Assignment& assignment) {
                              explained(*row, parsed.error()))};
   }
   sources_[index_of(*row)] = assignment.source;
+  derive_defaults();
   return ok();
+}
+
+void Settings::set_usable_memory(uint64_t bytes) {
+  values_.usable_memory = values_.memory_limit = bytes;
+  derive_defaults();
+}
+
+void Settings::derive_defaults(std::span<const Picked> picked) {
+  if (values_.memory_limit == 0) values_.memory_limit = values_.usable_memory;
+  derive_memory_defaults(values_, [&](std::string_view name) {
+    return is_given(name) ||
+           std::ranges::any_of(picked, [name](const Picked& one) { return one.row->name == name; });
+  });
 }
 
 Status Settings::apply_all(std::span<const Assignment> assignments) {
@@ -291,6 +306,7 @@ Status Settings::change(std::span<const Change> changes, const Hook& hook) {
     if (!parsed) return config_set_failed(each.name, parsed.error());
   }
   std::swap(values_, wanted);  // `wanted` holds the old values from here on
+  derive_defaults(*picked);
   std::vector<const SettingRow*> changed;
   for (const Picked& each : *picked) {
     const SettingRow& row = *each.row;

@@ -93,7 +93,7 @@ class Settings {
   void set_users(std::vector<std::string> lines) { values_.users = std::move(lines); }
 
   // Sets the default of `memory-limit`. Called before any assignment is applied.
-  void set_usable_memory(uint64_t bytes) { values_.memory_limit = bytes; }
+  void set_usable_memory(uint64_t bytes);
 
   void lower_maxclients(int64_t maxclients) { values_.maxclients = maxclients; }
 
@@ -132,6 +132,8 @@ class Settings {
   };
 
   [[nodiscard]] Result<std::vector<Picked>> pick(std::span<const Change> changes) const;
+  // `picked` are about to become explicit.
+  void derive_defaults(std::span<const Picked> picked = {});
   void keep_without_effect(std::string_view name, std::string_view value);
 
   const command::CommandTable* commands_;

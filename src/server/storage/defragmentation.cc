@@ -21,20 +21,18 @@ constexpr uint64_t kGrownOneIn = 4;
 
 }  // namespace
 
-uint64_t Defragmentation::waste_worth_it() const {
+uint64_t Defragmentation::waste_worth_it(const AllocatorStats& stats) const {
   const SettingValues& values = runtime_.values();
-  const AllocatorStats stats = runtime_.host().allocator_stats();
-  if (stats.active <= stats.allocated) return 0;
-  const uint64_t waste = stats.active - stats.allocated;
+  const uint64_t waste = stats.fragmentation();
   const bool is_worth_it = waste > values.active_defrag_ignore_bytes &&
                            waste > stats.allocated / kPercent *
                                        static_cast<uint64_t>(values.active_defrag_threshold_lower);
   return is_worth_it ? waste : 0;
 }
 
-void Defragmentation::begin_if_due() {
+void Defragmentation::begin_if_due(const AllocatorStats& stats) {
   if (running_ || !runtime_.values().activedefrag || runtime_.host().relocator() == nullptr) return;
-  const uint64_t waste = waste_worth_it();
+  const uint64_t waste = waste_worth_it(stats);
   if (waste == 0) return;
   const bool rests = runtime_.now_us() < rests_until_us_;
   if (rests && waste <= hopeless_ + hopeless_ / kGrownOneIn) return;
@@ -73,7 +71,7 @@ void Defragmentation::begin_pass(uint64_t waste) {
 void Defragmentation::end_of_pass() {
   const uint64_t moved_now = moved() - moved_before_;
   const uint64_t seen = moved_now + left() - left_before_;
-  const uint64_t waste = waste_worth_it();
+  const uint64_t waste = waste_worth_it(runtime_.host().allocator_stats());
   // What was deleted behind the pass is waste that it has not seen.
   hopeless_ = std::min(waste, waste_before_);
   begin_pass(waste);

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 
+#include "base/host.h"
 #include "store/keyspace/defragmenter.h"
 
 namespace quoris::server {
@@ -21,8 +22,8 @@ class Defragmentation {
  public:
   Defragmentation(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
 
-  // Called once a second. Begins to walk the store if that is worth it.
-  void begin_if_due();
+  // Called at least once a second. Begins to walk the store if that is worth it.
+  void begin_if_due(const AllocatorStats& stats);
 
   [[nodiscard]] bool is_running() const { return running_; }
 
@@ -37,7 +38,7 @@ class Defragmentation {
 
  private:
   // Bytes that the allocator holds beyond what is allocated; 0: not worth it.
-  [[nodiscard]] uint64_t waste_worth_it() const;
+  [[nodiscard]] uint64_t waste_worth_it(const AllocatorStats& stats) const;
   void begin_pass(uint64_t waste);
   void slice();
   void end_of_pass();

@@ -236,6 +236,7 @@ Status Durability::open_log() {
       log_start_);
   if (!opened) return opened.error();
   log_ = std::move(opened).value();
+  log_->set_memory_budget(storage_.budget().log_sync, storage_.budget().log);
   acknowledged_version_ = storage_.store().versions().last();
   storage_.outbox().add_first_listener(*this);
   return ok();
@@ -318,6 +319,7 @@ void Durability::settings_changed() {
     return;
   }
   if (!log_) return;
+  log_->set_memory_budget(storage_.budget().log_sync, storage_.budget().log);
   log_->set_policy(policy_of(runtime_.values().appendfsync));
   release_acknowledged();
 }

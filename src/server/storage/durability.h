@@ -68,6 +68,9 @@ class Durability final : public store::BatchListener, private persistence::LogOw
     return gives_up_ || (ticks_making_room_ > 0 ? log_->room() == 0 : !log_->accepts());
   }
 
+  // Returns true if more waits for an fsync than the memory budget allows.
+  [[nodiscard]] bool is_log_over_budget() const { return log_ && log_->is_over_budget(); }
+
   // refusal() may not be empty.
   [[nodiscard]] bool refuses() const { return log_fails() || saving_.has_failed(); }
 

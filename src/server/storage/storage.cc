@@ -108,6 +108,7 @@ void Storage::join_cluster() {
 }
 
 void Storage::settings_changed() {
+  budget_ = memory_budget(runtime_.values());
   const SettingValues& now = runtime_.values();
   store::AccessPolicy& access = store_.access();
   access.mode = is_lfu(now.maxmemory_policy) ? store::AccessMode::lfu : store::AccessMode::lru;
@@ -154,14 +155,15 @@ bool Storage::is_locked(DbIndex db, std::string_view key) const {
 
 uint64_t Storage::used_memory() const {
   const uint64_t heap = runtime_.host().thread_heap_bytes();
-  return heap != 0 ? heap : store_.memory();
+  return heap != 0 ? heap + resident_memory_.padding() : store_.memory();
 }
 
 uint64_t Storage::counted_memory() const {
   const uint64_t heap = runtime_.host().thread_heap_bytes();
   if (heap == 0) return store_.memory();
   // Evicting writes more to the log: it would go on until no key is left.
-  const uint64_t without_log = heap - std::min<uint64_t>(heap, durability_.memory());
+  const uint64_t without_log =
+      heap - std::min<uint64_t>(heap, durability_.memory()) + resident_memory_.padding();
   // During an export a single node counts like a member, so that the export costs no keys.
   const bool is_alone = runtime_.replication() == nullptr;
   if (is_alone && store_.change_observer() == nullptr) return without_log;

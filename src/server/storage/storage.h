@@ -7,10 +7,12 @@
 
 #include "command/data_context.h"
 #include "server/runtime/runtime.h"
+#include "server/settings/memory_budget.h"
 #include "server/storage/defragmentation.h"
 #include "server/storage/durability.h"
 #include "server/storage/key_expiry.h"
 #include "server/storage/memory_limit.h"
+#include "server/storage/resident_memory.h"
 #include "store/store.h"
 #include "store/write/outbox.h"
 
@@ -107,7 +109,11 @@ class Storage {
   }
 
   // --- memory -----------------------------------------------------------------------------------
-  // Bytes allocated: all of the heap, client buffers included.
+  [[nodiscard]] const MemoryBudget& budget() const { return budget_; }
+
+  [[nodiscard]] ResidentMemory& resident_memory() { return resident_memory_; }
+
+  // Bytes allocated: all of the heap, including client buffers and the allocator's padding.
   [[nodiscard]] uint64_t used_memory() const;
 
   // The part of used_memory() that `maxmemory` doesn't count.
@@ -140,6 +146,8 @@ class Storage {
  private:
   Runtime& runtime_;
   StorageOwner& owner_;
+  MemoryBudget budget_ = memory_budget(runtime_.values());
+  ResidentMemory resident_memory_{runtime_, *this};
   store::Store store_;
   Rng* rng_ = nullptr;
   store::Outbox outbox_;

@@ -124,7 +124,7 @@ Entry* Keyspace::allocate(size_t size, bool has_zeros) {
 
 void Keyspace::account_new(const Entry& entry) {
   digest_ += mix_bits(raw(entry.version()));
-  entry_memory_ += entry.own_memory();
+  entry_memory_ += with_padding(entry.own_memory());
   if (entry.is_large()) large_memory_ += entry.large().memory();
   if (!entry.has_expiry()) return;
   ++expiring_;
@@ -133,7 +133,7 @@ void Keyspace::account_new(const Entry& entry) {
 
 void Keyspace::account_gone(const Entry& entry) {
   digest_ -= mix_bits(raw(entry.version()));
-  entry_memory_ -= entry.own_memory();
+  entry_memory_ -= with_padding(entry.own_memory());
   if (entry.is_large()) large_memory_ -= entry.large().memory();
   if (!entry.has_expiry()) return;
   --expiring_;
@@ -284,7 +284,7 @@ Entry& Keyspace::reshape(const HashedKey& key, Entry& entry, size_t offset, size
     return entry;
   }
   Entry* changed = rebuild(entry, layout);
-  entry_memory_ += size_class(layout.size) - memory;
+  entry_memory_ += with_padding(size_class(layout.size)) - with_padding(memory);
   const char* value = entry.at(entry.value_offset());
   std::memcpy(changed->at(layout.value_offset), value, offset);
   std::memcpy(changed->at(layout.value_offset + offset + inserted), value + offset + erased, tail);
@@ -476,7 +476,7 @@ Entry& Keyspace::truncate_string(const HashedKey& key, Entry& entry, size_t size
   }
   if (size_class(layout.size) != memory) entry.flags_ |= Entry::kSlack;
   entry.set_layout(layout, entry.key_length(), size);
-  entry_memory_ += entry.own_memory() - memory;
+  entry_memory_ += with_padding(entry.own_memory()) - with_padding(memory);
   return entry;
 }
 

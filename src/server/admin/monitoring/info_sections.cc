@@ -156,6 +156,11 @@ void write_memory(Modules& node, InfoWriter& out) {
   out.add("lazyfree_pending_objects", memory.lazily_pending);
   out.add("lazyfreed_objects",
           node.storage.store().lazily_freed() - node.runtime.stats().lazily_freed_before);
+  out.add("memory_limit", node.runtime.values().memory_limit);
+  for (const MemoryPart& part : memory.parts) {
+    out.add(fmt::format("mem_budget_{}", part.name),
+            fmt::format("used={},limit={}", part.used, part.limit));
+  }
 }
 
 // --- persistence, stats, replication ------------------------------------------------------------

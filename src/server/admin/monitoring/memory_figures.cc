@@ -6,10 +6,34 @@
 #include <array>
 #include <map>
 
+#include "cluster/member/member.h"
 #include "server/admin/modules.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
+
+namespace {
+
+std::vector<MemoryPart> memory_parts(Modules& node, const MemoryFigures& figures,
+                                     const member::MemoryUse& use) {
+  const MemoryBudget& budget = node.storage.budget();
+  const member::Member* const cluster = node.runtime.cluster();
+  const size_t members = cluster == nullptr ? 0 : cluster->map().members.size();
+  const size_t peers = std::max<size_t>(members, 1) - 1;
+  const store::ChangeObserver* const exports = node.storage.store().change_observer();
+  return {{"backlog", use.backlog, budget.backlog},
+          {"peer_buffers", use.peer_buffers, budget.peer_buffer * peers},
+          {"results", use.results, use.results_limit},
+          {"tombstones", use.tombstones, budget.tombstones},
+          {"staging", use.staging, budget.staging},
+          {"exports", exports == nullptr ? 0 : exports->memory(), budget.exports},
+          {"log", figures.log, budget.log},
+          {"fragmentation", figures.allocator.fragmentation(),
+           node.runtime.values().active_defrag_ignore_bytes},
+          {"free_pages", figures.allocator.free_pages, budget.free_pages}};
+}
+
+}  // namespace
 
 double MemoryFigures::dataset_percent() const { return 100 * ratio(dataset, used - startup); }
 
@@ -54,11 +78,14 @@ MemoryFigures memory_figures(Modules& node) {
   figures.log = log != nullptr ? log->memory() : 0;
   figures.uncounted = node.storage.uncounted_memory();
 
+  member::MemoryUse budgeted;
   if (SharedData* const shared = node.shared_data; shared != nullptr && shared->has_begun()) {
     const member::ReplicationStatus replicas = shared->replication().status();
     figures.replication = replicas.memory;
-    figures.backlog = replicas.backlog_bytes;
+    budgeted = replicas.budgeted;
   }
+  figures.backlog = budgeted.backlog;
+  figures.parts = memory_parts(node, figures, budgeted);
 
   // In a cluster the clients' buffers are part of what is not counted.
   figures.overhead = figures.startup + figures.uncounted;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/host.h"
@@ -18,6 +19,13 @@ struct Modules;
 struct DatabaseMemory {
   DbIndex db{0};
   uint64_t table = 0;  // the dictionary without its entries
+};
+
+// One part of the memory budget (server/settings/memory_budget.h).
+struct MemoryPart {
+  std::string_view name;
+  uint64_t used = 0;
+  uint64_t limit = 0;
 };
 
 struct MemoryFigures {
@@ -36,6 +44,7 @@ struct MemoryFigures {
   uint64_t clients_count = 0;
   uint64_t lazily_pending = 0;  // entries
   AllocatorStats allocator;
+  std::vector<MemoryPart> parts;
   std::vector<DatabaseMemory> databases;  // those with keys
 
   // Shares in percent: of the dataset in what was allocated since the start, of `used` in `peak`.

@@ -35,6 +35,13 @@ void write_instance(const Scrape& scrape, MetricWriter& out) {
           1);
 }
 
+template <uint64_t MemoryPart::*Bytes>
+void write_memory_parts(const Scrape& scrape, MetricWriter& out) {
+  for (const MemoryPart& part : scrape.memory.parts) {
+    out.add({{"part", part.name}}, as_number(part.*Bytes));
+  }
+}
+
 void write_node(const Scrape& scrape, MetricWriter& out) {
   out.add({{"node", shown_name(scrape.node)}, {"version", kQuorisVersion}}, 1);
 }
@@ -355,6 +362,16 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
     {.name = "redis_mem_not_counted_for_eviction_bytes",
      .help = "Memory of log and replication buffers, which doesn't count against maxmemory.",
      .value = [](const Scrape& scrape) { return as_number(scrape.memory.uncounted); }},
+    {.name = "quoris_memory_limit_bytes",
+     .help = "Memory that the whole process may use (memory-limit).",
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.runtime.values().memory_limit); }},
+    {.name = "quoris_memory_budget_used_bytes",
+     .help = "Memory outside the keys, by part of the memory budget.",
+     .write = &write_memory_parts<&MemoryPart::used>},
+    {.name = "quoris_memory_budget_limit_bytes",
+     .help = "Limit of each part of the memory budget.",
+     .write = &write_memory_parts<&MemoryPart::limit>},
     {.name = "redis_mem_clients_normal",
      .help = "Memory of clients' connections, in bytes.",
      .value = [](const Scrape& scrape) { return as_number(scrape.memory.clients); }},

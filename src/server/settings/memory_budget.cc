@@ -1,0 +1,76 @@
+#include "server/settings/memory_budget.h"
+
+#include <algorithm>
+
+namespace quoris::server {
+namespace {
+
+// Smaller buffers would slow a node down, and save little beside the program itself.
+constexpr uint64_t kHeadroomMin = 64 * kMiB;
+constexpr uint64_t kHeadroomMax = uint64_t{1} << 50;
+
+// Returns the memory that the process really has besides its keys. Limits that cost speed follow
+// this, so that a small `maxmemory` on a large machine doesn't tighten them.
+uint64_t spare_memory(const SettingValues& values) {
+  const uint64_t limit = values.memory_limit;
+  if (limit == 0) return kHeadroomMax;
+  const bool limits_keys = values.maxmemory != 0 && values.maxmemory <= limit;
+  return std::clamp(limits_keys ? limit - values.maxmemory : limit / 4, kHeadroomMin, kHeadroomMax);
+}
+
+uint64_t headroom_of(const SettingValues& values) {
+  const uint64_t spare = spare_memory(values);
+  return values.maxmemory == 0 ? spare : std::clamp(values.maxmemory / 3, kHeadroomMin, spare);
+}
+
+}  // namespace
+
+MemoryBudget memory_budget(const SettingValues& values) {
+  const uint64_t headroom = headroom_of(values);
+  const auto share = [headroom](uint64_t one_in, uint64_t mib_max) {
+    return std::min(headroom / one_in, mib_max * kMiB);
+  };
+  uint64_t resident = values.memory_limit == 0 ? kHeadroomMax : values.memory_limit;
+  if (values.maxmemory != 0) {
+    resident = std::min(resident, std::min(values.maxmemory, kHeadroomMax) + headroom);
+  }
+  return {.resident = resident,
+          .headroom = headroom,
+          .backlog = values.repl_backlog_size,
+          .peer_buffer = values.replication_buffer_limit,
+          .tombstones = share(64, 48),
+          .requests = share(16, 32),
+          .staging = share(32, 16),
+          .exports = share(32, 16),
+          .log_sync = share(32, 32),
+          .log = spare_memory(values) / 8,
+          .free_pages = share(32, 16)};
+}
+
+void derive_memory_defaults(SettingValues& values,
+                            const std::function<bool(std::string_view name)>& is_explicit) {
+  static const SettingValues largest;
+  const auto derive = [&](std::string_view name, auto field, auto share) {
+    if (!is_explicit(name)) values.*field = std::min(share, largest.*field);
+  };
+  const uint64_t headroom = headroom_of(values);
+  derive("repl-backlog-size", &SettingValues::repl_backlog_size, headroom / 16);
+  derive("replication-buffer-limit", &SettingValues::replication_buffer_limit, headroom / 8);
+  const uint64_t waste = values.maxmemory == 0 ? kHeadroomMax : spare_memory(values) / 10;
+  const auto percent = static_cast<int64_t>(100 * waste / std::max<uint64_t>(values.maxmemory, 1));
+  derive("active-defrag-ignore-bytes", &SettingValues::active_defrag_ignore_bytes, waste);
+  derive("active-defrag-threshold-lower", &SettingValues::active_defrag_threshold_lower,
+         std::max<int64_t>(percent, 3));
+}
+
+SettingValues defaults_beside(const SettingValues& values) {
+  SettingValues defaults;
+  defaults.maxmemory = values.maxmemory;
+  defaults.memory_limit = values.memory_limit;
+  derive_memory_defaults(defaults, [](std::string_view) { return false; });
+  defaults.maxmemory = 0;
+  defaults.memory_limit = values.usable_memory;
+  return defaults;
+}
+
+}  // namespace quoris::server

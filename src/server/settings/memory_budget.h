@@ -1,0 +1,41 @@
+// The memory budget: the limits of everything that a node keeps besides its keys.
+//
+// Each limit is a share of the *headroom*, which is a third of `maxmemory`, or the space between
+// `maxmemory` and `memory-limit` if that is less. Without `maxmemory` it is a quarter of
+// `memory-limit`. The shares leave about half of the headroom to the program's code and to large
+// values in transit. Pure. docs/operations.md, "Memory".
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "server/settings/settings.h"
+
+namespace quoris::server {
+
+// All in bytes.
+struct MemoryBudget {
+  uint64_t resident = 0;  // the resident size that the process should stay below
+  uint64_t headroom = 0;
+  uint64_t backlog = 0;      // repl-backlog-size
+  uint64_t peer_buffer = 0;  // replication-buffer-limit, which also bounds the result tables
+  uint64_t tombstones = 0;
+  uint64_t requests = 0;    // the open requests of this node's clients
+  uint64_t staging = 0;     // a resync stages the rest on disk
+  uint64_t exports = 0;     // an export keeps the rest on disk
+  uint64_t log_sync = 0;    // this much unsynced log starts an fsync
+  uint64_t log = 0;         // this much unsynced log makes writers wait for the fsync
+  uint64_t free_pages = 0;  // what the allocator may keep for reuse when memory is short
+};
+
+[[nodiscard]] MemoryBudget memory_budget(const SettingValues& values);
+
+// Sets the settings whose defaults follow the budget, except those for which `is_explicit` is true.
+void derive_memory_defaults(SettingValues& values,
+                            const std::function<bool(std::string_view name)>& is_explicit);
+
+// Returns the defaults of all settings for a node with these memory settings.
+[[nodiscard]] SettingValues defaults_beside(const SettingValues& values);
+
+}  // namespace quoris::server
