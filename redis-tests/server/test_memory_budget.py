@@ -41,7 +41,7 @@ class MemoryBudget(ClusterTest):
         folder = self.enterContext(tempfile.TemporaryDirectory())
         config = pathlib.Path(folder, "quoris.conf")
         config.write_text("maxmemory 192mb\n", encoding="ascii")
-        _, client = self.start("--config", str(config))
+        _, client = self.start(str(config))
         client.call("CONFIG", "SET", "replication-buffer-limit", "64mb")
         client.call("CONFIG", "REWRITE")
         text = config.read_text(encoding="ascii")
