@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/field_codec.h"
 #include "persistence/paths.h"
 
 namespace quoris::persistence {
@@ -19,11 +20,11 @@ struct SnapshotWriter::Output {
   uint64_t written = 0;
   uint64_t unsynced = 0;
 
-  Status write(const Blocks& blocks);
+  Status write(std::span<const Block> blocks);
   Status close();
 };
 
-Status SnapshotWriter::Output::write(const Blocks& blocks) {
+Status SnapshotWriter::Output::write(std::span<const Block> blocks) {
   if (file == nullptr) {
     if (Status removed = disk.remove(temporary); !removed) return removed;
     auto created = disk.open(temporary, Disk::Open::create);
@@ -57,7 +58,7 @@ SnapshotWriter::SnapshotWriter(Disk& disk, store::Store& store, Options options,
       options_(std::move(options)),
       finished_(std::move(finished)),
       store_(store),
-      walk_(store, options_.piece_bytes),
+      walk_(store, options_.piece_bytes, this),
       output_(std::make_shared<Output>(
           Output{.disk = disk,
                  .directory = options_.directory,
@@ -103,6 +104,20 @@ SnapshotWriter::Phase SnapshotWriter::step(size_t work_max) {
   return phase();
 }
 
+SnapshotWriter::Phase SnapshotWriter::step_and_write(size_t work_max) {
+  if (phase() != Phase::walking) return phase();
+  if (job_in_flight_) return Phase::waiting;
+  is_through_ = walk_.step(*this, work_max);
+  // If a write fails, a job repeats it and reports the error.
+  while (!waiting_.empty() && output_->file != nullptr &&
+         output_->unsynced + waiting_.front().size < options_.sync_bytes &&
+         output_->write({&waiting_.front(), 1})) {
+    waiting_.pop_front();
+  }
+  pump();
+  return phase();
+}
+
 void SnapshotWriter::end_at(LogPosition end) {
   QUORIS_ASSERT(phase() == Phase::through);
   if (block_.bytes != nullptr) end_block(FrameType::mutations, {});
@@ -141,11 +156,33 @@ void SnapshotWriter::emit_in_parts(std::span<const store::Mutation> batch, size_
   const std::unique_ptr<char[]> bytes(new char[size_max]);
   encoder_.restart();
   const char* const end = encoder_.encode(batch, bytes.get());
-  std::string_view left(bytes.get(), static_cast<size_t>(end - bytes.get()));
-  for (bool is_first = true; is_first || !left.empty(); is_first = false) {
-    const std::string_view part = left.substr(0, kFramePayloadMax);
-    left.remove_prefix(part.size());
-    add_frame(FrameType::mutations, {.begins_earlier = !is_first, .continues = !left.empty()},
+  add_parts({bytes.get(), static_cast<size_t>(end - bytes.get())}, {});
+}
+
+void SnapshotWriter::begin_string(const store::Mutation& put, size_t size) {
+  ++end_.mutations;
+  if (block_.bytes != nullptr) end_block(FrameType::mutations, {});
+  std::string head(MutationEncoder::size_max({&put, 1}), '\0');
+  encoder_.restart();
+  head.resize(static_cast<size_t>(encoder_.encode({&put, 1}, head.data()) - head.data()));
+  // The encoding ends with the length of the empty value.
+  QUORIS_ASSERT(head.back() == 0);
+  head.pop_back();
+  append_fields(head, size);
+  add_parts(head, {.begins_earlier = false, .continues = true});
+}
+
+void SnapshotWriter::continue_string(std::string_view piece, bool is_last) {
+  add_parts(piece, {.begins_earlier = true, .continues = !is_last});
+}
+
+// `whole` says which part of their batch the bytes are.
+void SnapshotWriter::add_parts(std::string_view bytes, FramePart whole) {
+  for (bool begins_earlier = whole.begins_earlier; !bytes.empty(); begins_earlier = true) {
+    const std::string_view part = bytes.substr(0, kFramePayloadMax);
+    bytes.remove_prefix(part.size());
+    add_frame(FrameType::mutations,
+              {.begins_earlier = begins_earlier, .continues = whole.continues || !bytes.empty()},
               part);
   }
 }

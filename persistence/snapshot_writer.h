@@ -10,7 +10,7 @@
 // it is done. A temporary file that is left after a crash is nobody's.
 // Invariants: one job uses the file at a time. `finished` is called once, never from inside a call
 // to this, and not once this is gone.
-// Limits: blocks_max blocks wait (a value that is larger than all of them comes on top).
+// Limits: blocks_max blocks wait (an element that is larger than all of them comes on top).
 #pragma once
 
 #include <deque>
@@ -36,7 +36,7 @@ struct SnapshotInfo {
   uint64_t entries = 0;
 };
 
-class SnapshotWriter : store::MutationSink {
+class SnapshotWriter : store::MutationSink, store::LongStringSink {
  public:
   struct Options {
     std::string directory;
@@ -71,6 +71,9 @@ class SnapshotWriter : store::MutationSink {
 
   // Goes on with the walk for about `work_max` units of StoreWalk's.
   Phase step(size_t work_max);
+  // The same, but it writes to the page cache itself, and leaves only the syncs to jobs. Between
+  // long turns that is much faster, because the end of a job is noticed only once per turn.
+  Phase step_and_write(size_t work_max);
 
   [[nodiscard]] Phase phase() const;
 
@@ -99,6 +102,9 @@ class SnapshotWriter : store::MutationSink {
 
   void emit(const store::Mutation& mutation) override;
   void emit_in_parts(std::span<const store::Mutation> batch, size_t size_max);
+  void begin_string(const store::Mutation& put, size_t size) override;
+  void continue_string(std::string_view piece, bool is_last) override;
+  void add_parts(std::string_view bytes, FramePart whole);
   void begin_block(size_t payload_max);
   void end_block(FrameType type, FramePart part);
   void add_frame(FrameType type, FramePart part, std::string_view payload);

@@ -73,7 +73,7 @@ Node::Node(const Parts& parts)
   settings_changed();
   storage_.note_startup_memory();
   tick();
-  expire_slice();
+  expire_slice(TimeShare(runtime_.env().clock, last_turn_cpu_ns_));
 }
 
 // Jobs and the link to a source have sessions, and sessions refer to all other modules.
@@ -266,14 +266,14 @@ void Node::tick() {
   note_turn();
 }
 
-void Node::expire_slice() {
+void Node::expire_slice(const TimeShare& share) {
   runtime_.refresh_time();
   const uint64_t started = runtime_.env().clock.monotonic_ns();
   // While CLIENT PAUSE holds writes back, expiry changes nothing either.
   const bool may_expire = storage_.active_expire && !runtime_.is_paused() &&
                           !replicaof_->is_active() && storage_.may_change_data();
   const KeyExpiry::Slice slice =
-      storage_.key_expiry().run(runtime_.data_time_ms(), listeners(), may_expire);
+      storage_.key_expiry().run(runtime_.data_time_ms(), listeners(), may_expire, share);
   if (!slice.finished) {
     runtime_.log().topic(LogTopic::expiry,
                          "the expiry cycle reached its time limit; the remaining expired keys are "
@@ -283,7 +283,8 @@ void Node::expire_slice() {
                           (runtime_.env().clock.monotonic_ns() - started) / 1'000'000,
                           static_cast<uint64_t>(runtime_.values().latency_monitor_threshold_ms),
                           runtime_.now_us() / 1'000'000);
-  static_cast<void>(runtime_.env().timers.schedule(slice.next_us, [this] { expire_slice(); }));
+  TimeShare::schedule(runtime_.env(), slice.next_us,
+                      [this](const TimeShare& next) { expire_slice(next); });
   note_turn();
 }
 

@@ -16,6 +16,7 @@
 #include <span>
 #include <vector>
 
+#include "base/time_share.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/modules.h"
 
@@ -108,7 +109,7 @@ class Node final : public TurnHandler,
   // Everything that the loop does ends with it: turns and timers alike.
   void note_turn();
   void tick();  // `hz` times a second: rates, timeouts, memory peak
-  void expire_slice();
+  void expire_slice(const TimeShare& share);
 
   Runtime runtime_;
   Storage storage_;

@@ -45,7 +45,7 @@ void Defragmentation::begin_if_due() {
   schedule(0);
 }
 
-void Defragmentation::slice() {
+void Defragmentation::slice(const TimeShare& share) {
   if (!runtime_.values().activedefrag) {
     running_ = false;
     return;
@@ -55,7 +55,7 @@ void Defragmentation::slice() {
   const uint64_t started = clock.monotonic_ns();
   bool pass_ended = false;
   uint64_t took = 0;
-  while (!pass_ended && took < kSliceNs) {
+  while (!pass_ended && (took < kSliceNs || share.is_left())) {
     pass_ended = defragmenter_.step(storage_.store(), relocator, kStep);
     took = clock.monotonic_ns() - started;
   }
@@ -87,7 +87,7 @@ void Defragmentation::end_of_pass() {
 void Defragmentation::schedule(uint64_t worked_ns) {
   const auto share = static_cast<uint64_t>(runtime_.values().active_defrag_cycle_max);
   const uint64_t pause_us = worked_ns / 1000 * (kPercent - share) / share;
-  static_cast<void>(runtime_.env().timers.schedule(pause_us, [this] { slice(); }));
+  TimeShare::schedule(runtime_.env(), pause_us, [this](const TimeShare& next) { slice(next); });
 }
 
 }  // namespace quoris::server

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 
+#include "base/time_share.h"
 #include "store/keyspace/defragmenter.h"
 
 namespace quoris::server {
@@ -39,7 +40,7 @@ class Defragmentation {
   // Bytes that the allocator holds beyond what is allocated; 0: not worth it.
   [[nodiscard]] uint64_t waste_worth_it() const;
   void begin_pass(uint64_t waste);
-  void slice();
+  void slice(const TimeShare& share);
   void end_of_pass();
   void schedule(uint64_t worked_ns);
 

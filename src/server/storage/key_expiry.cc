@@ -11,31 +11,32 @@ constexpr size_t kLazyFreeStep = 2048;       // entries freed between two looks 
 
 }  // namespace
 
-bool KeyExpiry::is_out_of_time() const {
-  return parts_.env.clock.monotonic_ns() - started_ns_ > kExpirySliceNs;
+bool KeyExpiry::is_out_of_time(const TimeShare& share) const {
+  return parts_.env.clock.monotonic_ns() - started_ns_ > kExpirySliceNs && !share.is_left();
 }
 
 KeyExpiry::Slice KeyExpiry::run(int64_t now_ms, const store::Writer::Listeners& listeners,
-                                bool may_expire) {
+                                bool may_expire, const TimeShare& share) {
   started_ns_ = parts_.env.clock.monotonic_ns();
   const uint64_t cpu_before = parts_.env.clock.thread_cpu_ns();
-  bool finished = !may_expire || expire(now_ms, listeners);
+  bool finished = !may_expire || expire(now_ms, listeners, share);
   store::Store& store = parts_.store;
-  while (store.lazy_pending() > 0 && !is_out_of_time()) store.free_some(kLazyFreeStep);
+  while (store.lazy_pending() > 0 && !is_out_of_time(share)) store.free_some(kLazyFreeStep);
   finished = finished && store.lazy_pending() == 0;
   parts_.stats.expire_cycle_cpu_ns += parts_.env.clock.thread_cpu_ns() - cpu_before;
   return {.finished = finished, .next_us = finished ? kExpiryRestUs : kExpiryPauseUs};
 }
 
 // Goes through every database in turn, from the one where the last slice ended.
-bool KeyExpiry::expire(int64_t now_ms, const store::Writer::Listeners& listeners) {
+bool KeyExpiry::expire(int64_t now_ms, const store::Writer::Listeners& listeners,
+                       const TimeShare& share) {
   store::Store& store = parts_.store;
   ++parts_.stats.expire_cycles;
   parts_.outbox.begin();
   bool finished = true;
   for (size_t seen = 0; finished && seen < store.created().size(); ++seen) {
     const DbIndex db = store.created()[next_db_ % store.created().size()];
-    if (!store.db(db).has_times() || !parts_.owns(db) || expire_in(db, now_ms, listeners)) {
+    if (!store.db(db).has_times() || !parts_.owns(db) || expire_in(db, now_ms, listeners, share)) {
       next_db_ = (next_db_ + 1) % store.created().size();
     } else {
       ++parts_.stats.expire_time_cap_reached;
@@ -48,7 +49,8 @@ bool KeyExpiry::expire(int64_t now_ms, const store::Writer::Listeners& listeners
 }
 
 // False: the slice's time is up.
-bool KeyExpiry::expire_in(DbIndex db, int64_t now_ms, const store::Writer::Listeners& listeners) {
+bool KeyExpiry::expire_in(DbIndex db, int64_t now_ms, const store::Writer::Listeners& listeners,
+                          const TimeShare& share) {
   store::Writer writer(parts_.store, db, parts_.stats.keyspace, parts_.env.rng, now_ms, listeners);
   store::Keyspace& keyspace = parts_.store.db(db);
   bool has_locked_key = false;
@@ -58,7 +60,7 @@ bool KeyExpiry::expire_in(DbIndex db, int64_t now_ms, const store::Writer::Liste
     has_locked_key = true;
   };
   bool through = false;
-  while (!through && !is_out_of_time()) {
+  while (!through && !is_out_of_time(share)) {
     // A locked key stays due, so the next pass continues with this database.
     through = keyspace.expire_some(now_ms, kExpireStep, expire_entry).finished || has_locked_key;
   }

@@ -1,8 +1,8 @@
 // KeyExpiry: removes keys whose time is up though nobody asks for them, and frees the memory of
 // what was removed lazily.
 //
-// It works in slices: each ends after a millisecond and says when the next one is due, so that it
-// takes at most a quarter of the loop and holds nobody up for longer than a slice.
+// It takes up to a quarter of the time, in slices of a millisecond. Between long turns the slices
+// are longer (base/time_share.h).
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 
 #include "base/env.h"
 #include "base/ids.h"
+#include "base/time_share.h"
 #include "server/stats/stats.h"
 #include "store/store.h"
 #include "store/write/outbox.h"
@@ -37,16 +38,18 @@ class KeyExpiry {
   };
 
   // Runs a slice. Without `may_expire` the data stays as it is, and only memory is freed.
-  Slice run(int64_t now_ms, const store::Writer::Listeners& listeners, bool may_expire);
+  Slice run(int64_t now_ms, const store::Writer::Listeners& listeners, bool may_expire,
+            const TimeShare& share);
 
  private:
-  [[nodiscard]] bool is_out_of_time() const;
-  [[nodiscard]] bool expire(int64_t now_ms, const store::Writer::Listeners& listeners);
+  [[nodiscard]] bool is_out_of_time(const TimeShare& share) const;
+  [[nodiscard]] bool expire(int64_t now_ms, const store::Writer::Listeners& listeners,
+                            const TimeShare& share);
   [[nodiscard]] bool expire_in(DbIndex db, int64_t now_ms,
-                               const store::Writer::Listeners& listeners);
+                               const store::Writer::Listeners& listeners, const TimeShare& share);
 
   Parts parts_;
-  uint64_t started_ns_ = 0;  // the slice
+  uint64_t started_ns_ = 0;  // of the slice
   size_t next_db_ = 0;       // where in Store::created() the next slice goes on
 };
 

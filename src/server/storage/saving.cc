@@ -26,6 +26,8 @@ using persistence::SnapshotWriter;
 
 // Steps of the walk between two looks at the clock.
 constexpr size_t kStepUnits = 64;
+// A slice of this length can fill all the blocks that may wait for the disk.
+constexpr uint64_t kLongSnapshotSliceNs = 2'000'000;
 
 // The simulator slows some snapshots down, so that writes come between the pieces of a document or
 // a Bloom filter.
@@ -199,10 +201,10 @@ bool Saving::is_walking() const {
 
 // Never within a command: batches of the outbox may be open there.
 void Saving::schedule_slice(uint64_t delay_us) {
-  static_cast<void>(runtime_.env().timers.schedule(delay_us, [this] {
+  TimeShare::schedule(runtime_.env(), delay_us, [this](const TimeShare& share) {
     runtime_.refresh_time();
-    slice();
-  }));
+    slice(share);
+  });
 }
 
 void Saving::schedule_another(Kind kind, Waiter done) {
@@ -218,16 +220,17 @@ void Saving::log_replica_states() {
   storage_.outbox().end_turn();
 }
 
-void Saving::slice() {
+void Saving::slice(const TimeShare& share) {
   if (!writer_) return;
   if (!std::exchange(has_begun_, true)) log_replica_states();
   const uint64_t began = runtime_.env().clock.monotonic_ns();
   SnapshotWriter::Phase phase = SnapshotWriter::Phase::walking;
+  const bool is_long = share.is_left(kLongSnapshotSliceNs);
   do {
-    phase = writer_->step(kStepUnits);
+    phase = is_long ? writer_->step_and_write(kStepUnits) : writer_->step(kStepUnits);
     if (phase != SnapshotWriter::Phase::walking) break;
     if (is_slowed_down(storage_.store())) return schedule_slice(kSlowPauseUs);
-  } while (runtime_.env().clock.monotonic_ns() - began < kSliceNs);
+  } while (runtime_.env().clock.monotonic_ns() - began < kSliceNs || share.is_left());
   if (phase == SnapshotWriter::Phase::through) return end_walk();
   if (phase != SnapshotWriter::Phase::walking && phase != SnapshotWriter::Phase::waiting) return;
   schedule_slice(kPauseUs);

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/time_share.h"
 #include "persistence/manifest.h"
 #include "persistence/recovery.h"
 #include "persistence/snapshot_writer.h"
@@ -131,7 +132,7 @@ class Saving {
   void begin_walk();
   void schedule_slice(uint64_t delay_us);
   void log_replica_states();
-  void slice();
+  void slice(const TimeShare& share);
   void end_walk();
   void finished(const Result<persistence::SnapshotInfo>& info);
   void publish(const persistence::SnapshotInfo& info);

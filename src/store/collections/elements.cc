@@ -95,13 +95,12 @@ void pieces_of(const ZsetView& zset, Pieces& pieces) {
 
 // `append(out, parts of an element...)`.
 template <class View, class Append>
-ScannedElements scan_view(const View& view, uint64_t cursor, size_t bytes, std::string& out,
-                          const Append& append) {
-  constexpr size_t kAtOnce = 16;
+ScannedElements scan_view(const View& view, uint64_t cursor, size_t at_once, size_t bytes,
+                          std::string& out, const Append& append) {
   ScannedElements scanned{.cursor = cursor};
   const size_t end = out.size() + bytes;
   do {
-    scanned.cursor = view.scan(scanned.cursor, kAtOnce, [&](const auto&... parts) {
+    scanned.cursor = view.scan(scanned.cursor, at_once, [&](const auto&... parts) {
       append(out, parts...);
       ++scanned.count;
     });
@@ -164,14 +163,17 @@ void for_each_piece(const Entry& entry, size_t bytes,
 
 ScannedElements scan_elements(const Entry& entry, uint64_t cursor, size_t bytes, std::string& out) {
   QUORIS_ASSERT(entry.is_large());
+  // Long elements are read one bucket at a time.
+  constexpr size_t kLongElementBytes = size_t{16} << 10;
+  const size_t at_once = entry.large().memory() > entry.large().size() * kLongElementBytes ? 1 : 16;
   switch (entry.type()) {
     case Type::set:
-      return scan_view(SetView(entry), cursor, bytes, out, &append_element);
+      return scan_view(SetView(entry), cursor, at_once, bytes, out, &append_element);
     case Type::hash:
-      return scan_view(HashView(entry), cursor, bytes, out,
+      return scan_view(HashView(entry), cursor, at_once, bytes, out,
                        entry.has_field_times() ? &append_timed_field : &append_field);
     case Type::zset:
-      return scan_view(ZsetView(entry), cursor, bytes, out, &append_member);
+      return scan_view(ZsetView(entry), cursor, at_once, bytes, out, &append_member);
     default:
       break;
   }

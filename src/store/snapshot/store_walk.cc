@@ -20,7 +20,8 @@ size_t work_of(size_t bytes) { return 1 + bytes / StoreWalk::kBytesPerUnit; }
 
 }  // namespace
 
-StoreWalk::StoreWalk(Store& store, size_t piece_bytes) : store_(store), piece_bytes_(piece_bytes) {
+StoreWalk::StoreWalk(Store& store, size_t piece_bytes, LongStringSink* strings)
+    : store_(store), piece_bytes_(piece_bytes), strings_(strings) {
   store_.begin_origins();
   for (const DbIndex db : store_.created()) db_versions_.push_back(store_.db_version(db));
 }
@@ -68,7 +69,7 @@ size_t StoreWalk::visit_entries(MutationSink& out, size_t count) {
   });
   size_t work = 1;
   for (const Entry* entry : batch_) {
-    if (entry->is_large()) {
+    if (has_pieces(*entry) || work > work_of(kPieceBytes)) {
       waiting_.emplace_back(entry->key());
     } else {
       work += emit_small(out, *entry);
@@ -111,6 +112,11 @@ size_t StoreWalk::emit_small(MutationSink& out, const Entry& entry) {
 
 // --- large values -------------------------------------------------------------------------------
 
+bool StoreWalk::has_pieces(const Entry& entry) const {
+  if (entry.type() != Type::string) return entry.is_large();
+  return strings_ != nullptr && entry.string().bytes.size() > piece_bytes_;
+}
+
 // What stands at the key by now, be it another value than the one that was met.
 size_t StoreWalk::begin_large(MutationSink& out) {
   std::string name = std::move(waiting_.back());
@@ -118,15 +124,20 @@ size_t StoreWalk::begin_large(MutationSink& out) {
   Keyspace& db = keyspace();
   Entry* entry = db.find(db.hashed(name));
   size_t work = 1;
-  if (entry != nullptr && !entry->is_large()) {
+  if (entry != nullptr && !has_pieces(*entry)) {
     work = emit_small(out, *entry);
   } else if (entry != nullptr) {
     ++figures_.entries;
     ++figures_.large;
     large_ = std::make_unique<Large>();
     large_->key = std::move(name);
-    large_->value = &entry->large();
     large_->piece = mutation_of(*entry);
+    if (entry->type() == Type::string) {
+      large_->size = entry->string().size();
+      strings_->begin_string(large_->piece, large_->size);
+      return work;
+    }
+    large_->value = &entry->large();
     if (entry->type() == Type::list) {
       list_ = std::make_unique<FrozenList>(static_cast<BlockList&>(entry->large()));
     } else if (is_record_type(entry->type())) {
@@ -142,12 +153,26 @@ size_t StoreWalk::continue_large(MutationSink& out) {
   if (is_frozen) return emit_piece(out, nullptr);
   Keyspace& db = keyspace();
   const Entry* entry = db.find(db.hashed(large_->key));
+  if (large_->piece.type == Type::string) return continue_string(entry);
   const bool is_there = entry != nullptr && entry->type() == large_->piece.type &&
                         entry->is_large() && &entry->large() == large_->value;
   if (is_there) return emit_piece(out, entry);
   records_.reset();
   large_.reset();
   return 1;
+}
+
+// If the key has another value by now, the log replaces whatever is written here.
+size_t StoreWalk::continue_string(const Entry* entry) {
+  const size_t count = std::min<size_t>(piece_bytes_, large_->size - large_->cursor);
+  const bool is_there = entry != nullptr && entry->type() == Type::string &&
+                        entry->string().bytes.size() >= large_->size;
+  const std::string_view piece = is_there ? entry->string().bytes.substr(large_->cursor, count)
+                                          : std::string_view(bytes_.assign(count, '\0'));
+  large_->cursor += count;
+  if (large_->cursor == large_->size) large_.reset();
+  strings_->continue_string(piece, large_ == nullptr);
+  return work_of(count);
 }
 
 // `entry` is null for a frozen value.

@@ -11,6 +11,8 @@
 // sorted set is read by its own scan, and so is a value with idempotent records. If its key goes
 // meanwhile it is left half read, because the log says what became of it. A large list, or a value
 // with positional records, is frozen and read to its end. Expired keys are yielded like the rest.
+// A long string keeps the length that it had at its first piece. Its bytes are read from the live
+// value, since replaying a set_range twice does no harm, and are zeros once that value is gone.
 // A store has one walk at a time, because the walk sets the origins.
 #pragma once
 
@@ -27,6 +29,16 @@ namespace quoris::store {
 
 class RecordPieces;
 
+// Receives a put_string whose value comes in pieces. Nothing else is emitted between them.
+class LongStringSink {
+ public:
+  virtual ~LongStringSink() = default;
+
+  // The mutation's value is empty.
+  virtual void begin_string(const Mutation& put, size_t size) = 0;
+  virtual void continue_string(std::string_view piece, bool is_last) = 0;
+};
+
 class StoreWalk {
  public:
   // Size of a piece of a large value. Costs so much memory, and as long a slice at least as it
@@ -34,7 +46,9 @@ class StoreWalk {
   static constexpr size_t kPieceBytes = size_t{128} * 1024;
 
   // Begins: what is emitted from now on is the walk's log. The store outlives it.
-  explicit StoreWalk(Store& store, size_t piece_bytes = kPieceBytes);
+  // Without `strings`, a long string is emitted whole, as a view.
+  explicit StoreWalk(Store& store, size_t piece_bytes = kPieceBytes,
+                     LongStringSink* strings = nullptr);
   ~StoreWalk();
 
   // Goes on for about `work_max` units: one is an entry, or kBytesPerUnit of it. Views in what is
@@ -59,8 +73,9 @@ class StoreWalk {
     std::string key;
     const LargeValue* value = nullptr;
     Mutation piece;       // of the next one; its views are set when it is emitted
-    uint64_t cursor = 0;  // of its scan
+    uint64_t cursor = 0;  // of its scan, or the offset in a string
     uint64_t items = 0;   // of a list: those emitted
+    size_t size = 0;      // of a string
   };
 
   void emit_db_versions(MutationSink& out);
@@ -69,6 +84,8 @@ class StoreWalk {
   size_t begin_large(MutationSink& out);
   size_t emit_piece(MutationSink& out, const Entry* entry);
   size_t continue_large(MutationSink& out);
+  size_t continue_string(const Entry* entry);
+  [[nodiscard]] bool has_pieces(const Entry& entry) const;
 
   // Where the next piece ends.
   struct Read {
@@ -86,11 +103,12 @@ class StoreWalk {
 
   Store& store_;
   size_t piece_bytes_;
+  LongStringSink* strings_;
   size_t origin_ = 0;  // the origin of the database that is being read, in Store::created()
   uint64_t cursor_ = 0;
   bool db_is_through_ = false;        // but for what is waiting
   std::vector<Version> db_versions_;  // at the beginning, until they are emitted
-  std::vector<std::string> waiting_;  // keys of large values that were met
+  std::vector<std::string> waiting_;  // keys that were met, and need steps of their own
   std::unique_ptr<Large> large_;
   std::unique_ptr<FrozenList> list_;       // large_ is this list
   std::vector<Entry*> batch_;              // of one call
