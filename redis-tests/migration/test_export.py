@@ -66,6 +66,16 @@ class ExportTest(ClusterTest):
         self.exported(cluster.nodes[2].port)
         self.check_file(cluster.nodes[0])
 
+    def test_only_a_field_ttl_raises_the_version(self):
+        node = self.cluster(3).nodes[0]
+        node.call("HSET", "hash", "field", "value")
+        for words, header in ((("HEXPIRE", "hash", 1000), b"REDIS0012"),
+                              (("HPERSIST", "hash"), b"REDIS0010")):
+            self.assertEqual(node.call(*words, "FIELDS", 1, "field"), [1])
+            self.exported(node.port)
+            with open(self.path, "rb") as file:
+                self.assertEqual(file.read(9), header)
+
     def test_as_redis_cli_does_it(self):
         source = start_quoris()
         self.addCleanup(source.stop)

@@ -28,6 +28,11 @@ def fill(node, count=FILLERS, value="x"):
         client.pipeline([("SET", f"filler:{number}", value) for number in range(count)])
 
 
+def wait_for_loading(client):
+    wait_until(lambda: b"\nloading:0" in client.call("INFO", "persistence"), "the file is loaded",
+               DEADLINE_S)
+
+
 class Exporting(BankTest):
     def setUp(self):
         need_oracle()
@@ -41,8 +46,7 @@ class Exporting(BankTest):
     def check_file(self, acknowledged, fillers=FILLERS):
         redis = self.server(start_oracle, "--dir", self.folder)
         with redis.client() as client:
-            wait_until(lambda: b"\nloading:0" in client.call("INFO", "persistence"),
-                       "the file is loaded", DEADLINE_S)
+            wait_for_loading(client)
             self.assertEqual(len(client.call("KEYS", "filler:*")), fillers)
         self.check_books(redis, acknowledged)
         redis.kill()
@@ -101,7 +105,7 @@ class OneNode(Exporting):
     def test_a_slow_reader_gets_the_keys_as_they_were(self):
         self.check_slow_reader([self.server()])
 
-    def test_an_export_that_falls_too_far_behind_fails(self):
+    def test_new_keys_cost_an_export_nothing(self):
         node = self.server()
         fill(node, LARGE_VALUES, LARGE_VALUE)
         with node.client() as client:
@@ -110,9 +114,10 @@ class OneNode(Exporting):
             export = self.begin_unread_export(node)
             for number in range(120):
                 client.call("SET", f"{number}:" + "k" * 2**20, "x")
-        self.assertIn(b"fell too far behind", self.read_export(export))
+        self.assertIsNone(self.read_export(export))
+        self.check_file([], LARGE_VALUES)
 
-    def test_an_export_fails_before_it_costs_keys_or_exceeds_the_memory(self):
+    def test_a_full_node_keeps_old_values_on_disk(self):
         count, limit = 3000, 60 * 2**20
         for flushes in (False, True):
             with self.subTest(flushes=flushes):
@@ -127,7 +132,9 @@ class OneNode(Exporting):
                         client.call("SET", number, "b" * 16000)
                     peak = re.search(rb"used_memory_peak:(\d+)", client.call("INFO", "memory"))
                 self.assertLess(int(peak[1]), limit * 1.25)
-                self.assertIn(b"fell too far behind", self.read_export(export))
+                self.assertIsNone(self.read_export(export))
+                with open(self.path, "rb") as file:
+                    self.assertEqual(file.read().count(b"a" * 16000), count)
 
     def test_the_number_of_exports_is_limited(self):
         node = self.server()
@@ -147,6 +154,25 @@ class ThreeNodes(Exporting):
 
     def test_a_slow_reader_gets_the_keys_as_they_were(self):
         self.check_slow_reader(self.bank_cluster(3, factor=3).nodes)
+
+    def test_transactions_change_large_values_beside_a_slow_reader(self):
+        node = self.bank_cluster(3, factor=3).nodes[0]
+        fill(node, LARGE_VALUES, LARGE_VALUE)
+        items = [b"%0100d" % number for number in range(12000)]
+        with node.client() as client:
+            client.pipeline([("SELECT", 1), ("RPUSH", "list", *items), ("SADD", "set", *items),
+                             ("RPUSH", "deleted", *items)])
+            export = self.begin_unread_export(node)
+            for item in items[1000::1000]:
+                client.pipeline([("MULTI",), ("LREM", "list", 1, item), ("LPOP", "list"),
+                                 ("SREM", "set", item), ("DEL", "deleted")])
+                self.assertEqual(client.call("EXEC")[0], 1)
+        self.assertIsNone(self.read_export(export))
+        with self.server(start_oracle, "--dir", self.folder).client() as client:
+            wait_for_loading(client)
+            client.call("SELECT", 1)
+            for words in (("LRANGE", "list", 0, -1), ("LRANGE", "deleted", 0, -1), ("SORT", "set")):
+                self.assertTrue(client.call(*words) == items, words)
 
     def test_a_failover_ends_the_export_with_an_error(self):
         cluster = self.bank_cluster(3, factor=3)

@@ -12,7 +12,7 @@ inline constexpr std::string_view kExportUnavailable =
     "UNAVAILABLE the export needs a partition that has no reachable primary";
 inline constexpr std::string_view kTooManyExports = "ERR too many exports are running";
 inline constexpr std::string_view kExportTooLarge =
-    "ERR the export fell too far behind the writes, and its snapshot reached the memory limit";
+    "ERR the export fell too far behind the writes, and its old values can't be kept on disk";
 // `quoris export` starts again after an error with this code.
 inline constexpr std::string_view kExportLost =
     "INTERRUPTED a partition has lost its snapshot in a failover, restart or move; export again";

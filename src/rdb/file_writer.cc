@@ -1,7 +1,10 @@
 #include "rdb/file_writer.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
+#include "base/assert.h"
 #include "rdb/crc64.h"
 #include "rdb/file_codes.h"
 #include "rdb/payload.h"
@@ -48,6 +51,12 @@ FileWriter::FileWriter(std::string_view version) : bytes_("REDIS0010") {
     append_string(bytes_, name);
     append_string(bytes_, value);
   }
+}
+
+void FileWriter::set_rdb_version(unsigned version) {
+  QUORIS_ASSERT(checksum_ == 0);
+  const std::string header = fmt::format("REDIS{:04}", version);
+  bytes_.replace(0, header.size(), header);
 }
 
 void FileWriter::add(DbIndex db, std::string_view key, int64_t expire_at_ms,

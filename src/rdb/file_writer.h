@@ -21,11 +21,14 @@ class FileWriter {
   // `version`: of the server that it is said to come from.
   explicit FileWriter(std::string_view version);
 
+  // Replaces kVersionWritten in the header. REQUIRES: nothing was taken yet.
+  void set_rdb_version(unsigned version);
+
   // `value`: its type's byte and the bytes behind it, as DUMP has them. `expire_at_ms` -1: it
   // stays. REQUIRES: the keys of a database come together.
   void add(DbIndex db, std::string_view key, int64_t expire_at_ms, std::string_view value);
 
-  // Adds keys from append_key().
+  // Adds keys from append_key(). The last one may continue in the next call.
   void add_encoded(DbIndex db, std::string_view keys);
 
   void end();

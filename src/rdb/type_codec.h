@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,6 +21,9 @@
 #include "store/record_value.h"
 
 namespace quoris::rdb {
+
+class Spool;
+class ValueEncoder;
 
 // A long save calls this now and then with the number of elements that it has written since.
 using SaveStep = std::function<void(size_t)>;
@@ -52,6 +56,13 @@ struct NativeCodec {
 struct TypeCodec {
   ModuleCodec module = {};
   NativeCodec native = {};
+
+  // Exports call this instead of save() for a large value that exceeds a piece. It may append the
+  // first bytes, and returns the encoder of the rest, which includes a module's end mark.
+  std::unique_ptr<ValueEncoder> (*begin_encoding)(const store::Entry& entry, Spool& spool,
+                                                  std::string& out) = nullptr;
+  // Only for a type whose large values are sparse in memory: returns their full size.
+  uint64_t (*dense_bytes)(const store::Entry& entry) = nullptr;
 };
 
 // Returns null unless the type is a known record type. It is defined in src/types/all.cc.

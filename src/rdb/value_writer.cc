@@ -4,8 +4,8 @@
 #include <cstring>
 #include <limits>
 
-#include "base/assert.h"
 #include "base/text.h"
+#include "rdb/payload.h"
 #include "rdb/type_codec.h"
 #include "rdb/value_types.h"
 #include "store/collections/elements.h"
@@ -17,56 +17,26 @@ namespace quoris::rdb {
 
 namespace {
 
-void append_real(std::string& out, double number) {
-  uint64_t bits = 0;
-  std::memcpy(&bits, &number, sizeof bits);
-  append_little(out, bits, sizeof bits);
+constexpr int64_t kEndOfTimeMs = std::numeric_limits<int64_t>::max();
+
+bool has_expiring_field(const store::Entry& entry) {
+  return entry.has_field_times() &&
+         store::HashView(entry, kEndOfTimeMs).size() < store::HashView(entry).size();
 }
 
-void append_text(std::string& out, const store::StringView& text) {
-  char digits[kInt64TextMax + 1];
-  append_string(out, text.text(digits));
-}
-
-ValueType type_of(const store::Entry& entry) {
-  switch (entry.type()) {
-    case store::Type::string:
-      return ValueType::string;
-    case store::Type::list:
-      return ValueType::list;
-    case store::Type::set:
-      return ValueType::set;
-    case store::Type::hash:
-      return ValueType::hash;
-    case store::Type::zset:
-      return ValueType::zset_2;
-    default:
-      break;
-  }
-  QUORIS_ASSERT(false);
-  return ValueType::string;
-}
-
-// A hash whose fields may expire. If any does, each has its time in front, less the earliest plus
-// one; 0: none.
-void append_timed_hash(std::string& out, const store::HashView& hash,
+// A hash whose fields may expire. `is_timed`: at least one does.
+void append_timed_hash(std::string& out, const store::HashView& hash, bool is_timed,
                        const std::function<void(size_t)>& step) {
   using store::StringView;
-  bool is_timed = false;
-  int64_t earliest = std::numeric_limits<int64_t>::max();
+  int64_t earliest = kEndOfTimeMs;
   hash.for_each([&](const StringView&, const StringView&, int64_t expire_at_ms) {
-    if (expire_at_ms == store::kNoExpiry) return true;
-    is_timed = true;
-    earliest = std::min(earliest, expire_at_ms);
-    return true;
+    if (expire_at_ms != store::kNoExpiry) earliest = std::min(earliest, expire_at_ms);
+    return is_timed;
   });
-  out += static_cast<char>(is_timed ? ValueType::hash_timed : ValueType::hash);
   if (is_timed) append_little(out, static_cast<uint64_t>(earliest), sizeof earliest);
   append_length(out, hash.size());
   hash.for_each([&](const StringView& field, const StringView& value, int64_t expire_at_ms) {
-    const bool stays = expire_at_ms == store::kNoExpiry;
-    if (is_timed)
-      append_length(out, stays ? 0 : static_cast<uint64_t>(expire_at_ms - earliest) + 1);
+    if (is_timed) append_field_time(out, expire_at_ms, earliest);
     append_text(out, field);
     append_text(out, value);
     step(1);
@@ -76,12 +46,7 @@ void append_timed_hash(std::string& out, const store::HashView& hash,
 
 void append_record_value(std::string& out, const store::Entry& entry, const SaveStep& step) {
   const TypeCodec& codec = *find_type_codec(entry.type());
-  if (codec.native.save != nullptr) {
-    out += static_cast<char>(codec.native.type_of(entry));
-    return codec.native.save(entry, out, step);
-  }
-  out += static_cast<char>(ValueType::module);
-  append_length(out, encode_module_id(codec.module.name, codec.module.version));
+  if (codec.native.save != nullptr) return codec.native.save(entry, out, step);
   ModuleWriter items(out);
   codec.module.save(entry, items, step);
   items.write_end();
@@ -132,13 +97,67 @@ void append_name(std::string& out, std::string_view name) {
   append_string(out, name);
 }
 
+void append_real(std::string& out, double number) {
+  uint64_t bits = 0;
+  std::memcpy(&bits, &number, sizeof bits);
+  append_little(out, bits, sizeof bits);
+}
+
+void append_text(std::string& out, const store::StringView& text) {
+  char digits[kInt64TextMax + 1];
+  append_string(out, text.text(digits));
+}
+
+void append_field_time(std::string& out, int64_t expire_at_ms, int64_t base_ms) {
+  const bool stays = expire_at_ms == store::kNoExpiry;
+  append_length(out, stays ? 0 : static_cast<uint64_t>(expire_at_ms - base_ms) + 1);
+}
+
+ValueType value_type_of(const store::Entry& entry) {
+  switch (entry.type()) {
+    case store::Type::string:
+      return ValueType::string;
+    case store::Type::list:
+      return ValueType::list;
+    case store::Type::set:
+      return ValueType::set;
+    case store::Type::hash:
+      return has_expiring_field(entry) ? ValueType::hash_timed : ValueType::hash;
+    case store::Type::zset:
+      return ValueType::zset_2;
+    default:
+      break;
+  }
+  const NativeCodec& native = find_type_codec(entry.type())->native;
+  return native.type_of != nullptr ? native.type_of(entry) : ValueType::module;
+}
+
+unsigned version_for(ValueType type) {
+  constexpr unsigned kOfRedis74 = 12;
+  constexpr unsigned kOfRedis86 = 13;
+  if (type == ValueType::stream_4) return kOfRedis86;
+  return type == ValueType::hash_timed ? kOfRedis74 : kVersionWritten;
+}
+
+ValueType append_type(std::string& out, const store::Entry& entry) {
+  const ValueType type = value_type_of(entry);
+  out += static_cast<char>(type);
+  if (type == ValueType::module) {
+    const ModuleCodec& codec = find_type_codec(entry.type())->module;
+    append_length(out, encode_module_id(codec.name, codec.version));
+  }
+  return type;
+}
+
 void append_value(std::string& out, const store::Entry& entry,
                   const std::function<void(size_t)>& step) {
   constexpr size_t kPieceBytes = size_t{64} * 1024;
   const store::Type type = entry.type();
+  const bool is_timed = append_type(out, entry) == ValueType::hash_timed;
   if (store::is_record_type(type)) return append_record_value(out, entry, step);
-  if (entry.has_field_times()) return append_timed_hash(out, store::HashView(entry), step);
-  out += static_cast<char>(type_of(entry));
+  if (entry.has_field_times()) {
+    return append_timed_hash(out, store::HashView(entry), is_timed, step);
+  }
   if (type == store::Type::string) return append_text(out, entry.string());
   append_length(out, store::collection_size(entry));
   store::for_each_piece(entry, kPieceBytes, [&](std::string_view elements, size_t count) {

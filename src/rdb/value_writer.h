@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "rdb/value_types.h"
 #include "store/entry.h"
 
 namespace quoris::rdb {
@@ -19,6 +20,16 @@ void append_length(std::string& out, uint64_t length);
 void append_string(std::string& out, std::string_view bytes);
 // One that stands as a number if it is one of up to four bytes.
 void append_name(std::string& out, std::string_view name);
+void append_text(std::string& out, const store::StringView& text);
+void append_real(std::string& out, double number);
+// The time in front of a field of a ValueType::hash_timed. No field expires before `base_ms`.
+void append_field_time(std::string& out, int64_t expire_at_ms, int64_t base_ms);
+
+[[nodiscard]] ValueType value_type_of(const store::Entry& entry);
+// Returns the version that a file needs for a result of value_type_of().
+[[nodiscard]] unsigned version_for(ValueType type);
+// Appends the type's byte, and the id of a module's type.
+ValueType append_type(std::string& out, const store::Entry& entry);
 
 // The type's byte and the value. `step` is called now and then with the number of elements that
 // were written.

@@ -108,6 +108,11 @@ class Store {
 
   void set_change_observer(ChangeObserver* observer) { change_observer_ = observer; }
 
+  void before_change(DbIndex db, const HashedKey& key, const ValueChange& change = {}) {
+    if (change_observer_ != nullptr) [[unlikely]]
+      change_observer_->before_change(db, key, change);
+  }
+
   // A walk of all databases goes by where they were when it began: SWAPDB moves them meanwhile.
   void begin_origins();
   // The database that is at `origin` in that order. REQUIRES: raw(origin) < databases().
@@ -128,9 +133,15 @@ class Store {
   friend class Writer;
   friend bool apply(Store& store, const Mutation& mutation, bool flushes_lazily);
 
-  void before_change(DbIndex db, const HashedKey& key) {
-    if (change_observer_ != nullptr) [[unlikely]]
-      change_observer_->before_change(db, key);
+  // Returns true if the observer has detached the entry, and owns it.
+  [[nodiscard]] bool before_discard(DbIndex db, const HashedKey& key, Entry* entry) {
+    if (change_observer_ == nullptr) [[likely]]
+      return false;
+    if (entry != nullptr && undo_log_ == nullptr) {
+      return change_observer_->before_discard(db, key, *entry);
+    }
+    before_change(db, key);
+    return false;
   }
 
   void before_replace(DbIndex db) {

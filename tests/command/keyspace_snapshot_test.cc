@@ -1,15 +1,15 @@
 // A snapshot yields the keys as they were when it began, whatever commands run meanwhile.
-#include "rdb/keyspace_snapshot.h"
+#include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "rdb/file_reader.h"
-#include "rdb/file_writer.h"
 #include "store/write/outbox.h"
 #include "store/write/undo_log.h"
 #include "tests/command/write_generators.h"
+#include "tests/rdb/test_export.h"
 
 namespace quoris::command::keyspace_snapshot_test {
 namespace {
@@ -18,52 +18,42 @@ using testing::Bench;
 using testing::Draw;
 using testing::write_generators;
 
-// The snapshots of all databases of a store.
-class Snapshots final : public store::ChangeObserver {
- public:
-  Snapshots(store::Store& store, int64_t now_ms) {
-    for (const DbIndex db : store.created()) parts_.emplace_back(store, db, now_ms);
+using rdb::testing::TestExport;
+
+// The same for equal values, in whichever order their members were written.
+std::string text_of_value(const rdb::Value& value) {
+  std::string text = value.content.block;
+  const store::RecordValue* const large = value.content.large.get();
+  for (size_t part = 0; large != nullptr && part < large->hash_parts(); ++part) {
+    text += std::to_string(large->hash({}, part));
   }
-
-  void before_change(DbIndex db, const store::HashedKey& key) override {
-    parts_[raw(db)].before_change(key);
+  const size_t each = value.type == store::Type::hash ? 2 : 1;
+  std::vector<std::string> items;
+  for (size_t i = 0; i < value.elements.size() / each; ++i) {
+    items.push_back(fmt::format(
+        "[{} {} {} {}]", value.elements[i * each], value.elements[i * each + each - 1],
+        value.scores.empty() ? 0 : value.scores[i], value.times.empty() ? 0 : value.times[i]));
   }
+  if (value.type != store::Type::list) std::ranges::sort(items);
+  for (const std::string& item : items) text += item;
+  return text;
+}
 
-  void before_replace(DbIndex db) override { parts_[raw(db)].before_replace(); }
+std::map<std::string, std::string> keys_of(TestExport& source) {
+  std::map<std::string, std::string> keys;
+  source.finish([&keys](const rdb::FileKey& key) {
+    const std::string name = fmt::format("{} {}", raw(key.db), key.key);
+    REQUIRE(!keys.contains(name));
+    keys[name] = fmt::format("{} {} {}", key.type, key.expire_at_ms, text_of_value(key.value));
+  });
+  return keys;
+}
 
-  [[nodiscard]] size_t memory() const override {
-    size_t bytes = 0;
-    for (const rdb::KeyspaceSnapshot& part : parts_) bytes += part.memory();
-    return bytes;
-  }
-
-  void step(uint16_t db) { file_.add_encoded(DbIndex{db}, parts_[db].take_page(1)); }
-
-  // Returns the expiry and the encoded value of each key.
-  std::map<std::string, std::string> finish() {
-    for (size_t db = 0; db < parts_.size(); ++db) {
-      while (!parts_[db].is_done()) step(static_cast<uint16_t>(db));
-    }
-    REQUIRE(memory() == 0);
-    file_.end();
-    const std::string bytes = file_.take();
-    rdb::FileReader reader(bytes);
-    std::map<std::string, std::string> keys;
-    while (true) {
-      rdb::FileKey key;
-      const Result<bool> has_key = reader.next(key);
-      REQUIRE(has_key);
-      if (!*has_key) return keys;
-      const std::string name = std::to_string(raw(key.db)) + " " + std::string(key.key);
-      REQUIRE(!keys.contains(name));
-      keys[name] = std::to_string(key.expire_at_ms) + " " + std::string(key.bytes_of_value);
-    }
-  }
-
- private:
-  std::vector<rdb::KeyspaceSnapshot> parts_;
-  rdb::FileWriter file_{"7.0.0"};
-};
+// Writes each value at once, as DUMP does.
+std::map<std::string, std::string> keys_of(store::Store& store, int64_t now_ms) {
+  TestExport source(store, now_ms, SIZE_MAX);
+  return keys_of(source);
+}
 
 void run_random_command(Bench& bench, Draw& draw) {
   bench.now_ms += static_cast<int64_t>(draw.below(6));
@@ -93,14 +83,13 @@ TEST_CASE("keyspace snapshot: commands and replicated changes don't show in it",
     log.begin();
     for (int round = 0; round < 150; ++round) {
       CAPTURE(seed, round);
-      const auto wanted = Snapshots(bench.store, bench.now_ms).finish();
-      const auto wanted_of_replica = Snapshots(replica, bench.now_ms).finish();
-      Snapshots live(bench.store, bench.now_ms);
-      Snapshots of_replica(replica, bench.now_ms);
-      bench.store.set_change_observer(&live);
-      replica.set_change_observer(&of_replica);
+      const auto wanted = keys_of(bench.store, bench.now_ms);
+      const auto wanted_of_replica = keys_of(replica, bench.now_ms);
+      // With pieces this small, nearly all values count as large.
+      TestExport live(bench.store, bench.now_ms, 16, 500);
+      TestExport of_replica(replica, bench.now_ms, 16);
       for (int i = 0; i < 30; ++i) {
-        if (draw.one_in(10)) live.step(raw(bench.db));
+        for (auto steps = draw.below(4); steps > 0; --steps) live.step(raw(bench.db));
         const size_t logged = log.open_batch().size();
         if (draw.one_in(5)) undo.begin(SIZE_MAX);
         run_random_command(bench, draw);
@@ -111,10 +100,8 @@ TEST_CASE("keyspace snapshot: commands and replicated changes don't show in it",
       }
       for (const store::Mutation& mutation : log.open_batch()) store::apply(replica, mutation);
       log.truncate(0);
-      REQUIRE(live.finish() == wanted);
-      REQUIRE(of_replica.finish() == wanted_of_replica);
-      bench.store.set_change_observer(nullptr);
-      replica.set_change_observer(nullptr);
+      REQUIRE(keys_of(live) == wanted);
+      REQUIRE(keys_of(of_replica) == wanted_of_replica);
     }
   }
 }
@@ -124,20 +111,19 @@ TEST_CASE("keyspace snapshot: each key appears once while the table grows and sh
   constexpr int kKeys = 8000;
   Bench bench;
   for (int i = 0; i < kKeys; ++i) bench.run({"SET", std::to_string(i), "old"});
-  const auto wanted = Snapshots(bench.store, bench.now_ms).finish();
+  const auto wanted = keys_of(bench.store, bench.now_ms);
   REQUIRE(wanted.size() == kKeys);
-  Snapshots live(bench.store, bench.now_ms);
-  bench.store.set_change_observer(&live);
+  TestExport live(bench.store, bench.now_ms, 4096, 8192);
   for (int i = 0; i < 2 * kKeys; ++i) {
     bench.run({"SET", std::to_string(kKeys / 2 + i), "new"});
-    if (i % 50 == 0) live.step(0);
+    if (i % 100 == 0) live.step(0);
   }
   for (int i = 0; i < 2 * kKeys; ++i) {
     bench.run({"DEL", std::to_string(kKeys / 4 + i)});
-    if (i % 50 == 0) live.step(0);
+    if (i % 100 == 0) live.step(0);
   }
-  CHECK(live.finish() == wanted);
-  bench.store.set_change_observer(nullptr);
+  CHECK(live.memory() < 12'000);
+  CHECK(keys_of(live) == wanted);
 }
 
 }  // namespace

@@ -136,6 +136,22 @@ TEST_CASE("replica: readers get LOADING until a full copy is complete", "[replic
   CHECK(copying.client.ask({"GET", "b"}) == "$1\r\n2\r\n");
 }
 
+TEST_CASE("replica: an export waits until a full copy is complete", "[replica]") {
+  Copying copying;
+  copying.greet();
+  const std::string file = dump({{"first", "1"}, {"second", "2"}});
+  const size_t part = file.size() - 12;
+  copying.source.say(copying.node, fmt::format("+FULLRESYNC {} 1\r\n${}\r\n{}", kId, file.size(),
+                                               file.substr(0, part)));
+  copying.client.ask({"REPLCONF", "capa", "eof"});
+  copying.client.ask({"SYNC"});
+  copying.node.advance_ms(500);
+  CHECK(copying.client.received().empty());
+  copying.source.say(copying.node, file.substr(part));
+  copying.node.advance_ms(500);
+  CHECK(copying.client.received().find("second") != std::string::npos);
+}
+
 TEST_CASE("replica: the stream begins in the database that the snapshot names", "[replica]") {
   Copying copying;
   copying.copy(dump({}, "\xFA\x0Erepl-stream-db\xC0\x03"));

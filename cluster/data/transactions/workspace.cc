@@ -82,6 +82,9 @@ bool Workspace::move_in(PartitionIndex partition, DbIndex database, std::string_
                         store::Version version) {
   store::Keyspace& own = keyspace(database);
   const store::HashedKey hashed = own.hashed(name);
+  // While the entry is away, a write to its partition could make an export pass over it.
+  store_.before_change(layout_.keyspace(partition, database), hashed,
+                       {.kind = store::ValueChange::Kind::none});
   const auto take_from = [&](store::Keyspace* home) {
     store::Entry* const entry = home == nullptr ? nullptr : home->find(hashed);
     if (entry == nullptr || store::is_part_version(entry->version())) return false;

@@ -1,5 +1,6 @@
 #include <cstring>
 
+#include "store/write/announce.h"
 #include "store/write/apply_parts.h"
 
 namespace quoris::store {
@@ -104,9 +105,12 @@ bool apply(Store& store, const Mutation& mutation, bool flushes_lazily) {
     if (mutation.key.size() > kLengthMax) return false;
     Keyspace& db = store.db(mutation.db);
     const HashedKey key = db.hashed(mutation.key);
-    store.before_change(mutation.db, key);
-    if (mutation.kind == MutationKind::rename) {
-      store.before_change(mutation.db, db.hashed(mutation.value));
+    if (store.change_observer() != nullptr) [[unlikely]] {
+      if (mutation.kind == MutationKind::remove || mutation.kind == MutationKind::expire) {
+        static_cast<void>(store.before_discard(mutation.db, key, db.find(key)));
+      } else {
+        announce(store, key, mutation);
+      }
     }
     applied = apply_to_key(store, db, key, db.find(key), mutation);
   }

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "store/collections/hash/hash_value.h"
+#include "store/collections/list/list_matches.h"
 #include "store/collections/list/list_value.h"
 #include "store/collections/set/set_value.h"
 #include "store/collections/zset/zset_value.h"
@@ -276,24 +277,11 @@ void UndoLog::save_list_item(const Target& target, size_t index) {
 
 void UndoLog::save_list_removal(const Target& target, const ListRemoval& removal) {
   if (!begin_change(Kind::list_removed, target) || !put_item(removal.item)) return;
-  const ListView list(*target.entry);
-  size_t visited = 0;
-  size_t found = 0;
-  const auto visit = [&](const StringView& item) {
-    store_.breath().work();
-    ++visited;
-    const StringView& wanted = removal.item;
-    if (item.is_integer != wanted.is_integer) return true;
-    if (item.is_integer ? item.integer != wanted.integer : item.bytes != wanted.bytes) return true;
-    if (!admit(sizeof visited)) return false;
-    put(removal.from_tail ? list.size() - visited : visited - 1);
-    return ++found < removal.count_max;
-  };
-  if (removal.from_tail) {
-    list.backward(list.size() - 1, visit);
-  } else {
-    list.forward(0, visit);
-  }
+  for_each_match(*target.entry, removal, store_.breath(), [this](size_t index) {
+    if (!admit(sizeof index)) return false;
+    put(index);
+    return true;
+  });
 }
 
 std::string* UndoLog::begin_records(const Target& target) {

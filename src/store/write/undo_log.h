@@ -181,8 +181,7 @@ class UndoLog {
   void undo_move(const Record& record, const HashedKey& key, Payload payload);
   void undo_in_place(const Record& record, const HashedKey& key, Payload payload);
   void undo_members(Keyspace& keyspace, const HashedKey& key, Entry& entry, Payload payload);
-  void undo_list(Kind kind, Keyspace& keyspace, const HashedKey& key, Entry& entry,
-                 Payload payload);
+  void undo_list(Kind kind, DbIndex db, const HashedKey& key, Entry& entry, Payload payload);
 
   Store& store_;
   size_t memory_max_ = 0;

@@ -105,7 +105,7 @@ void UndoLog::undo_in_place(const Record& record, const HashedKey& key, Payload 
     const bool fits = change_record_value(store_, keyspace, key, *entry, payload.rest());
     QUORIS_ASSERT(fits);
   } else {
-    undo_list(record.kind, keyspace, key, *entry, payload);
+    undo_list(record.kind, record.db, key, *entry, payload);
   }
   Keyspace::restore_encoding(*entry, record.encoding);
   keyspace.set_version(*entry, record.version);
@@ -134,9 +134,9 @@ void UndoLog::undo_members(Keyspace& keyspace, const HashedKey& key, Entry& entr
   }
 }
 
-void UndoLog::undo_list(Kind kind, Keyspace& keyspace, const HashedKey& key, Entry& entry,
+void UndoLog::undo_list(Kind kind, DbIndex db, const HashedKey& key, Entry& entry,
                         Payload payload) {
-  ListValue list(keyspace, key, entry, store_.limits());
+  ListValue list(store_.db(db), key, entry, store_.limits());
   const auto take_item = [&payload] {
     const packed::Decoded item = packed::decode(payload.rest().data());
     static_cast<void>(payload.take_bytes(item.size));
@@ -144,6 +144,8 @@ void UndoLog::undo_list(Kind kind, Keyspace& keyspace, const HashedKey& key, Ent
   };
   const auto insert = [&](size_t index, const StringView& item) {
     store_.breath().work();
+    store_.before_change(db, key,
+                         {.kind = ValueChange::Kind::list_insert, .offset = index, .count = 1});
     list.insert(index, {&item, 1});
   };
   if (kind == Kind::list_removed) {
@@ -155,7 +157,12 @@ void UndoLog::undo_list(Kind kind, Keyspace& keyspace, const HashedKey& key, Ent
     return;
   }
   auto index = payload.take<size_t>();
-  if (kind == Kind::list_inserted) return list.erase(index, payload.take<size_t>());
+  if (kind == Kind::list_inserted) {
+    const auto count = payload.take<size_t>();
+    store_.before_change(db, key,
+                         {.kind = ValueChange::Kind::list_erase, .offset = index, .count = count});
+    return list.erase(index, count);
+  }
   if (kind == Kind::list_item) return list.set(index, take_item());
   QUORIS_ASSERT(kind == Kind::list_erased);
   if (index > 0) {

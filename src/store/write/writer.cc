@@ -28,14 +28,14 @@ void Writer::touch(Entry& entry) {
 }
 
 void Writer::erase(const HashedKey& key, Entry& entry) {
-  store_.before_change(db_, key);
+  if (store_.before_discard(db_, key, &entry)) return;
   if (undo_log() != nullptr && undo_log()->save_removed({db_, key, &entry})) [[unlikely]]
     return;
   keyspace_.remove(key, entry);
 }
 
 Entry* Writer::replaced(const HashedKey& key, Entry* present) {
-  store_.before_change(db_, key);
+  if (store_.before_discard(db_, key, present)) return nullptr;
   if (undo_log() == nullptr) [[likely]]
     return present;
   return undo_log()->save_replaced({db_, key, present});
@@ -124,7 +124,7 @@ Entry& Writer::append(const HashedKey& key, Entry& entry, std::string_view bytes
   const size_t old_size = entry.string().size();
   QUORIS_ASSERT(bytes.size() <= kLengthMax - old_size);
   const Version base = entry.version();
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, {.kind = ValueChange::Kind::none});
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_string_range({db_, key, &entry}, old_size, 0);
   Entry& longer = keyspace_.resize_string(key, entry, old_size + bytes.size(), stamp());
@@ -144,7 +144,8 @@ Entry& Writer::set_range(const HashedKey& key, Entry& entry, uint64_t offset,
   QUORIS_ASSERT(bytes.size() <= kLengthMax - offset);
   const Version base = entry.version();
   const size_t size = std::max<size_t>(entry.string().size(), offset + bytes.size());
-  store_.before_change(db_, key);
+  store_.before_change(db_, key,
+                       {.kind = ValueChange::Kind::bytes, .offset = offset, .count = bytes.size()});
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_string_range({db_, key, &entry}, offset, bytes.size());
   Entry& changed = keyspace_.resize_string(key, entry, size, stamp());
@@ -161,7 +162,7 @@ Entry& Writer::set_range(const HashedKey& key, Entry& entry, uint64_t offset,
 
 Entry& Writer::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_at_ms) {
   const Version base = entry.version();
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, {.kind = ValueChange::Kind::none});
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_expiry({db_, key, &entry});
   Entry& changed = keyspace_.set_expiry(key, entry, expire_at_ms, stamp());

@@ -94,7 +94,7 @@ void Writer::emit_change(const Change& change, Entry& entry, Version version, Mu
 size_t Writer::set_add(const HashedKey& key, Entry* entry,
                        std::span<const std::string_view> members, std::string_view event) {
   QUORIS_ASSERT(!members.empty());
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, ValueChange::of_members(members));
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, entry}, members);
   const Version base = entry == nullptr ? kNoVersion : entry->version();
@@ -132,12 +132,13 @@ void Writer::set_pop(const HashedKey& key, Entry& entry, size_t count,
     });
     return finish(change, entry, 0, mutation);
   }
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, ValueChange::of_members({}));
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, &entry}, {});
   for (size_t i = 0; i < count; ++i) {
     value.take_random(rng_, [&](const StringView& member) {
       taken(member);
+      store_.before_change(db_, key, ValueChange::of_members({&member.bytes, 1}));
       if (undo_log() != nullptr) [[unlikely]]
         undo_log()->save_member(member.bytes);
       if (sink_ == nullptr) return;
@@ -172,7 +173,7 @@ size_t Writer::hash_set(const HashedKey& key, Entry* entry,
   QUORIS_ASSERT(!fields_and_values.empty());
   QUORIS_ASSERT(fields_and_values.size() % 2 == 0);
   QUORIS_ASSERT(times.empty() || times.size() == fields_and_values.size() / 2);
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, ValueChange::of_members(fields_and_values, 2));
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, entry}, fields_and_values, 2);
   const Version base = entry == nullptr ? kNoVersion : entry->version();
@@ -208,7 +209,7 @@ size_t Writer::hash_set(const HashedKey& key, Entry* entry,
 size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
                           std::span<const std::string_view> fields, const FieldFate& fate,
                           const std::function<bool(const HashView::Timed*)>& meets) {
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, ValueChange::of_members(fields));
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, &entry}, fields);
   const Version base = entry.version();
@@ -243,17 +244,19 @@ size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
 Entry* Writer::expire_fields(const HashedKey& key, Entry& entry, size_t work_max) {
   const Version base = entry.version();
   const bool goes = HashView(entry, now_ms_).is_empty();
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, ValueChange::of_members({}));
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, &entry}, {});
   HashValue value(keyspace_, key, entry, store_.limits());
   elements_.clear();
   const size_t count =
-      goes ? value.size() : value.take_over(now_ms_, work_max, [this](const StringView& field) {
-        if (undo_log() != nullptr) [[unlikely]]
-          undo_log()->save_member(field.bytes);
-        note_element(field);
-      });
+      goes ? value.size()
+           : value.take_over(now_ms_, work_max, [this, &key](const StringView& field) {
+               store_.before_change(db_, key, ValueChange::of_members({&field.bytes, 1}));
+               if (undo_log() != nullptr) [[unlikely]]
+                 undo_log()->save_member(field.bytes);
+               note_element(field);
+             });
   if (count == 0) {
     unchanged();
     return &value.entry();
@@ -271,7 +274,7 @@ template <class Value>
 size_t Writer::remove_each(const HashedKey& key, Entry& entry,
                            std::span<const std::string_view> elements, std::string_view event) {
   const Version base = entry.version();
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, ValueChange::of_members(elements));
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_members({db_, key, &entry}, elements);
   Value value(keyspace_, key, entry, store_.limits());

@@ -12,7 +12,8 @@ namespace quoris::store {
 void Writer::list_insert(const HashedKey& key, Entry* entry, size_t index,
                          std::span<const std::string_view> items, std::string_view event) {
   QUORIS_ASSERT(!items.empty());
-  store_.before_change(db_, key);
+  store_.before_change(
+      db_, key, {.kind = ValueChange::Kind::list_insert, .offset = index, .count = items.size()});
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_list_insert({db_, key, entry}, index, items.size());
   const Version base = entry == nullptr ? kNoVersion : entry->version();
@@ -44,7 +45,8 @@ void Writer::list_erase(const HashedKey& key, Entry& entry, size_t index, size_t
                         std::string_view event) {
   const Version base = entry.version();
   ListValue value(keyspace_, key, entry, store_.limits());
-  store_.before_change(db_, key);
+  store_.before_change(db_, key,
+                       {.kind = ValueChange::Kind::list_erase, .offset = index, .count = count});
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_list_erase({db_, key, &entry}, index, count);
   value.erase(index, count);
@@ -58,7 +60,7 @@ void Writer::list_set(const HashedKey& key, Entry& entry, size_t index, std::str
                       std::string_view event) {
   const Version base = entry.version();
   ListValue value(keyspace_, key, entry, store_.limits());
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, {.kind = ValueChange::Kind::list_set, .offset = index});
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_list_item({db_, key, &entry}, index);
   value.set(index, packed::best_element(item));
@@ -75,7 +77,11 @@ size_t Writer::list_remove(const HashedKey& key, Entry& entry, const Removal& re
   const ListRemoval wanted{.item = packed::best_element(removal.item),
                            .count_max = removal.count_max,
                            .from_tail = removal.from_tail};
-  store_.before_change(db_, key);
+  store_.before_change(db_, key,
+                       {.kind = ValueChange::Kind::list_remove,
+                        .offset = removal.from_tail ? uint64_t{1} : 0,
+                        .count = removal.count_max,
+                        .data = removal.item});
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_list_removal({db_, key, &entry}, wanted);
   const size_t removed = value.remove(wanted, step);

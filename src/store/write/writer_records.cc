@@ -12,7 +12,7 @@ namespace quoris::store {
 
 Entry& Writer::change(const HashedKey& key, Entry* entry, const RecordChange& change) {
   QUORIS_ASSERT(entry == nullptr || (entry->type() == change.type && entry->is_large()));
-  store_.before_change(db_, key);
+  store_.before_change(db_, key, {.kind = ValueChange::Kind::records, .data = change.records});
   UndoLog* const undo = undo_log();
   std::string* const inverse = undo == nullptr ? nullptr : undo->begin_records({db_, key, entry});
   const Version base = entry == nullptr ? kNoVersion : entry->version();

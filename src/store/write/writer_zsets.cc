@@ -14,7 +14,9 @@ ScoreChanges Writer::zset_set(const HashedKey& key, Entry* entry,
   QUORIS_ASSERT(!members.empty());
   // A set that is made gets its first member, so that it is never left empty.
   if (entry == nullptr) QUORIS_ASSERT(!rules.only_present);
-  store_.before_change(db_, key);
+  for (const ScoredMember& member : members) {
+    store_.before_change(db_, key, ValueChange::of_members({&member.member, 1}));
+  }
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_scores({db_, key, entry}, members);
   const Version base = entry == nullptr ? kNoVersion : entry->version();
@@ -55,10 +57,13 @@ void Writer::zset_remove_range(const HashedKey& key, Entry& entry, size_t rank, 
   elements_.clear();
   // A whole set goes with its key.
   if (left > 0) {
-    store_.before_change(db_, key);
+    store_.before_change(db_, key, ValueChange::of_members({}));
     if (undo_log() != nullptr) [[unlikely]]
       undo_log()->save_ranks({db_, key, &entry}, rank, count);
-    value.remove_range(rank, count, [this](const StringView& member) { note_element(member); });
+    value.remove_range(rank, count, [this, &key](const StringView& member) {
+      store_.before_change(db_, key, ValueChange::of_members({&member.bytes, 1}));
+      note_element(member);
+    });
   }
   finish(change, value.entry(), left,
          {.kind = MutationKind::remove_elements, .key = {}, .value = {}});

@@ -37,31 +37,9 @@ rdb::Verdict load_rdb_layer(rdb::ModuleReader& in, Breath& breath, Filter& filte
   return rdb::Verdict::good;
 }
 
-// Returns a page in LZF form. Only a blank page gets shorter: it is a zero and references to that.
-std::string compressed_page(const PagedBits& bits, size_t page) {
-  constexpr size_t kLiteralMax = 32;
-  constexpr size_t kLongReferenceMin = 9;
-  constexpr size_t kLongReferenceMax = kLongReferenceMin + 255;
-  constexpr char kLongReference = '\xE0';
-  const bool is_blank = bits.is_blank(page);
-  std::string out;
-  for (std::string_view rest = bits.page(page); !rest.empty();) {
-    size_t size = std::min(rest.size(), kLongReferenceMax);
-    if (is_blank && !out.empty() && size >= kLongReferenceMin) {
-      out.append({kLongReference, static_cast<char>(size - kLongReferenceMin), '\0'});
-    } else {
-      size = std::min(size, is_blank ? 1 : kLiteralMax);
-      out.append(1, static_cast<char>(size - 1)).append(rest.substr(0, size));
-    }
-    rest.remove_prefix(size);
-  }
-  return out;
-}
-
 // A filter that is reserved and hardly used takes little memory, and so must its dump.
 void save_bits(const PagedBits& bits, uint64_t bytes, rdb::ModuleWriter& out,
                const rdb::SaveStep& step) {
-  constexpr uint64_t kPlainBytesMax = uint64_t{16} << 20;
   const auto for_each_page = [&](const auto& visit) {
     for (size_t page = 0; page < bits.page_count(); ++page) {
       visit(page);
@@ -69,15 +47,18 @@ void save_bits(const PagedBits& bits, uint64_t bytes, rdb::ModuleWriter& out,
     }
   };
   size_t blank = 0;
-  if (bytes > kPlainBytesMax) for_each_page([&](size_t page) { blank += bits.is_blank(page); });
-  if (blank <= bits.page_count() / 2) {
+  for_each_page([&](size_t page) { blank += bits.is_blank(page); });
+  if (!is_sparse_layer(bytes, blank)) {
     out.begin_string(bytes);
     return for_each_page([&](size_t page) { out.append(bits.page(page)); });
   }
+  const auto compressed = [&bits](size_t page) {
+    return compressed_page(bits.page(page), bits.is_blank(page));
+  };
   uint64_t packed_size = 0;
-  for_each_page([&](size_t page) { packed_size += compressed_page(bits, page).size(); });
+  for_each_page([&](size_t page) { packed_size += compressed(page).size(); });
   out.begin_compressed_string(bytes, packed_size);
-  for_each_page([&](size_t page) { out.append(compressed_page(bits, page)); });
+  for_each_page([&](size_t page) { out.append(compressed(page)); });
 }
 
 }  // namespace
@@ -167,21 +148,53 @@ rdb::Verdict load_rdb(rdb::ModuleReader& in, uint32_t version, Breath& breath,
 
 void save_rdb(const store::Entry& entry, rdb::ModuleWriter& out, const rdb::SaveStep& step) {
   const auto& filter = store::record_value<Filter>(entry);
+  save_filter_head(filter, out);
+  for (const Layer& layer : filter.layers()) {
+    const LayerShape& shape = layer.header.shape;
+    save_layer_shape(shape, out);
+    save_bits(layer.bits, shape.bytes, out, step);
+    out.write_unsigned(layer.header.items);
+  }
+}
+
+void save_filter_head(const Filter& filter, rdb::ModuleWriter& out) {
   out.write_unsigned(filter.items());
   out.write_unsigned(filter.layers().size());
   out.write_unsigned(filter.options().flags);
   out.write_unsigned(filter.options().expansion);
-  for (const Layer& layer : filter.layers()) {
-    const LayerShape& shape = layer.header.shape;
-    out.write_unsigned(shape.capacity);
-    out.write_double(shape.error);
-    out.write_unsigned(shape.hashes);
-    out.write_double(shape.bits_per_item);
-    out.write_unsigned(shape.bits());
-    out.write_unsigned(shape.rounded_log2);
-    save_bits(layer.bits, shape.bytes, out, step);
-    out.write_unsigned(layer.header.items);
+}
+
+void save_layer_shape(const LayerShape& shape, rdb::ModuleWriter& out) {
+  out.write_unsigned(shape.capacity);
+  out.write_double(shape.error);
+  out.write_unsigned(shape.hashes);
+  out.write_double(shape.bits_per_item);
+  out.write_unsigned(shape.bits());
+  out.write_unsigned(shape.rounded_log2);
+}
+
+bool is_sparse_layer(uint64_t bytes, size_t blank_pages) {
+  constexpr uint64_t kPlainBytesMax = uint64_t{16} << 20;
+  return bytes > kPlainBytesMax && blank_pages * PagedBits::kPageBytes > bytes / 2;
+}
+
+std::string compressed_page(std::string_view page, bool is_blank) {
+  constexpr size_t kLiteralMax = 32;
+  constexpr size_t kLongReferenceMin = 9;
+  constexpr size_t kLongReferenceMax = kLongReferenceMin + 255;
+  constexpr char kLongReference = '\xE0';
+  std::string out;
+  for (std::string_view rest = page; !rest.empty();) {
+    size_t size = std::min(rest.size(), kLongReferenceMax);
+    if (is_blank && !out.empty() && size >= kLongReferenceMin) {
+      out.append({kLongReference, static_cast<char>(size - kLongReferenceMin), '\0'});
+    } else {
+      size = std::min(size, is_blank ? 1 : kLiteralMax);
+      out.append(1, static_cast<char>(size - 1)).append(rest.substr(0, size));
+    }
+    rest.remove_prefix(size);
   }
+  return out;
 }
 
 }  // namespace quoris::types::bloom

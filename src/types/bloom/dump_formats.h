@@ -46,4 +46,12 @@ void write_load_commands(const store::Entry& entry, resp::CommandWriter& out);
                                     store::RecordContent& out);
 void save_rdb(const store::Entry& entry, rdb::ModuleWriter& out, const rdb::SaveStep& step);
 
+// The parts of save_rdb(). Each layer is its shape, its bits and the number of its items.
+void save_filter_head(const Filter& filter, rdb::ModuleWriter& out);
+void save_layer_shape(const LayerShape& shape, rdb::ModuleWriter& out);
+// Returns true if the bits are written in LZF form.
+[[nodiscard]] bool is_sparse_layer(uint64_t bytes, size_t blank_pages);
+// Returns a page in LZF form. Only a blank page gets shorter: it is a zero and references to that.
+[[nodiscard]] std::string compressed_page(std::string_view page, bool is_blank);
+
 }  // namespace quoris::types::bloom

@@ -6,6 +6,7 @@
 #include "types/bloom/commands.h"
 #include "types/bloom/dump_formats.h"
 #include "types/bloom/filter.h"
+#include "types/bloom/rdb_encoder.h"
 #include "types/type_module.h"
 
 namespace quoris::types::bloom {
@@ -208,7 +209,9 @@ const TypeModule& type_module() {
                                          .rdb = {.module = {.name = kModuleTypeName,
                                                             .version = kRdbVersion,
                                                             .load = &load_rdb,
-                                                            .save = &save_rdb}},
+                                                            .save = &save_rdb},
+                                                 .begin_encoding = &begin_encoding,
+                                                 .dense_bytes = &dense_bytes},
                                          .restore = {.write = &write_load_commands, .growth = 2},
                                          .http = {.command = "BF.INFO"}};
   return kModule;

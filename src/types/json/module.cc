@@ -2,6 +2,7 @@
 #include "types/json/commands/handlers.h"
 #include "types/json/document/document.h"
 #include "types/json/errors.h"
+#include "types/json/rdb_encoder.h"
 #include "types/json/text/parser.h"
 #include "types/json/text/printer.h"
 #include "types/type_module.h"
@@ -79,7 +80,8 @@ const TypeModule& type_module() {
                    .module_name = "ReJSON",
                    .module_version = 20809},
       .rdb =
-          {.module = {.name = "ReJSON-RL", .version = kTextVersion, .load = &load, .save = &save}},
+          {.module = {.name = "ReJSON-RL", .version = kTextVersion, .load = &load, .save = &save},
+           .begin_encoding = &begin_encoding},
       .restore = {.growth = 6},  // a control character prints as \u0001
       .http = {.command = "JSON.GET", .is_json_text = true},
   };

@@ -1,8 +1,10 @@
 #include <algorithm>
+#include <vector>
 
 #include "rdb/value_writer.h"
 #include "store/collections/listpack_size.h"
 #include "types/stream/rdb_format.h"
+#include "types/stream/rdb_parts.h"
 
 namespace quoris::rdb {
 
@@ -103,8 +105,7 @@ void append_id_as_lengths(std::string& out, StreamId id) {
   append_length(out, id.seq);
 }
 
-void append_entry(ListpackWriter& node, StreamId base, const StreamEntry& entry) {
-  const bool is_alike = entry.has_names_of_block();
+void append_entry(ListpackWriter& node, StreamId base, const StreamEntry& entry, bool is_alike) {
   node.add_number(is_alike ? kNamesOfNode : 0);
   node.add_number(entry.id.ms - base.ms);
   node.add_number(entry.id.seq - base.seq);
@@ -117,40 +118,55 @@ void append_entry(ListpackWriter& node, StreamId base, const StreamEntry& entry)
   node.add_number(kHead + (is_alike ? entry.fields : 2 * entry.fields + 1));
 }
 
-void append_node(std::string& out, const store::StreamBlock& block) {
+}  // namespace
+
+void append_stream_node(std::string& out, const store::StreamBlock& block, StreamId base,
+                        std::span<const StreamEntry> entries) {
   ListpackWriter node;
-  store::StreamBlock::Reader reader(block);
-  node.add_number(block.count());
+  const store::StreamBlock::Reader reader(block);
+  node.add_number(entries.size());
   node.add_number(0);  // that were erased
   node.add_number(reader.names());
   reader.for_each_name([&node](const StringView& name) { node.add(name); });
   node.add_number(0);
-  StreamEntry entry;
-  while (reader.next(entry)) append_entry(node, block.base(), entry);
+  for (const StreamEntry& entry : entries) {
+    append_entry(node, base, entry, entry.has_names_of_block() && entry.id <= block.last());
+  }
   append_length(out, kStreamIdBytes);
-  append_id(out, block.base());
+  append_id(out, base);
   node.append_to(out);
 }
 
-void append_group(std::string& out, const StreamGroup& group, ValueType type) {
+void append_stream_state(std::string& out, const StreamValue& stream) {
+  const store::StreamState& state = stream.state();
+  append_length(out, stream.size());
+  append_id_as_lengths(out, state.last_id);
+  append_id_as_lengths(out, stream.first_id());
+  append_id_as_lengths(out, state.erased_id);
+  append_length(out, state.added);
+  append_length(out, stream.groups().size());
+}
+
+void append_group_head(std::string& out, std::string_view name, const StreamGroup& group) {
+  append_name(out, name);
   append_id_as_lengths(out, group.last_id);
   append_length(out, static_cast<uint64_t>(group.entries_read));
   append_length(out, group.pending().size());
-  for (const auto& [id, pending] : group.pending()) {
-    append_id(out, id);
-    append_little(out, static_cast<uint64_t>(pending.delivered_ms), sizeof pending.delivered_ms);
-    append_length(out, pending.deliveries);
+}
+
+void append_pending_entry(std::string& out, StreamId id, const store::StreamPending& pending) {
+  append_id(out, id);
+  append_little(out, static_cast<uint64_t>(pending.delivered_ms), sizeof pending.delivered_ms);
+  append_length(out, pending.deliveries);
+}
+
+void append_consumer_head(std::string& out, const store::StreamConsumer& consumer, ValueType type) {
+  append_name(out, consumer.name);
+  append_little(out, static_cast<uint64_t>(consumer.seen_ms), sizeof(int64_t));
+  if (type >= ValueType::stream_3) {
+    append_little(out, static_cast<uint64_t>(consumer.active_ms), sizeof consumer.active_ms);
   }
-  append_length(out, group.consumers().size());
-  for (const auto& [name, consumer] : group.consumers()) {
-    append_name(out, name);
-    append_little(out, static_cast<uint64_t>(consumer.seen_ms), sizeof(int64_t));
-    if (type >= ValueType::stream_3) {
-      append_little(out, static_cast<uint64_t>(consumer.active_ms), sizeof consumer.active_ms);
-    }
-    append_length(out, consumer.pending.size());
-    for (const StreamId id : consumer.pending) append_id(out, id);
-  }
+  append_length(out, consumer.pending.size());
 }
 
 void append_producers(std::string& out, const store::StreamProducers& producers,
@@ -171,8 +187,6 @@ void append_producers(std::string& out, const store::StreamProducers& producers,
   append_length(out, producers.state.duplicates);
 }
 
-}  // namespace
-
 ValueType stream_type_of(const StreamValue& stream) {
   return stream.producers() == nullptr ? ValueType::stream_2 : ValueType::stream_4;
 }
@@ -180,20 +194,23 @@ ValueType stream_type_of(const StreamValue& stream) {
 void append_stream(std::string& out, const StreamValue& stream,
                    const std::function<void(size_t)>& step) {
   append_length(out, stream.blocks().size());
+  std::vector<StreamEntry> entries;
   for (const store::StreamBlock& block : stream.blocks()) {
-    append_node(out, block);
+    entries.resize(block.count());
+    store::StreamBlock::Reader reader(block);
+    for (StreamEntry& entry : entries) reader.next(entry);
+    append_stream_node(out, block, block.base(), entries);
     step(block.count());
   }
-  const store::StreamState& state = stream.state();
-  append_length(out, stream.size());
-  append_id_as_lengths(out, state.last_id);
-  append_id_as_lengths(out, stream.first_id());
-  append_id_as_lengths(out, state.erased_id);
-  append_length(out, state.added);
-  append_length(out, stream.groups().size());
+  append_stream_state(out, stream);
   for (const auto& [name, group] : stream.groups()) {
-    append_name(out, name);
-    append_group(out, group, stream_type_of(stream));
+    append_group_head(out, name, group);
+    for (const auto& [id, pending] : group.pending()) append_pending_entry(out, id, pending);
+    append_length(out, group.consumers().size());
+    for (const auto& named : group.consumers()) {
+      append_consumer_head(out, named.second, stream_type_of(stream));
+      for (const StreamId id : named.second.pending) append_id(out, id);
+    }
     step(group.pending().size());
   }
   if (stream.producers() != nullptr) append_producers(out, *stream.producers(), step);

@@ -4,6 +4,7 @@
 
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/rdb_format.h"
+#include "types/stream/rdb_parts.h"
 #include "types/stream/restore_commands.h"
 #include "types/stream/value/stream_access.h"
 #include "types/type_module.h"
@@ -50,7 +51,8 @@ constexpr TypeModule kStreamModule = {
              .are_records = &store::are_records},
     .commands = {.rows = &command::stream_command_rows,
                  .translate = &command::translate_stream_command},
-    .rdb = {.native = {.types = kRdbTypes, .load = &load, .type_of = &rdb_type_of, .save = &save}},
+    .rdb = {.native = {.types = kRdbTypes, .load = &load, .type_of = &rdb_type_of, .save = &save},
+            .begin_encoding = &rdb::begin_stream},
     .restore = {.write = &write_commands, .growth = kRestoreGrowth},
     .http = {.command = "XRANGE", .arguments = {"-", "+"}},
 };

@@ -80,7 +80,8 @@ void handle_sync(NodeContext& context) {
   if (!session.takes_unknown_lengths) return context.reply().error(errors::kNeedsEof);
   Modules& node = context.node();
   if (ScanExport::is_needed(node.runtime)) {
-    return node.jobs.add(std::make_unique<ScanExport>(node.runtime, node.connections, session));
+    return node.jobs.add(std::make_unique<ScanExport>(node.runtime, node.connections, session,
+                                                      node.exec.exports().version_bound()));
   }
   node.jobs.add(std::make_unique<SnapshotExport>(node.runtime, node.connections,
                                                  node.exec.exports(), session));

@@ -23,6 +23,9 @@ struct ExportRequest {
     end = 4,         // drops them
     pause = 5,       // makes the sequencer begin no batch for a moment
     resume = 6,
+    // Looks for the RDB version that the export's snapshots on the node need. It is repeated until
+    // `is_last_page`; `keys` is then the number. Releases before 0.4.0 answer kNotKnownThere.
+    find_version = 7,
   };
 
   Action action = Action::begin;

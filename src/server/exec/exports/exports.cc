@@ -1,14 +1,13 @@
 #include "server/exec/exports/exports.h"
 
 #include <algorithm>
-#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "cluster/member/replication.h"
 #include "command/export_errors.h"
-#include "rdb/keyspace_snapshot.h"
+#include "server/exec/exports/export_snapshots.h"
 #include "server/exec/link_gate.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -18,57 +17,21 @@ namespace quoris::server {
 namespace {
 
 constexpr size_t kExportsMax = 8;
-// An export may hold this much more than the node's data took when it began.
-constexpr size_t kExportSpareBytes = size_t{64} << 20;
-// Clients wait while a page is scanned. So a page grows with the time since the previous one: it
-// stays a fraction of a round trip, and a slow link doesn't need many more of them.
-constexpr uint64_t kExportPageEntriesMin = 256;
-constexpr uint64_t kExportPageEntriesMax = 2000;
-constexpr uint64_t kExportIdleUsPerEntry = 3;
-constexpr uint64_t kExportBudgetMin = uint64_t{8} << 20;
+// A deleted value below this size is copied at once.
+constexpr size_t kAdoptedBytesMin = size_t{1} << 20;
 // The sequencer resumes after this time, even if the export's node has died.
 constexpr uint64_t kExportPauseUs = 500'000;
 
 ExportAnswer export_error(std::string_view error) { return {.error = std::string(error)}; }
 
-// Returns how much all exports together may hold, given that they hold `held` now. A node is sized
-// with a third of `maxmemory` to spare, and fragmentation may take most of that.
-uint64_t export_budget(Runtime& runtime, const Storage& storage, uint64_t held) {
-  uint64_t limit = runtime.values().maxmemory;
-  if (limit == 0) limit = runtime.host().facts().total_memory_bytes / 4 * 3;
-  const uint64_t used = storage.used_memory();
-  const uint64_t others = used - std::min(used, held);
-  return std::max(limit / 16 + (limit - std::min(limit, others)) / 3, kExportBudgetMin);
+uint64_t key_memory_limit(Runtime& runtime) {
+  const SettingValues& values = runtime.values();
+  if (values.maxmemory != 0) return values.maxmemory;
+  const uint64_t machine = runtime.host().facts().total_memory_bytes;
+  return (values.memory_limit != 0 ? values.memory_limit : machine) / 4 * 3;
 }
 
 }  // namespace
-
-// One database of one partition.
-struct Exports::Part {
-  rdb::KeyspaceSnapshot snapshot;
-  Epoch epoch{0};
-  uint64_t next_page = 0;
-};
-
-struct Exports::Export {
-  uint64_t id = 0;
-  uint32_t attempt = 0;
-  size_t memory_max = 0;
-  uint64_t used_us = 0;
-  uint64_t read_us = 0;  // when the last page was taken
-  size_t memory = 0;     // of `parts`
-  bool is_too_large = false;
-  std::map<DbIndex, Part> parts = {};  // by keyspace
-  // The last page that was read, and its keyspace. A retry gets the same page again.
-  DbIndex last_keyspace{0};
-  std::string last_page = {};
-
-  void give_up() {
-    is_too_large = true;
-    parts.clear();
-    memory = 0;
-  }
-};
 
 Exports::Exports(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
 
@@ -78,15 +41,21 @@ Exports::~Exports() { storage_.store().set_change_observer(nullptr); }
 
 ExportAnswer Exports::serve(PartitionIndex partition, const ExportRequest& request) {
   using enum ExportRequest::Action;
-  if (Export* const known = find(request.id)) known->used_us = now_us();
+  ExportSnapshots* const known = find(request.id);
+  if (known != nullptr) known->renew();
   switch (request.action) {
     case begin:
       return this->begin(partition, request);
     case read:
       return this->read(partition, request);
+    case find_version:
+      if (known == nullptr || known->attempt() != request.attempt) {
+        return export_error(command::errors::kExportLost);
+      }
+      return known->find_version();
     case end:
-      std::erase_if(exports_, [&](const Export& one) { return one.id == request.id; });
-      update_observer();
+      std::erase_if(exports_, [known](const auto& one) { return one.get() == known; });
+      reconfigure();
       return {};
     case pause:
     case resume:
@@ -104,125 +73,140 @@ ExportAnswer Exports::begin(PartitionIndex partition, const ExportRequest& reque
   if (storage_.is_loading()) return export_error(command::errors::kExportLoading);
   ForwardedCaller caller("", "");
   caller.db = DbIndex{raw(partition)};
-  if (runtime_.replication() != nullptr && hides_partition_from(runtime_, storage_, caller)) {
+  if (runtime_.upstream().hides_node_from(caller) ||
+      (runtime_.replication() != nullptr && hides_partition_from(runtime_, storage_, caller))) {
     return export_error(command::errors::kCopyingSource);
   }
-  Export* one = find(request.id);
+  ExportSnapshots* one = find(request.id);
   if (one == nullptr && exports_.size() == kExportsMax) {
     return export_error(command::errors::kTooManyExports);
   }
-  if (one != nullptr && one->attempt > request.attempt) {
+  if (one != nullptr && one->attempt() > request.attempt) {
     return export_error(command::errors::kExportLost);
   }
-  if (one == nullptr || one->attempt < request.attempt) {
-    if (one == nullptr) one = &exports_.emplace_back();
-    *one = Export{.id = request.id,
-                  .attempt = request.attempt,
-                  .memory_max = storage_.store().memory() + kExportSpareBytes,
-                  .used_us = now_us()};
+  if (one == nullptr || one->attempt() < request.attempt) {
+    std::erase_if(exports_, [one](const auto& each) { return each.get() == one; });
+    const persistence::DataDirectory* const directory = storage_.durability().directory();
+    exports_.push_back(std::make_unique<ExportSnapshots>(
+        runtime_.env(), storage_.store(), request,
+        directory != nullptr ? directory->path() : runtime_.values().data_dir));
+    one = exports_.back().get();
+    reconfigure();
   }
-  update_observer();
   ExportAnswer answer;
   for (const DbIndex db : keyspaces_of(partition)) {
-    if (const auto old = one->parts.extract(db)) one->memory -= old.mapped().snapshot.memory();
+    one->drop(db);
     if (storage_.store().db(db).size() == 0) continue;
-    one->parts.emplace(db, Part{.snapshot = {storage_.store(), db, runtime_.data_time_ms()},
-                                .epoch = epoch_of(partition)});
+    one->begin(db, epoch_of(partition), runtime_.data_time_ms());
     answer.databases.push_back(storage_.number_of(db));
   }
   return answer;
 }
 
 ExportAnswer Exports::read(PartitionIndex partition, const ExportRequest& request) {
-  Export* const one = find(request.id);
+  ExportSnapshots* const one = find(request.id);
   const bool is_alone = runtime_.replication() == nullptr;
-  if (one == nullptr || one->attempt != request.attempt ||
+  if (one == nullptr || one->attempt() != request.attempt ||
       (!is_alone && raw(request.database) >= runtime_.layout().databases())) {
     return export_error(command::errors::kExportLost);
   }
-  if (one->is_too_large) return export_error(command::errors::kExportTooLarge);
   const DbIndex db =
       is_alone ? request.database : runtime_.layout().keyspace(partition, request.database);
-  const auto found = one->parts.find(db);
-  if (found == one->parts.end() || found->second.epoch != epoch_of(partition)) {
-    return export_error(command::errors::kExportLost);
-  }
-  Part& part = found->second;
-  if (request.page == part.next_page) {
-    ++part.next_page;
-    one->memory -= part.snapshot.memory();
-    const uint64_t entries = (now_us() - one->read_us) / kExportIdleUsPerEntry;
-    one->last_page =
-        part.snapshot.take_page(std::clamp(entries, kExportPageEntriesMin, kExportPageEntriesMax));
-    one->read_us = now_us();
-    one->memory += part.snapshot.memory();
-    one->last_keyspace = db;
-  } else if (request.page + 1 != part.next_page || one->last_keyspace != db) {
-    return export_error(command::errors::kExportLost);
-  }
-  return {.is_last_page = part.snapshot.is_done(), .keys = one->last_page};
+  return one->read(db, epoch_of(partition), request.page);
 }
+
+unsigned Exports::version_bound() const { return rdb::version_bound(storage_.store()); }
 
 void Exports::tick() {
   if (exports_.empty()) return;
-  std::erase_if(exports_,
-                [this](const Export& one) { return now_us() > one.used_us + kExportIdleUs; });
-  // The data may have grown into the memory that an export had taken.
-  if (const size_t held = memory(); held > export_budget(runtime_, storage_, held)) {
-    std::ranges::max_element(exports_, {}, &Export::memory)->give_up();
-  }
-  update_observer();
+  std::erase_if(exports_, [](const auto& one) { return one->is_abandoned(); });
+  reconfigure();
 }
 
 // --- changes ------------------------------------------------------------------------------------
 
-template <class Save>
-void Exports::for_each_snapshot(DbIndex db, const Save& save) {
-  for (Export& one : exports_) {
-    const auto found = one.parts.find(db);
-    if (found == one.parts.end()) continue;
-    rdb::KeyspaceSnapshot& snapshot = found->second.snapshot;
-    const size_t held = memory();
-    const size_t budget = export_budget(runtime_, storage_, held);
-    const size_t room = std::min(budget - std::min(budget, held),
-                                 one.memory_max - std::min(one.memory_max, one.memory));
-    const size_t snapshot_max = snapshot.memory() + room;
-    one.memory -= snapshot.memory();
-    save(snapshot, snapshot_max);
-    one.memory += snapshot.memory();
-    if (snapshot.memory() > snapshot_max) one.give_up();
+void Exports::before_change(DbIndex db, const store::HashedKey& key,
+                            const store::ValueChange& change) {
+  give_way();
+  for (const auto& one : exports_) {
+    one->update(db, [&](rdb::KeyspaceSnapshot& snapshot) { snapshot.before_change(key, change); });
   }
-}
-
-void Exports::before_change(DbIndex db, const store::HashedKey& key) {
-  for_each_snapshot(db, [&key](rdb::KeyspaceSnapshot& snapshot, size_t /*memory_max*/) {
-    snapshot.before_change(key);
-  });
 }
 
 void Exports::before_replace(DbIndex db) {
-  // A replica that is dropped or resynced must not be copied for a snapshot that nobody can read.
-  if (!storage_.owns(db)) {
-    for (Export& one : exports_) {
-      if (const auto part = one.parts.extract(db)) one.memory -= part.mapped().snapshot.memory();
-    }
+  for (const auto& one : exports_) {
+    // A replica that is dropped or resynced must not be copied for a snapshot that nobody can read.
+    if (!storage_.owns(db)) one->drop(db);
+    one->update(db, [](rdb::KeyspaceSnapshot& snapshot) { snapshot.before_replace(); });
   }
-  for_each_snapshot(db, [](rdb::KeyspaceSnapshot& snapshot, size_t memory_max) {
-    snapshot.before_replace(memory_max);
-  });
+}
+
+bool Exports::before_discard(DbIndex db, const store::HashedKey& key, store::Entry& entry) {
+  // A string is quick to copy, and another of its size may be about to take its place.
+  if (entry.memory() < kAdoptedBytesMin ||
+      (!entry.is_large() && entry.memory() + memory() > unused_memory())) {
+    before_change(db, key, {});
+    return false;
+  }
+  give_way();
+  store::Keyspace& keyspace = storage_.store().db(db);
+  std::vector<ExportSnapshots*> readers;
+  for (const auto& one : exports_) {
+    one->update(db, [&](rdb::KeyspaceSnapshot& snapshot) {
+      if (snapshot.needs_entry(key)) readers.push_back(one.get());
+    });
+  }
+  if (readers.empty()) return false;
+  keyspace.detach(key, entry);
+  // The last export that has read the entry frees it.
+  const std::shared_ptr<store::Entry> detached(
+      &entry, [&keyspace](store::Entry* unused) { keyspace.discard(unused); });
+  for (ExportSnapshots* const one : readers) one->adopt(db, detached);
+  return true;
+}
+
+// --- memory -------------------------------------------------------------------------------------
+
+size_t Exports::memory_limit() const {
+  return std::clamp<size_t>(runtime_.values().maxmemory / 96, size_t{2} << 20, size_t{64} << 20);
 }
 
 size_t Exports::memory() const {
   size_t bytes = 0;
-  for (const Export& one : exports_) bytes += one.memory;
+  for (const auto& one : exports_) bytes += one->memory();
   return bytes;
+}
+
+size_t Exports::unused_memory() const {
+  const uint64_t limit = key_memory_limit(runtime_);
+  return limit - std::min(limit, storage_.counted_memory());
+}
+
+void Exports::give_way() {
+  // The sequencer has borrowed entries that a snapshot may need, and undoes its writes anyway.
+  if (storage_.store().observer() != nullptr) return;
+  for (const auto& one : exports_) {
+    if (one->has_adopted()) one->give_way(unused_memory());
+  }
+}
+
+void Exports::reconfigure() {
+  store::ChangeObserver* const self = this;
+  storage_.store().set_change_observer(exports_.empty() ? nullptr : self);
+  if (exports_.empty()) return;
+  // A node is sized with a third of `maxmemory` to spare, and fragmentation may take most of that.
+  const size_t without_disk = key_memory_limit(runtime_) / 16 + unused_memory() / 3;
+  for (const auto& one : exports_) {
+    one->set_limits({.memory = memory_limit() / exports_.size(),
+                     .without_disk = std::max(without_disk, memory_limit()) / exports_.size()});
+  }
 }
 
 // --- helpers ------------------------------------------------------------------------------------
 
-Exports::Export* Exports::find(uint64_t id) {
-  const auto found = std::ranges::find(exports_, id, &Export::id);
-  return found == exports_.end() ? nullptr : &*found;
+ExportSnapshots* Exports::find(uint64_t id) {
+  const auto found = std::ranges::find(exports_, id, &ExportSnapshots::id);
+  return found == exports_.end() ? nullptr : found->get();
 }
 
 std::vector<DbIndex> Exports::keyspaces_of(PartitionIndex partition) const {
@@ -243,13 +227,6 @@ std::vector<DbIndex> Exports::keyspaces_of(PartitionIndex partition) const {
 Epoch Exports::epoch_of(PartitionIndex partition) const {
   const member::Replication* const replication = runtime_.replication();
   return replication == nullptr ? Epoch{0} : replication->replica(partition).entry.epoch;
-}
-
-uint64_t Exports::now_us() const { return runtime_.env().clock.monotonic_ns() / 1000; }
-
-void Exports::update_observer() {
-  store::ChangeObserver* const self = this;
-  storage_.store().set_change_observer(exports_.empty() ? nullptr : self);
 }
 
 }  // namespace quoris::server

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "server/exec/exports/export_protocol.h"
@@ -13,6 +14,7 @@
 
 namespace quoris::server {
 
+class ExportSnapshots;
 class Runtime;
 class Storage;
 
@@ -29,29 +31,36 @@ class Exports final : private store::ChangeObserver {
   // Drops the exports that their nodes have abandoned.
   void tick();
 
+  // Returns an upper bound of the RDB version that the keys on this node need.
+  [[nodiscard]] unsigned version_bound() const;
+
+  // The limit for the buffers of all exports together. Old values beyond it go to disk.
+  [[nodiscard]] size_t memory_limit() const;
+  // The bytes that exports hold, which `maxmemory` doesn't count. They include deleted values that
+  // are on their way to the disk, and stay in the memory that the keys leave unused.
+  [[nodiscard]] size_t memory() const;
+
  private:
-  struct Part;
-  struct Export;
-
-  void before_change(DbIndex db, const store::HashedKey& key) override;
+  void before_change(DbIndex db, const store::HashedKey& key,
+                     const store::ValueChange& change) override;
   void before_replace(DbIndex db) override;
-  [[nodiscard]] size_t memory() const override;
-
-  // Calls `save` with each export's snapshot of the keyspace, and enforces the memory limit.
-  template <class Save>
-  void for_each_snapshot(DbIndex db, const Save& save);
+  [[nodiscard]] bool before_discard(DbIndex db, const store::HashedKey& key,
+                                    store::Entry& entry) override;
 
   [[nodiscard]] ExportAnswer begin(PartitionIndex partition, const ExportRequest& request);
   [[nodiscard]] ExportAnswer read(PartitionIndex partition, const ExportRequest& request);
-  [[nodiscard]] Export* find(uint64_t id);
+  [[nodiscard]] ExportSnapshots* find(uint64_t id);
   [[nodiscard]] std::vector<DbIndex> keyspaces_of(PartitionIndex partition) const;
   [[nodiscard]] Epoch epoch_of(PartitionIndex partition) const;
-  [[nodiscard]] uint64_t now_us() const;
-  void update_observer();
+  // Returns how much the keys may still grow.
+  [[nodiscard]] size_t unused_memory() const;
+  void give_way();
+  // Sets the store's observer, and divides the memory among the exports.
+  void reconfigure();
 
   Runtime& runtime_;
   Storage& storage_;
-  std::vector<Export> exports_;
+  std::vector<std::unique_ptr<ExportSnapshots>> exports_;
 };
 
 }  // namespace quoris::server

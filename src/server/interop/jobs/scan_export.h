@@ -14,8 +14,10 @@ namespace quoris::server {
 
 class ScanExport final : public SnapshotSender {
  public:
-  ScanExport(Runtime& runtime, Connections& connections, Session& session)
-      : SnapshotSender(runtime, connections, session) {}
+  ScanExport(Runtime& runtime, Connections& connections, Session& session, unsigned rdb_version)
+      : SnapshotSender(runtime, connections, session) {
+    file().set_rdb_version(rdb_version);
+  }
 
   [[nodiscard]] static bool is_needed(Runtime& runtime);
 

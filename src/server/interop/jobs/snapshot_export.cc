@@ -4,9 +4,11 @@
 #include <optional>
 
 #include "base/field_codec.h"
+#include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/export_errors.h"
+#include "rdb/payload.h"
 #include "server/connection/session.h"
 #include "server/exec/exports/exports.h"
 #include "server/routing/remote_request.h"
@@ -42,7 +44,11 @@ SnapshotExport::SnapshotExport(Runtime& runtime, Connections& connections, Expor
       renewed_us_(now_us()) {}
 
 void SnapshotExport::step() {
-  if (has_snapshots_) return unread_.empty() ? end() : read();
+  if (has_version_) return unread_.empty() ? end() : read();
+  if (has_snapshots_) {
+    return request(Action::find_version, one_per_primary(),
+                   [this](const Responses& responses) { on_versions(responses); });
+  }
   if (!is_pausing_) return begin();
   if (++pauses_ > kPausesMax) return fail(command::errors::kExportOvertaken);
   request(Action::pause, {kPausedPartition}, [this](const Responses& /*responses*/) { begin(); });
@@ -85,6 +91,22 @@ void SnapshotExport::resume_sequencer() {
 
 // --- reading ------------------------------------------------------------------------------------
 
+void SnapshotExport::on_versions(const Responses& responses) {
+  uint64_t version = rdb::kVersionWritten;
+  for (const Response& response : responses) {
+    const ExportAnswer& answer = response.answer;
+    // For an older primary, this node's own replicas are the best evidence.
+    // Any other error with this code comes again with the first page.
+    const bool is_older = answer.error.starts_with("ERR ");
+    if (!is_older && !answer.error.empty()) return retry(answer.error);
+    if (!is_older && !answer.is_last_page) return go_on();
+    version = std::max(version, parse_uint64(answer.keys).value_or(exports_.version_bound()));
+  }
+  file().set_rdb_version(static_cast<unsigned>(std::min<uint64_t>(version, rdb::kNewestOfRedis)));
+  has_version_ = true;
+  go_on();
+}
+
 void SnapshotExport::read() {
   request(Action::read, {unread_.begin()->second},
           [this](const Responses& responses) { on_page(responses.front().answer); });
@@ -105,6 +127,7 @@ void SnapshotExport::on_page(const ExportAnswer& answer) {
 void SnapshotExport::keep_alive() {
   if (now_us() < renewed_us_ + kRenewalUs) return;
   renewed_us_ = now_us();
+  if (has_snapshots_) send_heartbeat();
   request(Action::keep_alive, one_per_primary());
 }
 

@@ -43,6 +43,7 @@ class SnapshotExport final : public SnapshotSender {
 
   void begin();
   void on_begun(const Responses& responses);
+  void on_versions(const Responses& responses);
   void read();
   void on_page(const ExportAnswer& answer);
   void resume_sequencer();
@@ -62,6 +63,7 @@ class SnapshotExport final : public SnapshotSender {
   uint32_t pauses_ = 0;
   bool is_pausing_ = false;
   bool has_snapshots_ = false;
+  bool has_version_ = false;
   std::set<std::pair<DbIndex, PartitionIndex>> unread_;
   uint64_t page_ = 0;  // of the first of `unread_`
   uint64_t renewed_us_;

@@ -44,6 +44,13 @@ size_t SnapshotSender::flush() {
   return bytes.size();
 }
 
+void SnapshotSender::send_heartbeat() {
+  Session* const session = client();
+  if (session == nullptr || has_begun_) return;
+  session->out().append("\n");
+  connections().replies().mark(*session);
+}
+
 void SnapshotSender::go_on() {
   failing_since_us_.reset();
   step_when_ready();

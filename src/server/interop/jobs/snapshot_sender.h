@@ -38,6 +38,8 @@ class SnapshotSender : public Job {
 
   // Sends what was added to the file, and returns its size.
   size_t flush();
+  // Before the first flush(), sends a newline so that the client keeps waiting, as Redis does.
+  void send_heartbeat();
   // Calls step() as soon as the client has read enough.
   void go_on();
   // Repeats the step after a while if the error may pass, and has not lasted too long. Else fails.

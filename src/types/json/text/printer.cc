@@ -156,15 +156,19 @@ size_t space_for(std::string_view bytes) { return kEscapeMax * bytes.size() + kN
 
 }  // namespace
 
-void Printer::string(std::string_view text) {
+void Printer::escaped(std::string_view text) {
   const char* const end = text.data() + text.size();
-  out_.append('"');
   while (!text.empty()) {
     const std::string_view piece = text.substr(0, kPieceBytes);
     out_.commit(put_escaped(out_.reserve(space_for(piece)), piece, end));
     text.remove_prefix(piece.size());
     breath_.copied(piece.size());
   }
+}
+
+void Printer::string(std::string_view text) {
+  out_.append('"');
+  escaped(text);
   out_.append('"');
 }
 

@@ -34,6 +34,11 @@ class Printer {
   void member(std::string_view name);
   void close(Kind kind);
 
+  // For a caller that prints a value in pieces: a part of a string, and punctuation.
+  void escaped(std::string_view text);
+
+  void verbatim(std::string_view text) { out_.append(text); }
+
   // Printing stops soon after this becomes true, and the text is then incomplete.
   [[nodiscard]] bool is_too_large() const { return out_.size() > kReplyBytesMax; }
 

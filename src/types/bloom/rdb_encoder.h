@@ -1,0 +1,16 @@
+// Writes a large value piece by piece for an export. See rdb::TypeCodec.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "rdb/type_codec.h"
+
+namespace quoris::types::bloom {
+
+[[nodiscard]] std::unique_ptr<rdb::ValueEncoder> begin_encoding(const store::Entry& entry,
+                                                                rdb::Spool& spool,
+                                                                std::string& out);
+[[nodiscard]] uint64_t dense_bytes(const store::Entry& entry);
+
+}  // namespace quoris::types::bloom

@@ -1,0 +1,36 @@
+// The parts of a stream in the RDB format (rdb_format.h), in the order in which they are written.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "rdb/type_codec.h"
+#include "types/stream/value/stream_value.h"
+
+namespace quoris::rdb {
+
+// REQUIRES: the first entry is in `block`, and its id is at least `base`.
+void append_stream_node(std::string& out, const store::StreamBlock& block, store::StreamId base,
+                        std::span<const store::StreamEntry> entries);
+// Ends with the number of groups.
+void append_stream_state(std::string& out, const store::StreamValue& stream);
+// Ends with the number of pending entries.
+void append_group_head(std::string& out, std::string_view name, const store::StreamGroup& group);
+// Begins with the id.
+void append_pending_entry(std::string& out, store::StreamId id,
+                          const store::StreamPending& pending);
+// Ends with the number of ids that the consumer owns.
+void append_consumer_head(std::string& out, const store::StreamConsumer& consumer, ValueType type);
+// `step` is called after each producer, and may empty `out`.
+void append_producers(std::string& out, const store::StreamProducers& producers,
+                      const std::function<void(size_t)>& step);
+
+// Writes the parts piece by piece. See TypeCodec::begin_encoding.
+[[nodiscard]] std::unique_ptr<ValueEncoder> begin_stream(const store::Entry& entry, Spool& spool,
+                                                         std::string& out);
+
+}  // namespace quoris::rdb
