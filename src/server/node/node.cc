@@ -151,6 +151,7 @@ void Node::run_turn() {
   if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
     say_good_bye();
   if (shared != nullptr && !runtime_.is_sealed()) shared->run();
+  storage_.resident_memory().note_peak();
   storage_.outbox().end_turn();
   if (!tracer_->runs().empty()) [[unlikely]]
     tracer_->runs().end_turn();

@@ -23,6 +23,14 @@ uint64_t headroom_of(const SettingValues& values) {
   return values.maxmemory == 0 ? spare : std::clamp(values.maxmemory / 3, kHeadroomMin, spare);
 }
 
+// Under the other policies a reserve could make writes fail below `maxmemory`.
+bool may_keep_reserve(const SettingValues& values) {
+  using enum EvictionPolicy;
+  const EvictionPolicy policy = values.maxmemory_policy;
+  return (policy == allkeys_lru || policy == allkeys_lfu || policy == allkeys_random) &&
+         spare_memory(values) < values.maxmemory;
+}
+
 }  // namespace
 
 MemoryBudget memory_budget(const SettingValues& values) {
@@ -44,7 +52,9 @@ MemoryBudget memory_budget(const SettingValues& values) {
           .exports = share(32, 16),
           .log_sync = share(32, 32),
           .log = spare_memory(values) / 8,
-          .free_pages = share(32, 16)};
+          .free_pages = share(32, 16),
+          .buffers = spare_memory(values) * 2 / 5,
+          .reserve = may_keep_reserve(values) ? values.maxmemory / 6 : 0};
 }
 
 void derive_memory_defaults(SettingValues& values,

@@ -27,6 +27,8 @@ struct MemoryBudget {
   uint64_t log_sync = 0;    // this much unsynced log starts an fsync
   uint64_t log = 0;         // this much unsynced log makes writers wait for the fsync
   uint64_t free_pages = 0;  // what the allocator may keep for reuse when memory is short
+  uint64_t buffers = 0;     // what fits beside `maxmemory`, the code and the allocator's overhead
+  uint64_t reserve = 0;     // the part of `maxmemory` that may be kept free for buffers beyond that
 };
 
 [[nodiscard]] MemoryBudget memory_budget(const SettingValues& values);

@@ -1,13 +1,40 @@
 #include "server/storage/resident_memory.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "base/units.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
 
-void ResidentMemory::end_turn() { check_after(2 * storage_.budget().free_pages); }
+void ResidentMemory::note_peak() {
+  const MemoryBudget& budget = storage_.budget();
+  reserve_ = 0;
+  if (budget.reserve == 0 || storage_.is_loading() || runtime_.upstream().is_active()) {
+    counted_before_ = UINT64_MAX;
+    return;
+  }
+  const uint64_t counted = storage_.counted_memory();
+  const uint64_t base = std::min(counted, std::exchange(counted_before_, counted));
+  peak_ = std::max(peak_, storage_.used_memory() - base);
+  const uint64_t needed = std::max({peak_, earlier_peak_, budget.buffers}) - budget.buffers;
+  reserve_ = std::min(needed, budget.reserve);
+}
 
-void ResidentMemory::tick() { check_after(kMiB / 4); }
+void ResidentMemory::end_turn() {
+  note_peak();
+  check_after(2 * storage_.budget().free_pages);
+}
+
+void ResidentMemory::tick() {
+  // A daily job that writes large values should find the reserve still there.
+  constexpr uint64_t kPeriodNs = kNsPerSecond * 25 * 3600;
+  const uint64_t period = runtime_.env().clock.monotonic_ns() / kPeriodNs;
+  if (std::exchange(period_, period) != period) earlier_peak_ = std::exchange(peak_, 0);
+  check_after(kMiB / 4);
+}
 
 void ResidentMemory::check_after(uint64_t turnover) {
   Host& host = runtime_.host();

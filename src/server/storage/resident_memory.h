@@ -1,9 +1,12 @@
-// ResidentMemory: watches the memory that the allocator holds beyond what is allocated.
+// ResidentMemory: keeps the process's resident size within the memory budget.
 //
 // Freed pages normally return to the system within two seconds, which is too slow for a full node
 // under large writes. So near the budget's limit they are returned at once, and defragmentation
 // starts without delay. Asking the allocator takes tens of microseconds, so it is asked only after
 // some megabytes have been allocated or freed.
+//
+// A large value is in memory several times on its way through the node. If such peaks don't fit
+// between `maxmemory` and `memory-limit`, a cache keeps the difference free as a *reserve*.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +20,9 @@ class ResidentMemory {
  public:
   ResidentMemory(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
 
+  // Called when the commands of a turn have run, and their buffers are still in use.
+  void note_peak();
+
   // Called after each event loop turn and each slice of background work.
   void end_turn();
 
@@ -26,6 +32,9 @@ class ResidentMemory {
   // Returns AllocatorStats::padding at the last check.
   [[nodiscard]] uint64_t padding() const { return padding_; }
 
+  // Returns the part of `maxmemory` that eviction keeps free.
+  [[nodiscard]] uint64_t reserve() const { return reserve_; }
+
  private:
   void check_after(uint64_t turnover);
 
@@ -33,6 +42,11 @@ class ResidentMemory {
   Storage& storage_;
   uint64_t checked_turnover_ = 0;
   uint64_t padding_ = 0;
+  uint64_t reserve_ = 0;
+  uint64_t counted_before_ = UINT64_MAX;  // Storage::counted_memory() after the last turn
+  uint64_t peak_ = 0;                     // the most that a turn has added to that, in this period
+  uint64_t earlier_peak_ = 0;             // the same in the previous period
+  uint64_t period_ = 0;
 };
 
 }  // namespace quoris::server

@@ -124,9 +124,10 @@ class Storage {
 
   [[nodiscard]] bool over_memory_limit() const { return memory_excess() > 0; }
 
-  // Bytes above `maxmemory`.
+  // Bytes above `maxmemory`, less its reserve.
   [[nodiscard]] uint64_t memory_excess() const {
-    const uint64_t limit = runtime_.values().maxmemory;
+    const uint64_t maxmemory = runtime_.values().maxmemory;
+    const uint64_t limit = maxmemory - std::min(maxmemory / 2, resident_memory_.reserve());
     if (limit == 0) return 0;
     if (used_memory() <= limit) return 0;
     return std::max(counted_memory(), limit) - limit;

@@ -28,6 +28,7 @@ std::vector<MemoryPart> memory_parts(Modules& node, const MemoryFigures& figures
           {"staging", use.staging, budget.staging},
           {"exports", exports == nullptr ? 0 : exports->memory(), budget.exports},
           {"log", figures.log, budget.log},
+          {"reserve", node.storage.resident_memory().reserve(), budget.reserve},
           {"fragmentation", figures.allocator.fragmentation(),
            node.runtime.values().active_defrag_ignore_bytes},
           {"free_pages", figures.allocator.free_pages, budget.free_pages}};

@@ -167,9 +167,7 @@ bool Exports::before_discard(DbIndex db, const store::HashedKey& key, store::Ent
 
 // --- memory -------------------------------------------------------------------------------------
 
-size_t Exports::memory_limit() const {
-  return std::clamp<size_t>(runtime_.values().maxmemory / 96, size_t{2} << 20, size_t{64} << 20);
-}
+size_t Exports::memory_limit() const { return storage_.budget().exports; }
 
 size_t Exports::memory() const {
   size_t bytes = 0;
