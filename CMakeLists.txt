@@ -26,7 +26,7 @@ quoris_group(commands MODULES rdb command types script access)
 quoris_group(replication MODULES data member)
 quoris_group(requests MODULES stats runtime storage connection exec routing interop node)
 quoris_group(consensus COLD MODULES raft membership control)
-quoris_group(utilities COLD MODULES settings restore importing tools http)
+quoris_group(utilities COLD MODULES settings tools http)
 
 # The rooms. DEPS is the architecture: tests/tidy refuses an include that is not allowed here.
 quoris_library(base DIR src/base DEPS)
@@ -72,12 +72,8 @@ quoris_library(sim_env DIR src/sim/env COLD DEPS base)
 quoris_library(sim DIR src/sim COLD DEPS base resp store persistence command fault bus raft membership
                                          topology contract control data member sim_env
                settings stats runtime storage connection exec routing interop admin node)
-quoris_library(restore DIR src/restore COLD DEPS base resp store persistence rdb types raft
-                                                 topology control data)
-quoris_library(importing DIR src/importing COLD DEPS base resp store rdb command persistence raft
-                                                topology control data restore)
-quoris_library(tools DIR src/tools COLD DEPS base resp store rdb command persistence raft topology
-                                        control data restore importing)
+quoris_library(tools DIR src/tools COLD DEPS base resp store rdb command types persistence raft
+                                        topology control data)
 quoris_library(http DIR src/http COLD DEPS base resp types)
 quoris_library(net DIR src/net DEPS base)
 quoris_library(tls DIR src/tls DEPS base)
@@ -97,8 +93,7 @@ target_link_libraries(${store_library} INTERFACE $<LINK_ONLY:${types_library}>)
 set_target_properties(${store_library} PROPERTIES LINK_INTERFACE_MULTIPLICITY 4)
 target_link_libraries(${bus_library} PRIVATE PkgConfig::libcrypto)
 target_link_libraries(${access_library} PRIVATE PkgConfig::libcrypto)
-target_link_libraries(${importing_library} PRIVATE PkgConfig::zlib)
-target_link_libraries(${tools_library} PRIVATE PkgConfig::zstd)
+target_link_libraries(${tools_library} PRIVATE PkgConfig::zlib PkgConfig::zstd)
 target_link_libraries(${tls_library} PRIVATE PkgConfig::libssl PkgConfig::libcrypto)
 target_link_libraries(${script_library} PRIVATE PkgConfig::libcrypto quoris_lua)
 target_link_libraries(${http_library} PRIVATE Boost::headers PkgConfig::libcrypto)
@@ -120,8 +115,7 @@ target_link_libraries(${net_library} PUBLIC PkgConfig::libuv spdlog::spdlog
 add_executable(quoris src/main.cc src/program/client_edge.cc src/program/cluster_edge.cc
                       src/program/encryption.cc src/program/http_edge.cc src/program/ports.cc
                       src/program/server.cc src/program/slots_listener.cc src/program/tcp_port.cc)
-target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_restore
-                                     quoris_importing quoris_tools quoris_net quoris_tls
+target_link_libraries(quoris PRIVATE quoris_node quoris_http quoris_tools quoris_net quoris_tls
                                      quoris_options quoris_cold quoris_allocator)
 quoris_link_hot_modules_first(quoris)
 target_link_options(quoris PRIVATE LINKER:-z,relro,-z,now)

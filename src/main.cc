@@ -18,8 +18,6 @@
 #include "cluster/control/check.h"
 #include "cluster/control/recover.h"
 #include "command/docs_page.h"
-#include "importing/export.h"
-#include "importing/import.h"
 #include "net/event_loop.h"
 #include "net/files.h"
 #include "net/mapped_file.h"
@@ -30,10 +28,6 @@
 #include "program/client_edge.h"
 #include "program/entry.h"
 #include "program/server.h"
-#include "restore/arguments.h"
-#include "restore/log_starts.h"
-#include "restore/restore.h"
-#include "restore/survivor.h"
 #include "server/admin/rows/rows.h"
 #include "server/admin/start_users.h"
 #include "server/settings/command_line.h"
@@ -43,9 +37,15 @@
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"
 #include "server/settings/versions.h"
-#include "tools/backup.h"
-#include "tools/load.h"
-#include "tools/status.h"
+#include "tools/backup/backup.h"
+#include "tools/common/arguments.h"
+#include "tools/export/export.h"
+#include "tools/import/import.h"
+#include "tools/restore/load.h"
+#include "tools/restore/log_starts.h"
+#include "tools/restore/restore.h"
+#include "tools/restore/survivor.h"
+#include "tools/status/status.h"
 
 namespace quoris {
 namespace {
@@ -205,7 +205,8 @@ int run_check(const CommandLine& line) {
     return fail({Errc::not_found, line.data_dir + " holds neither data nor a backup"}, kNotChecked);
   }
   const auto check_cluster = [&](const persistence::LineSink& out) {
-    for (const std::string& text : restore::describe_log_starts(disk, line.data_dir)) out(text);
+    for (const std::string& text : tools::restore::describe_log_starts(disk, line.data_dir))
+      out(text);
     return control::check_cluster_files(disk, line.data_dir, out);
   };
   const auto check = [&] {
@@ -229,7 +230,7 @@ int run_recover(const CommandLine& line) {
   net::UvDisk disk(**loop);
   net::UvRng rng;
   const std::vector<std::string> transactions =
-      restore::describe_transactions(disk, line.data_dir, net::UvClock().wall_us() / 1000);
+      tools::restore::describe_transactions(disk, line.data_dir, net::UvClock().wall_us() / 1000);
   const Status done = control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line);
   if (!done) return fail(done.error());
   for (const std::string& text : transactions) print_line(text);
@@ -241,14 +242,14 @@ void use_password_of_environment(std::string& given) {
   if (given.empty() && password != nullptr) given = password;
 }
 
-using Edge = restore::Target::Edge;
+using Edge = tools::Client::Edge;
 
 // Runs a subcommand that connects to a server. `failure` is the exit status for bad arguments.
 template <class Options>
 int run_client(const CommandLine& line, Result<Options> (*parse)(std::span<const std::string>),
                std::string (*help)(), int (*body)(Options&, Disk&, const Edge&),
                int failure = EXIT_FAILURE) {
-  const Result<std::vector<std::string>> words = restore::expand_urls(line.rest);
+  const Result<std::vector<std::string>> words = tools::expand_urls(line.rest);
   if (!words) return fail(words.error(), failure);
   const Result<program::TlsFlags> tls_flags = program::take_tls_flags(*words);
   if (!tls_flags) return fail(tls_flags.error(), failure);
@@ -291,10 +292,10 @@ int run_status(tools::StatusOptions& options, Disk& /*disk*/, const Edge& edge) 
   return raw(tools::run_status(edge, options, print_line));
 }
 
-int run_restore(restore::Options& options, Disk& disk, const Edge& edge) {
+int run_restore(tools::restore::Options& options, Disk& disk, const Edge& edge) {
   use_password_of_environment(options.filler.target.password);
   const auto path = tools::find_archive(options.directories.front(), net::exists);
-  if (!path) return exit_status(restore::run(disk, edge, options, print_to(stdout)));
+  if (!path) return exit_status(tools::restore::run(disk, edge, options, print_to(stdout)));
   if (options.directories.size() > 1) {
     return fail({Errc::invalid_argument, "restore: name one backup, or only data directories"});
   }
@@ -304,12 +305,12 @@ int run_restore(restore::Options& options, Disk& disk, const Edge& edge) {
   return exit_status(tools::restore_archive(file->bytes(), rng, edge, options, print_to(stdout)));
 }
 
-int run_import(importing::Options& options, Disk& /*disk*/, const Edge& edge) {
+int run_import(tools::importing::Options& options, Disk& /*disk*/, const Edge& edge) {
   constexpr int kSomeLeftOut = 3;
   use_password_of_environment(options.filler.target.password);
   net::UvRng rng;
   std::list<net::MappedFile> mapped;
-  const importing::Files files{
+  const tools::importing::Files files{
       .exists = net::exists,
       .modified_ns = net::modified_ns,
       .read = [&mapped](const std::string& path) -> Result<std::string_view> {
@@ -317,19 +318,19 @@ int run_import(importing::Options& options, Disk& /*disk*/, const Edge& edge) {
         if (!file) return file.error();
         return mapped.emplace_back(std::move(file).value()).bytes();
       },
-      .spool = [&mapped](const importing::Producer& produce) -> Result<std::string_view> {
+      .spool = [&mapped](const tools::Producer& produce) -> Result<std::string_view> {
         Result<net::MappedFile> file = net::MappedFile::spool(produce);
         if (!file) return file.error();
         return mapped.emplace_back(std::move(file).value()).bytes();
       }};
-  const Result<bool> done = importing::run(files, rng, edge, options, print_to(stdout));
+  const Result<bool> done = tools::importing::run(files, rng, edge, options, print_to(stdout));
   if (!done) return fail(done.error());
   return *done ? EXIT_SUCCESS : kSomeLeftOut;
 }
 
-int run_export(importing::ExportOptions& options, Disk& disk, const Edge& edge) {
+int run_export(tools::ExportOptions& options, Disk& disk, const Edge& edge) {
   use_password_of_environment(options.source.password);
-  return exit_status(importing::run_export(disk, edge, options, print_to(stdout)));
+  return exit_status(tools::run_export(disk, edge, options, print_to(stdout)));
 }
 
 int run_sim(const CommandLine& line) {
@@ -370,12 +371,13 @@ int run_action(const CommandLine& line) {
     case CommandLine::Action::recover_help:
       return print(server::recover_help_text());
     case CommandLine::Action::restore:
-      return run_client(line, restore::parse_options, restore::help_text, run_restore);
+      return run_client(line, tools::restore::parse_options, tools::restore::help_text,
+                        run_restore);
     case CommandLine::Action::import_files:
-      return run_client(line, importing::parse_options, importing::help_text, run_import);
+      return run_client(line, tools::importing::parse_options, tools::importing::help_text,
+                        run_import);
     case CommandLine::Action::export_file:
-      return run_client(line, importing::parse_export_options, importing::export_help_text,
-                        run_export);
+      return run_client(line, tools::parse_export_options, tools::export_help_text, run_export);
     case CommandLine::Action::backup:
       return run_client(line, tools::parse_backup_options, tools::backup_help_text, run_backup);
     case CommandLine::Action::status:

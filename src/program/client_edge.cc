@@ -59,7 +59,7 @@ Status ClientEdge::use(const TlsFlags& flags) {
   return ok();
 }
 
-restore::Target::Edge ClientEdge::edge() {
+tools::Client::Edge ClientEdge::edge() {
   Transport& plain = transport_;
   return {.transport = encrypted_ ? *encrypted_ : plain,
           .timers = timers_,

@@ -14,9 +14,9 @@
 #include "net/uv_clock.h"
 #include "net/uv_timers.h"
 #include "net/uv_transport.h"
-#include "restore/target.h"
 #include "tls/context.h"
 #include "tls/tls_transport.h"
+#include "tools/common/client.h"
 
 namespace quoris::program {
 
@@ -55,7 +55,7 @@ class ClientEdge {
   // Connections that begin from now on are as the flags say. Errors: of the files that they name.
   [[nodiscard]] Status use(const TlsFlags& flags);
 
-  [[nodiscard]] restore::Target::Edge edge();
+  [[nodiscard]] tools::Client::Edge edge();
 
  private:
   net::EventLoop& loop_;

@@ -75,13 +75,13 @@ class Seeds:
             file.write(content)
 
     def add_dump(self, dump):
-        self.add("importing_files_fuzz", dump)
+        self.add("tools_files_fuzz", dump)
         self.add("rdb_file_stream_fuzz", PARTS + dump)
         self.add("server_replica_fuzz",
                  PARTS + b"+FULLRESYNC %s 0\r\n$%d\r\n" % (b"1" * 40, len(dump)) + dump)
 
     def add_stream(self, stream):
-        self.add("importing_files_fuzz", stream)
+        self.add("tools_files_fuzz", stream)
         self.add("server_replica_fuzz", STREAM + stream)
 
 

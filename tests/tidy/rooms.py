@@ -77,25 +77,11 @@ ROOMS = {
             "topology", "contract", "control", "data", "member", "sim_env", *SERVER,
         ],
     ),
-    "restore": (
-        "src/restore",
-        [
-            "base", "resp", "store", "persistence", "rdb", "types", "raft", "topology", "control",
-            "data",
-        ],
-    ),
-    "importing": (
-        "src/importing",
-        [
-            "base", "resp", "store", "rdb", "command", "persistence", "raft", "topology", "control",
-            "data", "restore",
-        ],
-    ),
     "tools": (
         "src/tools",
         [
             "base", "resp", "store", "rdb", "command", "persistence", "raft", "topology", "control",
-            "data", "restore", "importing",
+            "data", "types",
         ],
     ),
     "net": ("src/net", ["base"]),

@@ -1,4 +1,4 @@
-#include "tools/archive.h"
+#include "tools/backup/archive.h"
 
 #include <catch2/catch.hpp>
 #include <string>

@@ -8,7 +8,6 @@
 #include "rdb/payload.h"
 #include "rdb/value_writer.h"
 #include "resp/reply_parser.h"
-#include "restore/key_commands.h"
 #include "store/keyspace/defragmenter.h"
 #include "store/keyspace/eviction.h"
 #include "store/snapshot/replay.h"
@@ -20,6 +19,7 @@
 #include "store/write/undo_log.h"
 #include "tests/fails_with.h"
 #include "tests/types/subject.h"
+#include "tools/common/key_commands.h"
 
 namespace quoris::types::testing::conformance_test {
 namespace {
@@ -324,7 +324,7 @@ TEST_CASE("conformance: the commands of a backup rebuild the value", "[types]") 
   for_each_subject([](Subject& subject) {
     age(subject);
     ByteChain out;
-    const size_t count = restore::write_key(*entry_of(subject.node), out);
+    const size_t count = tools::write_key(*entry_of(subject.node), out);
     std::string bytes;
     out.copy_to(bytes);
     resp::ReplyParser parser;

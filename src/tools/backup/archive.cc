@@ -1,0 +1,172 @@
+#include "tools/backup/archive.h"
+
+#include <zstd.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/text.h"
+#include "persistence/record_file.h"
+#include "rdb/crc64.h"
+#include "rdb/file_stream.h"
+
+namespace quoris::tools {
+
+namespace {
+
+using persistence::Record;
+
+constexpr std::string_view kSignature = "quoris backup";
+constexpr std::string_view kRecordKind = "backup";
+constexpr size_t kSkippableHeaderSize = 8;
+
+// The fields of a manifest that repeat, as quoted strings.
+struct TextList {
+  std::string_view name;
+  std::vector<std::string> Manifest::*field;
+};
+
+constexpr auto kTextLists = std::to_array<TextList>({
+    {.name = "library", .field = &Manifest::libraries},
+    {.name = "user", .field = &Manifest::users},
+    {.name = "setting", .field = &Manifest::settings},
+});
+
+std::string skippable_header(uint64_t size) {
+  const uint64_t header = size << 32 | ZSTD_MAGIC_SKIPPABLE_START;
+  std::string bytes;
+  for (size_t i = 0; i < kSkippableHeaderSize; ++i) bytes += static_cast<char>(header >> (8 * i));
+  return bytes;
+}
+
+std::string skippable_frame(std::string_view content) {
+  return skippable_header(content.size()).append(content);
+}
+
+Error damaged(const std::string& what) {
+  return {Errc::corrupt, "the backup is incomplete or damaged: " + what};
+}
+
+Record encode_manifest(const Manifest& manifest) {
+  Record record;
+  record.add("began", manifest.began_s);
+  record.add("keys", manifest.keys);
+  for (const DbIndex db : manifest.databases) record.add("database", uint64_t{raw(db)});
+  for (const TextList& list : kTextLists) {
+    for (const std::string& text : manifest.*list.field)
+      record.add(list.name, quote_for_display(text));
+  }
+  return record;
+}
+
+bool decode_manifest(const Record& record, Manifest& manifest) {
+  for (const auto& [name, value] : record.fields) {
+    if (name == "database") {
+      const std::optional<uint64_t> number = parse_uint64(value);
+      if (!number || *number > UINT16_MAX) return false;
+      manifest.databases.insert(static_cast<DbIndex>(*number));
+    }
+    for (const TextList& list : kTextLists) {
+      if (name != list.name) continue;
+      const auto words = split_arguments(value);
+      if (!words || words->size() != 1) return false;
+      (manifest.*list.field).push_back(words->front());
+    }
+  }
+  return record.get("began", manifest.began_s) && record.get("keys", manifest.keys) &&
+         manifest.began_s <= UINT32_MAX;
+}
+
+}  // namespace
+
+ArchiveWriter::ArchiveWriter(ByteSink sink)
+    : sink_(std::move(sink)),
+      context_(ZSTD_createCCtx(), &ZSTD_freeCCtx),
+      buffer_(ZSTD_CStreamOutSize(), '\0') {
+  QUORIS_ASSERT(context_ != nullptr);
+}
+
+Status ArchiveWriter::compress(std::string_view bytes, bool is_last) {
+  if (!std::exchange(has_begun_, true)) {
+    if (Status written = sink_(skippable_frame(kSignature)); !written) return written;
+  }
+  ZSTD_inBuffer in{.src = bytes.data(), .size = bytes.size(), .pos = 0};
+  for (;;) {
+    ZSTD_outBuffer out{.dst = buffer_.data(), .size = buffer_.size(), .pos = 0};
+    const size_t left =
+        ZSTD_compressStream2(context_.get(), &out, &in, is_last ? ZSTD_e_end : ZSTD_e_continue);
+    if (ZSTD_isError(left) != 0) return Error{Errc::io, ZSTD_getErrorName(left)};
+    if (const std::string_view piece(buffer_.data(), out.pos); !piece.empty()) {
+      checksum_ = rdb::crc64(piece, checksum_);
+      if (Status written = sink_(piece); !written) return written;
+    }
+    if (is_last ? left == 0 : in.pos == in.size) return ok();
+  }
+}
+
+Status ArchiveWriter::finish(const Manifest& manifest) {
+  if (Status written = compress({}, true); !written) return written;
+  Record record = encode_manifest(manifest);
+  record.add("crc64", checksum_);
+  return sink_(skippable_frame(persistence::record_text(kRecordKind, record)));
+}
+
+Result<Archive> Archive::open(std::string_view bytes) {
+  const std::string signature = skippable_frame(kSignature);
+  if (!bytes.starts_with(signature)) {
+    if (signature.starts_with(bytes)) return damaged("it is empty");
+    return Error{Errc::corrupt,
+                 "this is not a backup from `quoris backup`; `quoris import` reads Redis's files"};
+  }
+  bytes.remove_prefix(signature.size());
+  const size_t size = ZSTD_findFrameCompressedSize(bytes.data(), bytes.size());
+  if (ZSTD_isError(size) != 0) return damaged("its key data is truncated");
+  const std::string_view text = bytes.substr(std::min(size + kSkippableHeaderSize, bytes.size()));
+  if (!bytes.substr(size).starts_with(skippable_header(text.size()))) {
+    return damaged("it doesn't end with a manifest");
+  }
+  const Result<Record> record = persistence::parse_record(kRecordKind, text);
+  if (!record) return record.error();
+  Archive archive;
+  archive.frame_ = bytes.substr(0, size);
+  uint64_t checksum = 0;
+  if (!record->get("crc64", checksum) || !decode_manifest(*record, archive.manifest_)) {
+    return damaged("its manifest is malformed");
+  }
+  if (checksum != rdb::crc64(archive.frame_)) return damaged("its keys have the wrong checksum");
+  return archive;
+}
+
+Status Archive::for_each_key(const std::function<Status(rdb::FileKey&)>& visit) const {
+  const std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> context(ZSTD_createDCtx(),
+                                                                   &ZSTD_freeDCtx);
+  QUORIS_ASSERT(context != nullptr);
+  ZSTD_inBuffer in{.src = frame_.data(), .size = frame_.size(), .pos = 0};
+  std::string buffer(ZSTD_DStreamOutSize(), '\0');
+  rdb::FileStream dump(UINT64_MAX);
+  uint64_t keys = 0;
+  for (bool is_unpacked = false;;) {
+    rdb::FileKey key;
+    const Result<rdb::FileStream::Found> found = dump.next(key, is_unpacked);
+    if (!found) return damaged(found.error().message);
+    if (*found == rdb::FileStream::Found::end) break;
+    if (*found == rdb::FileStream::Found::nothing) {
+      ZSTD_outBuffer out{.dst = buffer.data(), .size = buffer.size(), .pos = 0};
+      const size_t left = ZSTD_decompressStream(context.get(), &out, &in);
+      if (ZSTD_isError(left) != 0) return damaged(ZSTD_getErrorName(left));
+      is_unpacked = left == 0;
+      dump.add({buffer.data(), out.pos});
+    } else if (!key.left_out.empty()) {
+      return Error{Errc::unsupported, "this release can't load " + key.left_out};
+    } else if (key.library.empty()) {
+      ++keys;
+      if (Status visited = visit(key); !visited) return visited;
+    }
+  }
+  if (keys != manifest_.keys) return damaged("the number of keys differs from the manifest");
+  return ok();
+}
+
+}  // namespace quoris::tools

@@ -1,0 +1,74 @@
+// Archive: the file that `quoris backup` writes. It is a zstd stream (RFC 8878) of three frames:
+//
+//   signature   skippable: "quoris backup"
+//   keys        compressed: a dump.rdb, which is all that `zstd -d` extracts
+//   manifest    skippable: a record (persistence/record_file.h) with a checksum, the CRC-64 of
+//               the second frame, and the fields of Manifest
+//
+// The manifest comes last and must end the file, so no prefix of an archive is one. Pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "rdb/file_reader.h"
+#include "tools/common/sinks.h"
+
+struct ZSTD_CCtx_s;
+
+namespace quoris::tools {
+
+// The archive's name in a backup directory.
+inline constexpr std::string_view kArchiveName = "quoris-backup.zst";
+
+struct Manifest {
+  uint64_t began_s = 0;  // Unix time
+  uint64_t keys = 0;
+  std::set<DbIndex> databases = {};         // those with keys
+  std::vector<std::string> libraries = {};  // their code
+  std::vector<std::string> users = {};      // lines of ACL LIST; empty after --data-only
+  std::vector<std::string> settings = {};   // "NAME VALUE"
+
+  bool operator==(const Manifest&) const = default;
+};
+
+class ArchiveWriter {
+ public:
+  explicit ArchiveWriter(ByteSink sink);
+
+  // Takes the next piece of the dump.
+  [[nodiscard]] Status add(std::string_view bytes) { return compress(bytes, false); }
+
+  [[nodiscard]] Status finish(const Manifest& manifest);
+
+ private:
+  [[nodiscard]] Status compress(std::string_view bytes, bool is_last);
+
+  ByteSink sink_;
+  std::unique_ptr<ZSTD_CCtx_s, size_t (*)(ZSTD_CCtx_s*)> context_;
+  std::string buffer_;
+  bool has_begun_ = false;
+  uint64_t checksum_ = 0;
+};
+
+class Archive {
+ public:
+  // Verifies every byte. `bytes` outlives the archive. Errors: corrupt, unsupported.
+  [[nodiscard]] static Result<Archive> open(std::string_view bytes);
+
+  [[nodiscard]] const Manifest& manifest() const { return manifest_; }
+
+  // Decodes one key at a time. Fails unless their number is the manifest's.
+  [[nodiscard]] Status for_each_key(const std::function<Status(rdb::FileKey&)>& visit) const;
+
+ private:
+  std::string_view frame_;
+  Manifest manifest_;
+};
+
+}  // namespace quoris::tools

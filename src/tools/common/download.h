@@ -1,0 +1,34 @@
+// Downloads a dump.rdb from a server with SYNC, as `redis-cli --rdb` does, and checks it.
+// Blocks. Holds one key at a time.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "tools/common/client.h"
+
+namespace quoris::tools {
+
+struct Source {
+  HostPort address;
+  std::string user;      // empty: the default one
+  std::string password;  // empty: none
+};
+
+struct Download {
+  Status status = ok();
+  bool is_interrupted = false;   // it failed because the cluster changed meanwhile
+  bool is_disconnected = false;  // it failed because the node is gone, or lacks a majority
+  uint64_t keys = 0;
+  uint64_t timed_hashes = 0;
+  uint64_t idmp_streams = 0;
+  uint64_t unsupported_keys = 0;  // Redis has types that Quoris can't load
+  std::set<DbIndex> databases;
+};
+
+// Passes the file to `sink` in pieces, and reports progress to `print`.
+[[nodiscard]] Download download_dump(const Client::Edge& edge, const Source& source,
+                                     const ByteSink& sink, const LineSink& print);
+
+}  // namespace quoris::tools

@@ -1,0 +1,140 @@
+#include "tools/import/command_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+
+#include "base/text.h"
+#include "command/args.h"
+#include "command/source_commands.h"
+#include "rdb/byte_reader.h"
+
+namespace quoris::tools::importing {
+
+namespace {
+
+// "*3\r\n": the number behind the sign.
+std::optional<uint64_t> read_count(rdb::ByteReader& reader, char sign) {
+  const std::string_view rest = reader.rest();
+  const size_t end = rest.find("\r\n");
+  if (end == std::string_view::npos || end == 0 || rest.front() != sign) return std::nullopt;
+  const auto count = parse_uint64(rest.substr(1, end - 1));
+  reader.take(end + 2);
+  return count;
+}
+
+enum class Found : uint8_t { command, remark, unfinished, damage };
+
+// The next command, as views of the log.
+Found read_command(rdb::ByteReader& reader, std::vector<std::string_view>& words) {
+  words.clear();
+  const std::string_view rest = reader.rest();
+  const size_t line_end = rest.find('\n');
+  if (line_end == std::string_view::npos) return Found::unfinished;
+  if (rest.front() == '#') {  // a time stamp
+    reader.take(line_end + 1);
+    return Found::remark;
+  }
+  const auto count = read_count(reader, '*');
+  if (!count || *count == 0) return Found::damage;
+  for (uint64_t i = 0; i < *count; ++i) {
+    if (reader.rest().find('\n') == std::string_view::npos) return Found::unfinished;
+    const auto size = read_count(reader, '$');
+    if (!size) return Found::damage;
+    if (*size > reader.rest().size() || *size + 2 > reader.rest().size()) return Found::unfinished;
+    words.push_back(reader.take(*size));
+    if (reader.take(2) != "\r\n") return Found::damage;
+  }
+  return Found::command;
+}
+
+}  // namespace
+
+CommandLog::CommandLog(store::Store& store, Libraries& libraries, Rng& rng, LeftOut& left_out)
+    : store_(store),
+      libraries_(libraries),
+      rng_(rng),
+      left_out_(left_out),
+      table_(command::data_command_families()) {}
+
+Result<CommandLog::Outcome> CommandLog::run(std::string_view log,
+                                            const std::function<void()>& step) {
+  constexpr uint64_t kStep = 10'000;
+  Outcome outcome;
+  rdb::ByteReader reader(log);
+  Words words;
+  // What stands between MULTI and EXEC counts as a whole, or not at all.
+  std::vector<Words> transaction;
+  constexpr size_t kNone = std::numeric_limits<size_t>::max();
+  size_t transaction_at = kNone;
+  while (!reader.at_end()) {
+    const size_t at = log.size() - reader.rest().size();
+    const Found found = read_command(reader, words);
+    if (found == Found::remark) continue;
+    if (found == Found::damage) {
+      return Error{Errc::corrupt, fmt::format("it is damaged, at byte {}", at)};
+    }
+    if (found == Found::unfinished) {
+      outcome.unfinished = log.size() - std::min(transaction_at, at);
+      return outcome;
+    }
+    if (++outcome.commands % kStep == 0) step();
+    if (command::is(words.front(), "MULTI")) {
+      transaction_at = at;
+    } else if (command::is(words.front(), "EXEC")) {
+      for (const Words& each : transaction) take(each);
+      transaction.clear();
+      transaction_at = kNone;
+    } else if (transaction_at != kNone) {
+      transaction.push_back(words);
+    } else {
+      take(words);
+    }
+  }
+  if (transaction_at != kNone) outcome.unfinished = log.size() - transaction_at;
+  return outcome;
+}
+
+void CommandLog::take(const Words& words) {
+  if (const auto translation = command::translate_source_command(words, true, major_version_)) {
+    for (const Words& each : translation->commands) execute(each);
+    return;
+  }
+  if (!command::is(words.front(), "SELECT")) return execute(words);
+  const auto db = words.size() == 2 ? parse_uint64(words[1]) : std::nullopt;
+  if (db && *db < store_.databases()) {
+    db_ = DbIndex{static_cast<uint16_t>(*db)};
+  } else {
+    left_out_.add("a database number that is out of range", words.back());
+  }
+}
+
+void CommandLog::execute(const Words& words) {
+  if (command::is(words.front(), "FUNCTION") && libraries_.apply(words)) return;
+  const command::Command* found = table_.find_request(words);
+  const std::string_view key = words.size() > 1 ? words[1] : std::string_view();
+  const std::string name = to_upper(words.front().substr(0, 40));
+  if (found == nullptr || found->spec->handler == nullptr) {
+    left_out_.add(fmt::format("the command {}, which is unknown here", name), key);
+    return;
+  }
+  const int arity = found->spec->arity;
+  const auto count = static_cast<int>(words.size());
+  if (arity > 0 ? count != arity : count < -arity) {
+    left_out_.add(fmt::format("{} with this number of arguments", name), key);
+    return;
+  }
+  ByteChain out;
+  resp::ReplyWriter reply(out, resp::Protocol::resp2);
+  constexpr int64_t kStandingStillMs = 1;
+  store::Writer writer(store_, db_, stats_, rng_, kStandingStillMs, {});
+  command::DataContext context(
+      {.writer = writer, .reply = reply, .rng = rng_, .settings = settings_, .is_log = true},
+      words);
+  found->spec->handler(context);
+  if (reply.errors() > 0) left_out_.add(fmt::format("{} that was refused", name), key);
+}
+
+}  // namespace quoris::tools::importing

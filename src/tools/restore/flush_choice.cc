@@ -1,0 +1,103 @@
+#include "tools/restore/flush_choice.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "tools/restore/moment.h"
+
+namespace quoris::tools::restore {
+
+namespace {
+
+// The parts of a flush are at most the longest request-timeout apart, with its extensions.
+constexpr int64_t kSpreadMsMax = 40'000;
+
+// A cluster logs SWAPDB as a flush of two databases with new writes of their keys. Otherwise
+// only a transaction flushes exactly two. Returns the parts of transactions that may be either.
+std::vector<FlushPart> drop_swaps(std::vector<FlushPart>& parts) {
+  std::set<store::Version> swaps;
+  std::vector<FlushPart> ambiguous;
+  for (const FlushPart& part : parts) {
+    if (part.databases.size() != 2 || !(part.has_writes || part.batch == BatchId{0})) continue;
+    swaps.insert(part.id);
+    if (part.batch != BatchId{0}) ambiguous.push_back(part);
+  }
+  std::erase_if(parts, [&](const FlushPart& part) { return swaps.contains(part.id); });
+  return ambiguous;
+}
+
+// Sorts the newest first. Of the replicas' copies of a part, the one with the earliest time stays.
+void sort_and_filter(std::vector<FlushPart>& parts, const FlushFilter& filter) {
+  std::ranges::sort(parts, [](const FlushPart& one, const FlushPart& other) {
+    return std::tie(other.version, one.partition, one.time_ms) <
+           std::tie(one.version, other.partition, other.time_ms);
+  });
+  const auto is_copy = [](const FlushPart& one, const FlushPart& other) {
+    return one.version == other.version && one.partition == other.partition;
+  };
+  parts.erase(std::unique(parts.begin(), parts.end(), is_copy), parts.end());
+  const auto is_wanted = [&](DbIndex db) { return filter.databases.contains(db); };
+  std::erase_if(parts, [&](const FlushPart& part) {
+    if (filter.until_ms && part.time_ms > *filter.until_ms) return true;
+    return !filter.databases.empty() && std::ranges::none_of(part.databases, is_wanted);
+  });
+}
+
+// Returns how many of the newest parts belong to one flush. REQUIRES: there is a part.
+size_t count_last_flush(const std::vector<FlushPart>& parts) {
+  const FlushPart& newest = parts.front();
+  std::set<PartitionIndex> seen;
+  for (const FlushPart& part : parts) {
+    const bool is_same = newest.batch == BatchId{0} ? newest.time_ms - part.time_ms <= kSpreadMsMax
+                                                    : part.id == newest.id;
+    if (!is_same || part.batch != newest.batch || !seen.insert(part.partition).second) break;
+  }
+  return seen.size();
+}
+
+}  // namespace
+
+Result<ChosenFlush> choose_flush(std::vector<FlushPart> parts, uint16_t partitions,
+                                 const FlushFilter& filter) {
+  std::vector<FlushPart> ambiguous = partitions > 0 ? drop_swaps(parts) : std::vector<FlushPart>();
+  sort_and_filter(parts, filter);
+  sort_and_filter(ambiguous, filter);
+  if (!ambiguous.empty() && (parts.empty() || ambiguous.front().version > parts.front().version)) {
+    return Error{Errc::invalid_argument,
+                 fmt::format("the transaction at {} flushed or swapped two databases, and the log "
+                             "doesn't show which. Use --until with an earlier time; add "
+                             "--before-flush only if it was a swap",
+                             format_time(ambiguous.front().time_ms))};
+  }
+  if (parts.empty()) return Error{Errc::not_found, "the logs hold no such flush"};
+  const size_t count = count_last_flush(parts);
+  const FlushPart& first = parts[count - 1];
+  const Bound at_first{.version = first.version};
+  ChosenFlush flush{.bounds = {.others = at_first, .partitions = std::vector(partitions, at_first)},
+                    .time_ms = first.time_ms,
+                    .batch = first.batch,
+                    .databases = {},
+                    .missed = partitions - std::min<size_t>(partitions, count),
+                    .previous_ms = std::nullopt};
+  for (const FlushPart& part : std::span(parts).first(count)) {
+    if (partitions > 0) flush.bounds.partitions[raw(part.partition)].version = part.version;
+    flush.databases.insert(part.databases.begin(), part.databases.end());
+  }
+  if (count == parts.size()) return flush;
+  const int64_t previous_ms = parts[count].time_ms;
+  const int64_t spread_ms = parts.front().time_ms - first.time_ms;
+  if (partitions > 1 && first.batch == BatchId{0} && first.time_ms - previous_ms <= spread_ms &&
+      first.time_ms >= previous_ms) {
+    return Error{Errc::invalid_argument,
+                 fmt::format("the flushes around {} are too close together to tell them apart. Use "
+                             "--until with a time before them, without --before-flush",
+                             format_time(first.time_ms))};
+  }
+  flush.previous_ms = previous_ms;
+  return flush;
+}
+
+}  // namespace quoris::tools::restore

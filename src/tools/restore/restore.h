@@ -1,0 +1,55 @@
+// `quoris restore`: writes what data directories hold into a running server or cluster.
+//
+//   quoris restore DIR... --to HOST:PORT [--to ...] [--replace] [--partial] [--newest]
+//                  [--until TIME] [--before-flush] [--match PATTERN] [--db NUMBER] [--dry-run]
+//                  [--user NAME] [--password WORD]
+//
+// The directories are those of a node that ran alone, or of one or more members of one cluster. Of
+// each partition the newest copy is taken, with what nodes owed its primary; so the cluster that
+// takes the keys may be of any size and factor. They come as commands (key_commands.h).
+// Transactions across partitions are restored whole or not at all (cut.h).
+//
+// Memory: a directory is read in parts of about kPartBytes.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/disk.h"
+#include "tools/common/filler.h"
+
+namespace quoris::tools::restore {
+
+// Of snapshot and log. More: more memory. Less: a directory is read more often.
+inline constexpr uint64_t kPartBytes = uint64_t{1} << 30;
+
+struct Options {
+  std::vector<std::string> directories;
+  Filler::Options filler;
+  bool is_partial = false;    // what no directory holds is done without
+  bool takes_newest = false;  // no partition is rolled back, even if that tears a transaction
+  bool restores_users = false;
+  bool restores_settings = false;
+  bool is_before_flush = false;
+  std::optional<int64_t> until_ms = std::nullopt;
+  bool shows_help = false;
+
+  // An earlier state is asked for (rewind.h).
+  [[nodiscard]] bool has_moment() const { return is_before_flush || until_ms.has_value(); }
+};
+
+// `arguments`: behind the word `restore`.
+[[nodiscard]] Result<Options> parse_options(std::span<const std::string> arguments);
+
+[[nodiscard]] std::string help_text();
+
+// Tells by `print` how far it is. Returns when all is there. Errors: what the directories lack,
+// what the target refuses; keys that were written before stay.
+[[nodiscard]] Status run(Disk& disk, const Client::Edge& edge, const Options& options,
+                         const LineSink& print);
+
+}  // namespace quoris::tools::restore

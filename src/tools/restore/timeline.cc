@@ -1,0 +1,172 @@
+#include "tools/restore/timeline.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "cluster/data/replica/replica_store.h"
+
+namespace quoris::tools::restore {
+
+namespace {
+
+using store::Mutation;
+
+// Returns the partition whose keys, transaction records or replica state the mutation changes.
+std::optional<size_t> owner_of(const Mutation& mutation, const store::PartitionLayout& layout) {
+  if (layout.partitions() == 0) return std::nullopt;
+  if (layout.is_replicated(mutation.db)) return raw(layout.partition_of(mutation.db));
+  if (mutation.db != data::state_db_of(layout.partitions())) return std::nullopt;
+  const std::optional<uint64_t> partition = parse_uint64(mutation.key);
+  return partition && *partition < layout.partitions() ? partition : std::nullopt;
+}
+
+bool is_partial(const data::ReplicaState& state) {
+  return state.completeness == data::Completeness::partial;
+}
+
+}  // namespace
+
+bool Stops::excludes(const Mutation& mutation, uint64_t batch) const {
+  if (batch < others) return false;
+  const store::PartitionLayout layout(static_cast<uint16_t>(partitions.size()));
+  const std::optional<size_t> owner = owner_of(mutation, layout);
+  return !owner || batch >= partitions[*owner];
+}
+
+TimelineScanner::TimelineScanner(Bounds bounds)
+    : bounds_(std::move(bounds)),
+      layout_(static_cast<uint16_t>(bounds_.partitions.size())),
+      states_(layout_.partitions()) {
+  timeline_.stops.partitions.assign(layout_.partitions(), Stops::kNever);
+  timeline_.replicas.resize(layout_.partitions());
+}
+
+bool TimelineScanner::is_late(const Bound& bound, store::Version version) const {
+  return version >= bound.version || clock_.time_of(version) > bound.time_ms;
+}
+
+void TimelineScanner::on_batch(std::span<const Mutation> batch, bool is_in_snapshot) {
+  if (clock_.on_batch(batch)) {
+    note_directory(batch, is_in_snapshot);
+    if (layout_.partitions() == 0) {
+      note_flush({.version = persistence::newest_version(batch)}, batch);
+    } else {
+      const std::map<size_t, Touch> touches = find_touches(batch);
+      states_.on_batch(batch);
+      for (const auto& [partition, touch] : touches) note_partition(partition, touch, batch);
+    }
+  }
+  ++batch_;
+}
+
+void TimelineScanner::note_directory(std::span<const Mutation> batch, bool is_in_snapshot) {
+  const store::Version version = persistence::newest_version(batch);
+  timeline_.last_ms = std::max(timeline_.last_ms, clock_.time_of(version));
+  if (timeline_.stops.others == Stops::kNever) {
+    if (!is_late(bounds_.others, version)) return;
+    timeline_.stops.others = batch_;
+    timeline_.stops_in_snapshot = is_in_snapshot;
+  }
+  const uint16_t partitions = layout_.partitions();
+  const DbIndex db = batch.front().db;
+  if (partitions > 0 && db == data::standalone_db_of(partitions)) timeline_.merges_later = true;
+  // A starting member logs replica states by its wall clock, before it knows the cluster time.
+  if (partitions > 0 && db == data::state_db_of(partitions)) return;
+  const std::optional<int64_t> marked_ms = clock_.marked_ms();
+  const int64_t tolerance_ms = partitions > 0 ? persistence::kClusterLeadMs : 0;
+  if (marked_ms && bounds_.others.time_ms != Bound().time_ms &&
+      *marked_ms <= bounds_.others.time_ms - tolerance_ms) {
+    timeline_.is_clock_set_back = true;
+  }
+}
+
+std::map<size_t, TimelineScanner::Touch> TimelineScanner::find_touches(
+    std::span<const Mutation> batch) {
+  std::map<size_t, Touch> touches;
+  for (const Mutation& mutation : batch) {
+    const std::optional<size_t> partition = owner_of(mutation, layout_);
+    if (!partition) continue;
+    Touch& touch = touches[*partition];
+    const data::ReplicaState& state = states_.replica_states()[*partition];
+    touch.before = state.position;
+    touch.was_partial = is_partial(state);
+    if (layout_.is_replicated(mutation.db)) {
+      touch.data = std::max(touch.data.value_or(store::kNoVersion), mutation.version);
+    } else {
+      touch.has_state = true;
+      keep_state(*partition);
+    }
+  }
+  return touches;
+}
+
+void TimelineScanner::note_partition(size_t partition, const Touch& touch,
+                                     std::span<const Mutation> batch) {
+  const data::ReplicaState& state = states_.replica_states()[partition];
+  const Bound& bound = bounds_.partitions[partition];
+  Timeline::Replica& replica = timeline_.replicas[partition];
+  uint64_t& stop = timeline_.stops.partitions[partition];
+  const bool continues = touch.was_partial == is_partial(state) && state.passed(touch.before);
+  const uint64_t count = state.position.count;
+  // A resync logs old versions, so the time of its state record counts. A record that only repeats
+  // the state, or enters an epoch, stops nothing.
+  const bool changes = touch.data || !continues || count != touch.before.count;
+  const store::Version version =
+      touch.has_state ? persistence::newest_version(batch) : touch.data.value_or(store::kNoVersion);
+  if (stop == Stops::kNever && changes && is_late(bound, version)) stop = batch_;
+  if (!touch.data) return;
+  if (stop != Stops::kNever) {
+    for (const Mutation& mutation : batch) {
+      const auto record = partition_record_in(mutation, layout_);
+      if (record && record->prepared) replica.late_prepares.push_back(record->prepared->batch);
+    }
+  }
+  const bool is_next_change = continues && !touch.was_partial && count == touch.before.count + 1;
+  if (!is_next_change) return;
+  const auto run = replica.late_changes.find(state.position.synced);
+  if (run != replica.late_changes.end()) {
+    if (run->second.last + 1 == count) run->second.last = count;
+  } else if (is_late(bound, *touch.data)) {
+    replica.late_changes[state.position.synced] = {.first = count, .last = count};
+  }
+  if (touch.has_state) return;  // a resync may flush the replica
+  note_flush({.partition = static_cast<PartitionIndex>(partition),
+              .position = state.position,
+              .version = *touch.data},
+             batch);
+}
+
+void TimelineScanner::note_flush(FlushPart part, std::span<const Mutation> batch) {
+  if (std::ranges::count(batch, store::MutationKind::flush, &Mutation::kind) == 0) return;
+  const bool is_member = layout_.partitions() > 0;
+  for (const Mutation& mutation : batch) {
+    if (mutation.kind == store::MutationKind::flush) {
+      if (part.databases.empty()) part.id = mutation.version;
+      part.databases.insert(is_member ? layout_.number_of(mutation.db) : mutation.db);
+    } else if (!is_member || layout_.holds_keys(mutation.db)) {
+      part.has_writes = true;
+    } else if (const auto record = partition_record_in(mutation, layout_)) {
+      part.batch = record->applied;
+    }
+  }
+  part.time_ms = clock_.time_of(part.version);
+  timeline_.flushes.push_back(std::move(part));
+}
+
+void TimelineScanner::keep_state(size_t partition) {
+  const data::ReplicaState& state = states_.replica_states()[partition];
+  if (is_partial(state)) return;
+  data::ReplicaState& kept = timeline_.replicas[partition].states[state.position.synced];
+  if (kept.position <= state.position) kept = state;
+}
+
+Timeline TimelineScanner::finish() {
+  for (size_t i = 0; i < timeline_.replicas.size(); ++i) {
+    keep_state(i);
+    timeline_.replicas[i].is_held = !is_partial(states_.replica_states()[i]);
+  }
+  return std::move(timeline_);
+}
+
+}  // namespace quoris::tools::restore

@@ -1,0 +1,134 @@
+// Which changes belong to a moment: times, stops, the proof, and the choice of a flush.
+#include "tools/restore/moment.h"
+
+#include <array>
+#include <catch2/catch.hpp>
+#include <vector>
+
+#include "tools/restore/flush_choice.h"
+#include "tools/restore/lineage.h"
+
+namespace quoris::tools::restore {
+
+namespace {
+
+constexpr int64_t kStartMs = 1'800'000'000'000;
+
+store::Version version_at(int64_t ms) {
+  return store::VersionClock(NodeNumber{0}).next(kStartMs + ms);
+}
+
+// Logs one write at each of the clock's times, and returns what a restore until `until_ms` sees.
+struct StandaloneLog {
+  StandaloneLog(const std::vector<int64_t>& times_ms, int64_t until_ms, int64_t ceiling_ms = 0) {
+    TimelineScanner scanner({.others = {.time_ms = kStartMs + until_ms}});
+    persistence::TimeMarker marker;
+    store::VersionClock versions(NodeNumber{0});
+    versions.observe(version_at(ceiling_ms));
+    std::vector<uint64_t> numbers;
+    uint64_t batches = 0;
+    for (const int64_t ms : times_ms) {
+      const store::Mutation write{.version = versions.next(kStartMs + ms), .key = "", .value = ""};
+      if (const auto mark = marker.next(kStartMs + ms, versions.last())) {
+        scanner.on_batch({&*mark, 1}, false);
+        ++batches;
+      }
+      scanner.on_batch({&write, 1}, false);
+      numbers.push_back(batches++);
+    }
+    timeline = scanner.finish();
+    included = std::ranges::lower_bound(numbers, timeline.stops.others) - numbers.begin();
+  }
+
+  Timeline timeline;
+  ptrdiff_t included = 0;
+};
+
+data::ReplicaState state_at(uint64_t epoch, uint64_t count, std::vector<data::PastEpoch> past) {
+  return {.position = {.synced = Epoch{epoch}, .count = count},
+          .completeness = data::Completeness::complete,
+          .claim = {},
+          .past = std::move(past)};
+}
+
+FlushPart part_at(uint16_t partition, int64_t ms) {
+  return {.partition = PartitionIndex{partition},
+          .id = version_at(ms),
+          .version = version_at(ms),
+          .time_ms = kStartMs + ms,
+          .databases = {DbIndex{0}}};
+}
+
+}  // namespace
+
+TEST_CASE("moment: a time is Unix seconds or has a zone", "[restore]") {
+  for (const char* text :
+       {"1772368205.25", "2026-03-01T12:30:05.250Z", "2026-03-01 12:30:05.2509 UTC",
+        "2026-03-01T13:30:05.25+01:00", "2026-03-01T07:00:05.25-05:30"}) {
+    CHECK(parse_time(text) == 1'772'368'205'250);
+  }
+  CHECK(format_time(1'772'368'205'050) == "2026-03-01T12:30:05.050Z");
+  for (const char* text :
+       {"", ".5", "-1", "1.", "1772368205250", "2026-03-01T12:30:05", "2026-03-01",
+        "2026-02-30T12:30:05Z", "2026-03-01T24:00:00Z", "1969-03-01T12:30:05Z"}) {
+    CHECK_FALSE(parse_time(text));
+  }
+}
+
+TEST_CASE("moment: the clock counts while versions are ahead of it", "[restore]") {
+  const std::vector<int64_t> times = {100, 200, 4'999, 5'000, 7'000};
+  for (size_t i = 0; i < times.size(); ++i) {
+    const StandaloneLog log(times, times[i], 5'000);
+    CHECK(log.included == static_cast<ptrdiff_t>(i) + 1);
+    CHECK_FALSE(log.timeline.is_clock_set_back);
+    CHECK(StandaloneLog(times, times[i] - 1, 5'000).included == static_cast<ptrdiff_t>(i));
+  }
+}
+
+TEST_CASE("moment: a time that the clock has passed twice is ambiguous", "[restore]") {
+  const std::vector<int64_t> times = {100, 90'000'000, 300, 400};
+  CHECK(StandaloneLog(times, 350).timeline.is_clock_set_back);
+  CHECK_FALSE(StandaloneLog(times, 200).timeline.is_clock_set_back);
+  CHECK(StandaloneLog(times, 200).included == 1);
+}
+
+TEST_CASE("moment: a replica is up to date if its next surviving change is late", "[restore]") {
+  // Epoch 1 survived up to change 5. Its deposed primary went on to change 7.
+  const data::ReplicaState deposed = state_at(1, 7, {{}});
+  const data::ReplicaState last = state_at(2, 9, {{}, {.epoch = Epoch{1}, .end = 5}});
+  std::array<Timeline, 2> logs;
+  logs[0].replicas = {{.states = {{Epoch{1}, deposed}},
+                       .late_changes = {{Epoch{1}, {.first = 7, .last = 7}}},
+                       .late_prepares = {}}};
+  logs[1].replicas = {{.states = {{Epoch{2}, last}},
+                       .late_changes = {{Epoch{2}, {.first = 8, .last = 9}}},
+                       .late_prepares = {}}};
+  const Lineage lineage(logs, 0);
+  CHECK(lineage.is_up_to_date(last));
+  CHECK(lineage.is_up_to_date(state_at(2, 7, last.past)));
+  CHECK_FALSE(lineage.is_up_to_date(state_at(2, 6, last.past)));
+  CHECK_FALSE(lineage.is_up_to_date(state_at(1, 6, {{}})));
+  CHECK(lineage.has_discarded(deposed.position));
+  CHECK_FALSE(lineage.has_discarded({.synced = Epoch{1}, .count = 5}));
+}
+
+TEST_CASE("moment: each partition stops at its own part of the last flush", "[restore]") {
+  const auto flush = choose_flush(
+      {part_at(0, 10), part_at(1, 11), part_at(1, 9'000), part_at(1, 9'000), part_at(0, 11'000)}, 3,
+      {});
+  REQUIRE(flush);
+  CHECK(flush->bounds.partitions[0].version == version_at(11'000));
+  CHECK(flush->bounds.partitions[1].version == version_at(9'000));
+  CHECK(flush->bounds.partitions[2].version == version_at(9'000));
+  CHECK(flush->missed == 1);
+  CHECK(flush->previous_ms == kStartMs + 11);
+}
+
+TEST_CASE("moment: the parts of two flushes are not mixed", "[restore]") {
+  // The second flush has reached only partition 0.
+  const auto flush = choose_flush({part_at(0, 10), part_at(1, 11), part_at(0, 9'000)}, 2, {});
+  REQUIRE_FALSE(flush);
+  CHECK(flush.error().code == Errc::invalid_argument);
+}
+
+}  // namespace quoris::tools::restore
