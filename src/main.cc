@@ -47,6 +47,7 @@
 #include "tools/restore/restore.h"
 #include "tools/restore/survivor.h"
 #include "tools/status/status.h"
+#include "tools/verify/verify.h"
 
 namespace quoris {
 namespace {
@@ -182,13 +183,17 @@ Result<net::MappedFile> map_archive(const std::string& path) {
                path + " is missing: the backup was interrupted, or is still running"};
 }
 
+tools::FileBytes bytes_of(const net::MappedFile& file) {
+  return {.bytes = file.bytes(), .page_out = &net::MappedFile::page_out};
+}
+
 int run_check_archive(const CommandLine& line, const std::string& path) {
   if (line.action != CommandLine::Action::check) {
     return fail({Errc::invalid_argument, "--dump and --repair need a data directory"}, kNotChecked);
   }
   const Result<net::MappedFile> file = map_archive(path);
   const Status sound =
-      file ? tools::check_archive(file->bytes(), print_line) : Status(file.error());
+      file ? tools::check_archive(bytes_of(*file), print_line) : Status(file.error());
   if (!sound && sound.error().code != Errc::corrupt) return fail(sound.error(), kNotChecked);
   print_line(sound ? "sound" : "DAMAGED: " + sound.error().message);
   return sound ? EXIT_SUCCESS : EXIT_FAILURE;
@@ -239,37 +244,56 @@ int run_recover(const CommandLine& line) {
   return EXIT_SUCCESS;
 }
 
-void use_password_of_environment(std::string& given) {
-  const char* const password = std::getenv("REDISCLI_AUTH");
-  if (given.empty() && password != nullptr) given = password;
-}
+// What a subcommand that connects to a server runs on.
+struct ToolContext {
+  Disk& disk;
+  program::ClientEdge& network;
+};
 
-using Edge = tools::Client::Edge;
+template <class Options>
+bool uses_tls(const Options& options) {
+  if constexpr (requires { options.server; }) {
+    return options.server.uses_tls;
+  } else if constexpr (requires { options.filler; }) {
+    return options.filler.target.uses_tls;
+  } else {
+    return options.source.uses_tls || options.target.uses_tls;
+  }
+}
 
 // Runs a subcommand that connects to a server. `failure` is the exit status for bad arguments.
 template <class Options>
-int run_client(const CommandLine& line, Result<Options> (*parse)(std::span<const std::string>),
-               std::string (*help)(), int (*body)(Options&, Disk&, const Edge&),
-               int failure = EXIT_FAILURE) {
-  const Result<std::vector<std::string>> words = tools::expand_urls(line.rest);
-  if (!words) return fail(words.error(), failure);
-  const Result<program::TlsFlags> tls_flags = program::take_tls_flags(*words);
-  if (!tls_flags) return fail(tls_flags.error(), failure);
-  Result<Options> options = parse(tls_flags->rest);
+int run_client(const CommandLine& line, const tools::Syntax& syntax,
+               Result<Options> (*parse)(const tools::Arguments&),
+               int (*body)(const Options&, const ToolContext&), int failure = EXIT_FAILURE) {
+  Result<tools::Arguments> arguments = tools::parse_arguments(line.rest, syntax);
+  if (!arguments) return fail(arguments.error(), failure);
+  if (arguments->has("help")) return print(tools::help_for(syntax));
+  for (const char* name : {"REDISCLI_AUTH", "VALKEYCLI_AUTH"}) {
+    const char* const password = std::getenv(name);
+    if (password != nullptr && arguments->default_password.empty())
+      arguments->default_password = password;
+  }
+  const Result<Options> options = parse(*arguments);
   if (!options) return fail(options.error(), failure);
-  if (options->shows_help) return print(help().append(program::kTlsFlagsHelp));
   const auto loop = net::EventLoop::open();
   if (!loop) return fail(loop.error(), failure);
   net::UvDisk disk(**loop);
-  program::ClientEdge edge(**loop);
-  if (const Status used = edge.use(*tls_flags); !used) return fail(used.error(), failure);
-  return body(*options, disk, edge.edge());
+  program::ClientEdge network(**loop);
+  const Status ready = network.prepare(*arguments, uses_tls(*options));
+  return ready ? body(*options, {.disk = disk, .network = network}) : fail(ready.error(), failure);
 }
 
 int exit_status(const Status& done) { return done ? EXIT_SUCCESS : fail(done.error()); }
 
-int run_backup(tools::BackupOptions& options, Disk& disk, const Edge& edge) {
-  use_password_of_environment(options.source.password);
+Status check_backup_file(const std::string& path) {
+  const Result<net::MappedFile> file = net::MappedFile::open(path);
+  if (!file) return file.error();
+  const Result<tools::Archive> archive = tools::Archive::open(bytes_of(*file));
+  return archive ? ok() : Status(archive.error());
+}
+
+int run_backup(const tools::BackupOptions& options, const ToolContext& context) {
   const bool is_streamed = options.directory == "-";
   if (is_streamed && isatty(STDOUT_FILENO) != 0) {
     return fail({Errc::invalid_argument, "backup: redirect standard output to a file or a pipe"});
@@ -281,35 +305,34 @@ int run_backup(tools::BackupOptions& options, Disk& disk, const Edge& edge) {
   const auto output = [](std::string_view bytes) {
     return net::write_all(STDOUT_FILENO, bytes, "standard output");
   };
-  return exit_status(tools::run_backup({.disk = disk,
-                                        .edge = edge,
+  return exit_status(tools::run_backup({.disk = context.disk,
+                                        .edge = context.network.edge(options.server),
                                         .standard_output = output,
+                                        .check_file = check_backup_file,
                                         .settings = settings,
                                         .print = print_to(is_streamed ? stderr : stdout)},
                                        options));
 }
 
-int run_status(tools::StatusOptions& options, Disk& /*disk*/, const Edge& edge) {
-  use_password_of_environment(options.source.password);
-  return raw(tools::run_status(edge, options, print_line));
+int run_status(const tools::StatusOptions& options, const ToolContext& context) {
+  return raw(tools::run_status(context.network.edge(options.server), options, print_line));
 }
 
-int run_restore(tools::restore::Options& options, Disk& disk, const Edge& edge) {
-  use_password_of_environment(options.filler.target.password);
+int run_restore(const tools::restore::Options& options, const ToolContext& context) {
+  const tools::Client::Edge edge = context.network.edge(options.filler.target);
   const auto path = tools::find_archive(options.directories.front(), net::exists);
-  if (!path) return exit_status(tools::restore::run(disk, edge, options, print_to(stdout)));
+  if (!path) return exit_status(tools::restore::run(context.disk, edge, options, print_to(stdout)));
   if (options.directories.size() > 1) {
     return fail({Errc::invalid_argument, "restore: name one backup, or only data directories"});
   }
   const Result<net::MappedFile> file = map_archive(*path);
   if (!file) return fail(file.error());
-  net::UvRng rng;
-  return exit_status(tools::restore_archive(file->bytes(), rng, edge, options, print_to(stdout)));
+  return exit_status(tools::restore_archive(bytes_of(*file), edge, options, print_to(stdout)));
 }
 
-int run_import(tools::importing::Options& options, Disk& /*disk*/, const Edge& edge) {
+int run_import(const tools::importing::Options& options, const ToolContext& context) {
   constexpr int kSomeLeftOut = 3;
-  use_password_of_environment(options.filler.target.password);
+  const tools::Client::Edge edge = context.network.edge(options.filler.target);
   net::UvRng rng;
   std::list<net::MappedFile> mapped;
   const tools::importing::Files files{
@@ -324,15 +347,39 @@ int run_import(tools::importing::Options& options, Disk& /*disk*/, const Edge& e
         Result<net::MappedFile> file = net::MappedFile::spool(produce);
         if (!file) return file.error();
         return mapped.emplace_back(std::move(file).value()).bytes();
-      }};
+      },
+      .page_out = &net::MappedFile::page_out};
   const Result<bool> done = tools::importing::run(files, rng, edge, options, print_to(stdout));
   if (!done) return fail(done.error());
   return *done ? EXIT_SUCCESS : kSomeLeftOut;
 }
 
-int run_export(tools::ExportOptions& options, Disk& disk, const Edge& edge) {
-  use_password_of_environment(options.source.password);
-  return exit_status(tools::run_export(disk, edge, options, print_to(stdout)));
+int run_export(const tools::ExportOptions& options, const ToolContext& context) {
+  return exit_status(tools::run_export(context.disk, context.network.edge(options.server), options,
+                                       print_to(stdout)));
+}
+
+Result<tools::VerifyOptions> parse_verify(const tools::Arguments& arguments) {
+  return tools::verify_options(arguments, net::exists);
+}
+
+int run_verify(const tools::VerifyOptions& options, const ToolContext& context) {
+  const auto verify = [&](tools::FileBytes file) {
+    const Result<bool> is_same = tools::run_verify({.source = context.network.edge(options.source),
+                                                    .target = context.network.edge(options.target),
+                                                    .file = file,
+                                                    .print = print_to(stdout)},
+                                                   options);
+    if (!is_same) return fail(is_same.error(), kNotChecked);
+    return *is_same ? EXIT_SUCCESS : EXIT_FAILURE;
+  };
+  if (options.path.empty()) return verify({});
+  const auto path = tools::find_archive(options.path, net::exists);
+  if (!path)
+    return fail({Errc::not_found, options.path + " holds no backup from `quoris backup`"},
+                kNotChecked);
+  const Result<net::MappedFile> file = map_archive(*path);
+  return file ? verify(bytes_of(*file)) : fail(file.error(), kNotChecked);
 }
 
 int run_sim(const CommandLine& line) {
@@ -373,17 +420,18 @@ int run_action(const CommandLine& line) {
     case CommandLine::Action::recover_help:
       return print(server::recover_help_text());
     case CommandLine::Action::restore:
-      return run_client(line, tools::restore::parse_options, tools::restore::help_text,
-                        run_restore);
+      return run_client(line, tools::restore::syntax(), tools::restore::parse_options, run_restore);
     case CommandLine::Action::import_files:
-      return run_client(line, tools::importing::parse_options, tools::importing::help_text,
+      return run_client(line, tools::importing::syntax(), tools::importing::parse_options,
                         run_import);
     case CommandLine::Action::export_file:
-      return run_client(line, tools::parse_export_options, tools::export_help_text, run_export);
+      return run_client(line, tools::export_syntax(), tools::export_options, run_export);
     case CommandLine::Action::backup:
-      return run_client(line, tools::parse_backup_options, tools::backup_help_text, run_backup);
+      return run_client(line, tools::backup_syntax(), tools::backup_options, run_backup);
+    case CommandLine::Action::verify:
+      return run_client(line, tools::verify_syntax(), parse_verify, run_verify, kNotChecked);
     case CommandLine::Action::status:
-      return run_client(line, tools::parse_status_options, tools::status_help_text, run_status,
+      return run_client(line, tools::status_syntax(), tools::status_options, run_status,
                         raw(tools::Health::unknown));
     case CommandLine::Action::simulate:
       return run_sim(line);

@@ -69,13 +69,15 @@ class OneNode(ToolTest):
         node = self.server(start_quoris, "--requirepass", "secret")
         self.quoris("status", url(node, ":secret@"), says="healthy\n")
         self.quoris("status", url(node), status=3, says="NOAUTH")
+        subprocess.run([QUORIS, "status", url(node, "default@")], env={"VALKEYCLI_AUTH": "secret"},
+                       stdout=subprocess.DEVNULL, check=True)
         node.kill()
         self.quoris("status", url(node), status=2, says="unavailable: ")
         self.quoris("status", url(node), url(self.target), says="standalone")
 
     def test_help_begins_with_the_subcommands(self):
         text = self.quoris("--help")
-        for name in ("backup", "status"):
+        for name in ("backup", "status", "verify"):
             self.assertLess(text.index(f"quoris {name}".encode()), text.index(b"--port"))
             self.quoris(name, "--help", says=f"usage: quoris {name}")
 

@@ -1,5 +1,6 @@
 """`quoris import`: the keys of redis-server's files, in a running Quoris."""
 
+import base64
 import gzip
 import lzma
 import os
@@ -147,6 +148,11 @@ class ImportTest(unittest.TestCase):
         with self.target.client() as client:
             self.assertEqual(client.call("DBSIZE"), 2)
 
+    def test_a_module_whose_data_is_skipped_is_named(self):
+        module = base64.urlsafe_b64decode("ft_index0AAA")[:8]
+        path = self.file("stack.rdb", b"REDIS0011\xf7\x81%s\x02\x01\x00\xff" % module + bytes(8))
+        self.assertIn('data, 1 time: "ft_index0"', self.imported(path, status=SOME_LEFT_OUT))
+
     def test_damage_is_named_with_its_place(self):
         source = self.redis()
         with source.client() as client:
@@ -222,7 +228,8 @@ class ImportTest(unittest.TestCase):
         path = self.file("log", log_of((b"RPUSH", b"list", b"new")))
         with self.target.client() as client:
             client.call("RPUSH", "list", "old")
-            client.call("ACL", "SETUSER", "mover", "on", ">pw", "~*", "+@all", "-@transaction")
+            client.call("ACL", "SETUSER", "mover", "on", ">pw", "~*", "+@all", "-@transaction",
+                        "-restore")
         said = self.imported(path, 1, ["--replace", "--user", "mover", "--password", "pw"])
         self.assertIn("'multi'", said)
         self.assertEqual(self.keys(), [b"list"])

@@ -17,15 +17,21 @@ _quoris_values() {
 
 _quoris() {
   local program=$1 word=$2 before=$3 words
-  local -a found
+  local -a found subcommand=()
   COMPREPLY=()
+  case ${COMP_WORDS[1]-} in
+    backup | export | import | restore | status | verify) subcommand=("${COMP_WORDS[1]}") ;;
+  esac
   case $word in
-    -*) words=$("$program" --help 2>/dev/null | sed -nE 's/^ +(-., +)?(--[a-z0-9-]+).*/\2/p') ;;
+    -*)
+      words=$("$program" "${subcommand[@]}" --help 2>/dev/null |
+        sed -nE 's/^ +(-., +)?(--[a-z0-9-]+).*/\2/p')
+      ;;
     *)
       if [[ $before == --* ]]; then
         words=$(_quoris_values "${before#--}")
       elif [ "$COMP_CWORD" -eq 1 ]; then
-        words="backup check check-config docs export import recover restore sim status"
+        words="backup check check-config docs export import recover restore sim status verify"
       elif [ "$before" = docs ]; then
         words="commands man settings"
       fi

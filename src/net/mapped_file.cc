@@ -3,8 +3,10 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
+#include <cstdint>
 #include <cstdlib>
 #include <utility>
 
@@ -59,6 +61,12 @@ Result<MappedFile> MappedFile::map(int descriptor, const std::string& path) {
   if (memory == MAP_FAILED) return os_error("cannot read " + path, errno);
   madvise(memory, size, MADV_SEQUENTIAL);
   return MappedFile({static_cast<const char*>(memory), size});
+}
+
+void MappedFile::page_out(std::string_view bytes) {
+  const size_t lead =
+      reinterpret_cast<uintptr_t>(bytes.data()) % static_cast<size_t>(getpagesize());
+  madvise(const_cast<char*>(bytes.data()) - lead, bytes.size() + lead, MADV_DONTNEED);
 }
 
 MappedFile::MappedFile(MappedFile&& other) noexcept : bytes_(std::exchange(other.bytes_, {})) {}

@@ -20,6 +20,9 @@ class MappedFile {
 
   [[nodiscard]] static Result<MappedFile> spool_standard_input();
 
+  // Removes the pages of these bytes from the resident set. REQUIRES: they are of a mapped file.
+  static void page_out(std::string_view bytes);
+
   MappedFile(MappedFile&& other) noexcept;
   MappedFile& operator=(MappedFile&& other) noexcept;
   MappedFile(const MappedFile&) = delete;

@@ -6,62 +6,31 @@
 
 namespace quoris::program {
 
-namespace {
-
-// Where a flag's value goes; null: it is no flag of TLS with a value.
-std::string* place_of(std::string_view flag, tls::TlsOptions& options) {
-  if (flag == "--cacert") return &options.ca_cert_file;
-  if (flag == "--cacertdir") return &options.ca_cert_dir;
-  if (flag == "--sni") return &options.server_name;
-  if (flag == "--cert") return &options.client.cert_file;
-  return flag == "--key" ? &options.client.key_file : nullptr;
-}
-
-}  // namespace
-
-Result<TlsFlags> take_tls_flags(std::span<const std::string> words) {
-  TlsFlags flags;
-  flags.options.trusts_system = true;
-  flags.options.verifies_name = true;
-  std::string_view last;
-  for (size_t i = 0; i < words.size(); ++i) {
-    const std::string& word = words[i];
-    std::string* const place = place_of(word, flags.options);
-    if (word == "--tls") {
-      flags.is_on = true;
-      continue;
-    }
-    if (place == nullptr && word != "--insecure" && word != "--no-verify-name") {
-      flags.rest.push_back(word);
-      continue;
-    }
-    last = word;
-    if (place == nullptr) {
-      flags.options.verifies_name = false;
-      if (word == "--insecure") flags.options.trusts_everybody = true;
-    } else if (i + 1 == words.size()) {
-      return Error{Errc::invalid_argument, word + " needs a value"};
-    } else {
-      *place = words[++i];
-    }
+Status ClientEdge::prepare(const tools::Arguments& arguments, bool uses_tls) {
+  for (const char* flag :
+       {"cacert", "cacertdir", "cert", "key", "sni", "no-verify-name", "insecure"}) {
+    if (!uses_tls && arguments.has(flag))
+      return arguments.error(fmt::format("--{} needs --tls", flag));
   }
-  if (!flags.is_on && !last.empty()) {
-    return Error{Errc::invalid_argument, fmt::format("{} needs --tls", last)};
-  }
-  return flags;
-}
-
-Status ClientEdge::use(const TlsFlags& flags) {
-  if (!flags.is_on) return ok();
-  if (Status loaded = context_.load(flags.options); !loaded) return loaded;
+  if (!uses_tls) return ok();
+  tls::TlsOptions options;
+  options.trusts_system = true;
+  options.trusts_everybody = arguments.has("insecure");
+  options.verifies_name = !options.trusts_everybody && !arguments.has("no-verify-name");
+  options.ca_cert_file = arguments.last("cacert");
+  options.ca_cert_dir = arguments.last("cacertdir");
+  options.server_name = arguments.last("sni");
+  options.client.cert_file = arguments.last("cert");
+  options.client.key_file = arguments.last("key");
+  if (Status loaded = context_.load(options); !loaded) return loaded;
   encrypted_.emplace(tls::Surroundings{.timers = timers_, .reports = reports_}, context_,
                      transport_);
   return ok();
 }
 
-tools::Client::Edge ClientEdge::edge() {
+tools::Client::Edge ClientEdge::edge(const tools::Endpoint& server) {
   Transport& plain = transport_;
-  return {.transport = encrypted_ ? *encrypted_ : plain,
+  return {.transport = server.uses_tls && encrypted_ ? *encrypted_ : plain,
           .timers = timers_,
           .clock = clock_,
           .sleep = [this] { loop_.run(); },

@@ -1,12 +1,8 @@
-// ClientEdge: what the programs that are clients of a server (`quoris restore`, `import`, `export`)
-// need of the world; and their flags of TLS, named as those of redis-cli.
+// ClientEdge: the network and the clock for the subcommands that connect to a server (src/tools).
 #pragma once
 
 #include <optional>
-#include <span>
-#include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/log.h"
 #include "base/result.h"
@@ -16,27 +12,9 @@
 #include "net/uv_transport.h"
 #include "tls/context.h"
 #include "tls/tls_transport.h"
-#include "tools/common/client.h"
+#include "tools/common/arguments.h"
 
 namespace quoris::program {
-
-struct TlsFlags {
-  bool is_on = false;
-  tls::TlsOptions options;
-  std::vector<std::string> rest;  // words that are no flags of TLS, in their order
-};
-
-[[nodiscard]] Result<TlsFlags> take_tls_flags(std::span<const std::string> words);
-
-// For the end of a help text that lists flags.
-inline constexpr std::string_view kTlsFlagsHelp =
-    "\n  --tls             connects over TLS\n"
-    "  --cacert FILE     trusted CA certificates; by default the system's\n"
-    "  --cacertdir DIR   a directory of trusted CA certificates\n"
-    "  --cert FILE       the client certificate, with --key FILE\n"
-    "  --sni NAME        the name to send and to verify; by default the server's host\n"
-    "  --no-verify-name  accepts a certificate of a trusted CA for any name\n"
-    "  --insecure        skips certificate verification\n";
 
 // The log of a subcommand.
 class StderrSink final : public LogSink {
@@ -52,10 +30,10 @@ class ClientEdge {
   ClientEdge(const ClientEdge&) = delete;
   ClientEdge& operator=(const ClientEdge&) = delete;
 
-  // Connections that begin from now on are as the flags say. Errors: of the files that they name.
-  [[nodiscard]] Status use(const TlsFlags& flags);
+  // Loads the certificates that the flags name. Without TLS, such flags are an error.
+  [[nodiscard]] Status prepare(const tools::Arguments& arguments, bool uses_tls);
 
-  [[nodiscard]] tools::Client::Edge edge();
+  [[nodiscard]] tools::Client::Edge edge(const tools::Endpoint& server);
 
  private:
   net::EventLoop& loop_;

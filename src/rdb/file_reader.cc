@@ -11,6 +11,7 @@
 #include "rdb/crc64.h"
 #include "rdb/file_codes.h"
 #include "rdb/left_out.h"
+#include "rdb/module_value.h"
 #include "rdb/payload.h"
 
 namespace quoris::rdb {
@@ -19,17 +20,18 @@ namespace {
 
 constexpr std::string_view kRedis = "REDIS";
 constexpr std::string_view kValkey = "VALKEY";
-constexpr size_t kHeader = 9;
+constexpr size_t kModuleNamesMax = 100;
 constexpr unsigned kFirstWithChecksum = 5;
 
 }  // namespace
 
 bool is_file(std::string_view bytes) {
-  return bytes.size() >= kHeader && (bytes.starts_with(kRedis) || bytes.starts_with(kValkey));
+  return bytes.size() >= kFileHeaderBytes &&
+         (bytes.starts_with(kRedis) || bytes.starts_with(kValkey));
 }
 
 FileReader::FileReader(std::string_view file)
-    : file_(file), reader_(file), header_(reader_.take(kHeader)) {
+    : file_(file), reader_(file), header_(reader_.take(kFileHeaderBytes)) {
   const size_t name = file.starts_with(kValkey) ? kValkey.size() : kRedis.size();
   std::string_view digits = std::string_view(header_).substr(name);
   digits.remove_prefix(std::min(digits.find_first_not_of('0'), digits.size()));
@@ -52,7 +54,34 @@ void FileReader::note_done() {
   done_ = end;
 }
 
+void FileReader::skip(std::string_view bytes) {
+  checksum_ = crc64(bytes, checksum_);
+  before_ += bytes.size();
+}
+
+Result<bool> FileReader::next_header(FileKey& key) {
+  Result<bool> found = read_header(key);
+  if (found) note_done();
+  return found;
+}
+
 Result<bool> FileReader::next(FileKey& key) {
+  Result<bool> found = read_header(key);
+  if (!found || !*found || !key.library.empty()) return found;
+  const size_t value_at = offset();
+  const Verdict verdict = read_value(key.type, reader_, key.value);
+  if (verdict == Verdict::unsupported) {
+    key.left_out = leave_out(key.type, reader_);
+    if (key.left_out.empty()) return damage(fmt::format("unknown value type {}", key.type));
+  }
+  if (verdict == Verdict::damaged || !reader_.is_good()) return damage("it is damaged");
+  key.bytes_of_value = file_.substr(value_at, offset() - value_at);
+  note_done();
+  return true;
+}
+
+Result<bool> FileReader::read_header(FileKey& key) {
+  key.library = {};
   if (version_ > (is_of_valkey() ? kNewestOfValkey : kNewestOfRedis)) {
     return Error{Errc::unsupported,
                  fmt::format("its RDB version ({}) is newer than this release supports", header_)};
@@ -80,18 +109,8 @@ Result<bool> FileReader::next(FileKey& key) {
     }
     key.db = db_;
     key.key = read_string(reader_, key.bytes);
-    const size_t value_at = offset();
-    const Verdict verdict = read_value(code, reader_, key.value);
-    if (verdict == Verdict::unsupported) {
-      key.left_out = leave_out(code, reader_);
-      if (key.left_out.empty()) {
-        return damage(fmt::format("unknown value type {}", code));
-      }
-    }
-    if (verdict == Verdict::damaged || !reader_.is_good()) return damage("it is damaged");
     key.type = code;
-    key.bytes_of_value = file_.substr(value_at, offset() - value_at);
-    note_done();
+    if (!reader_.is_good()) return damage("it is damaged");
     return true;
   }
 }
@@ -134,7 +153,6 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
     case about_the_file: {
       const std::string_view name = read_string(reader_, unused);
       const std::string_view value = read_string(reader_, unused);
-      begins_log_ |= name == "aof-preamble" && value == "1";
       if (name == "repl-stream-db") stream_database_ = parse_uint64(value).value_or(0);
       if (name == "redis-ver") {
         major_version_ = parse_uint64(value.substr(0, value.find('.'))).value_or(0);
@@ -144,11 +162,12 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
     case function:
       key.library = read_string(reader_, key.bytes);
       return reader_.is_good() && !key.library.empty() ? Found::library : Found::damage;
-    case module_data:
-      static_cast<void>(read_length(reader_));  // the module's id
+    case module_data: {
+      const uint64_t id = read_length(reader_);
       if (!skip_module_data(reader_)) return Found::damage;
-      ++module_data_;
+      if (++module_data_ <= kModuleNamesMax) modules_.push_back(decode_module_id(id).name);
       break;
+    }
     case function_of_7_0_rc:
       return Found::damage;
     case end_of_file: {

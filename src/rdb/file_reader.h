@@ -4,12 +4,15 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/result.h"
 #include "rdb/value_reader.h"
 
 namespace quoris::rdb {
+
+inline constexpr size_t kFileHeaderBytes = 9;
 
 // Whether bytes begin as such a file does.
 [[nodiscard]] bool is_file(std::string_view bytes);
@@ -52,11 +55,16 @@ class FileReader {
   // Goes on with bytes that begin behind those that are done.
   void go_on(std::string_view bytes);
 
-  // Commands follow behind the end, as in an appendonly.aof. Known with the first key.
-  [[nodiscard]] bool begins_log() const { return begins_log_; }
+  // Like next(), but stops in front of the value. The caller reads that, passes all of its bytes
+  // to skip(), and then calls go_on().
+  [[nodiscard]] Result<bool> next_header(FileKey& key);
+  void skip(std::string_view bytes);
 
   // Data of modules that belongs to no key.
   [[nodiscard]] uint64_t notes_of_modules() const { return module_data_; }
+
+  // The names of the first of those modules.
+  [[nodiscard]] const std::vector<std::string>& modules_with_data() const { return modules_; }
 
   // The database that the replication stream behind this snapshot has selected at its start.
   [[nodiscard]] uint64_t stream_database() const { return stream_database_; }
@@ -67,6 +75,7 @@ class FileReader {
  private:
   enum class Found : uint8_t { note, note_on_key, key, library, end, damage };
 
+  Result<bool> read_header(FileKey& key);
   Found read_note(uint8_t code, FileKey& key);
   void note_done();
   [[nodiscard]] bool is_of_valkey() const;
@@ -81,8 +90,8 @@ class FileReader {
   uint64_t checksum_ = 0;   // of all that is done
   unsigned version_ = 0;
   DbIndex db_{0};
-  bool begins_log_ = false;
   uint64_t module_data_ = 0;
+  std::vector<std::string> modules_;
   uint64_t stream_database_ = 0;
   uint64_t major_version_ = 0;
 };

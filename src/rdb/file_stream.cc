@@ -7,13 +7,6 @@
 
 namespace quoris::rdb {
 
-namespace {
-
-// Of a file's beginning, as is_file() wants it.
-constexpr uint64_t kBeginning = 9;
-
-}  // namespace
-
 void FileStream::add(std::string_view bytes) {
   // What is used goes when it is most of what there is: so each byte is moved about once.
   if (begin_ > bytes_.size() / 2) bytes_.erase(0, std::exchange(begin_, 0));
@@ -24,7 +17,7 @@ Result<FileStream::Found> FileStream::next(FileKey& key, bool all_there) {
   const std::string_view there = rest();
   if (there.size() < wanted_ && !all_there) return Found::nothing;
   if (!reader_) {
-    if (there.size() < kBeginning) return want(kBeginning, all_there);
+    if (there.size() < kFileHeaderBytes) return want(kFileHeaderBytes, all_there);
     if (!is_file(there)) return Error{Errc::corrupt, "it has no RDB header"};
     reader_.emplace(there);
   } else {

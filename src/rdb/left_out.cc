@@ -27,7 +27,7 @@ void skip_lengths(ByteReader& reader, int count) {
 std::string leave_out_module_value(ByteReader& reader) {
   const std::string name = decode_module_id(read_length(reader)).name;
   if (!skip_module_data(reader)) return "";
-  return fmt::format("a value of the module type {}", name);
+  return describe_module_value(name);
 }
 
 // How many elements, and where the next one is put if that is known; then each with its index.
@@ -50,6 +50,10 @@ std::string leave_out_array(ByteReader& reader) {
 }
 
 }  // namespace
+
+std::string describe_module_value(std::string_view name) {
+  return fmt::format("a value of the module type {}", name);
+}
 
 std::string leave_out(uint8_t type, ByteReader& reader) {
   if (type == raw(ValueType::module)) return leave_out_module_value(reader);

@@ -16,6 +16,9 @@ inline constexpr std::string_view kProducerIds = "a stream's ids of producers (I
 // vectorset"); empty: unknown, so its end is as well.
 [[nodiscard]] std::string leave_out(uint8_t type, ByteReader& reader);
 
+// Returns "a value of the module type NAME".
+[[nodiscard]] std::string describe_module_value(std::string_view name);
+
 // What a module wrote behind its id, up to the end. False: it is damaged.
 [[nodiscard]] bool skip_module_data(ByteReader& reader);
 

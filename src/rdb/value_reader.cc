@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "rdb/compact_blocks.h"
+#include "rdb/lzf_item.h"
 #include "rdb/type_codec.h"
 #include "rdb/value_types.h"
 #include "store/collections/hash/field_time.h"
@@ -26,22 +27,10 @@ constexpr uint8_t kCompressed = 3;
 
 // LZF: runs of plain bytes, and of bytes that stood there before. False: it doesn't fit.
 bool expand(std::string_view packed, std::string& out, size_t size) {
-  constexpr uint8_t kPlainMax = 32;
   ByteReader reader(packed);
   out.reserve(size);
   while (!reader.at_end()) {
-    const uint8_t control = reader.byte();
-    if (control < kPlainMax) {
-      out += reader.take(control + uint64_t{1});
-      continue;
-    }
-    size_t length = control >> 5;
-    if (length == 7) length += reader.byte();
-    length += 2;
-    const size_t back = ((control & 0x1FU) << 8 | reader.byte()) + size_t{1};
-    if (!reader.is_good() || back > out.size() || out.size() + length > size) return false;
-    // One by one: the run may reach into itself.
-    for (size_t from = out.size() - back; length > 0; --length) out += out[from++];
+    if (!expand_lzf_item(reader, out) || out.size() > size) return false;
   }
   return reader.is_good() && out.size() == size;
 }

@@ -11,21 +11,9 @@
 
 #include "command/type_commands.h"
 #include "rdb/type_codec.h"
-#include "resp/command_writer.h"
 #include "store/type_info.h"
 
 namespace quoris::types {
-
-// How `quoris restore` sends a value to a running server.
-struct RestoreCommands {
-  // Writes commands that create the entry's value at its key, which does not exist. The caller adds
-  // the expiry. If this is null, the value is sent as one RESTORE, whose payload must fit the
-  // server's proto-max-bulk-len.
-  void (*write)(const store::Entry& entry, resp::CommandWriter& out) = nullptr;
-  // The commands are at most about this many times as large as the value's memory. That decides
-  // whether they fit into one transaction.
-  size_t growth = 1;
-};
 
 // How GET /keys/{key} of the HTTP API reads a whole value: by this command, the key, and those
 // arguments that are not empty.
@@ -39,7 +27,6 @@ struct TypeModule {
   store::TypeInfo info = {};
   command::TypeCommands commands = {};
   rdb::TypeCodec rdb = {};
-  RestoreCommands restore = {};
   HttpRead http = {};
 };
 

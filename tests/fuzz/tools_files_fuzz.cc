@@ -11,7 +11,7 @@
 #include "rdb/store_value.h"
 #include "tests/command/store_difference.h"
 #include "tests/store/test_rng.h"
-#include "tools/common/key_commands.h"
+#include "tests/tools/entry_commands.h"
 #include "tools/import/command_log.h"
 #include "tools/import/manifest.h"
 #include "types/stream/value/stream_value.h"
@@ -67,7 +67,7 @@ void check_written(store::Keyspace& keys) {
   keys.for_each([](store::Entry& entry) {
     if (entry.is_expired(kStandingStillMs)) return true;  // is left out
     ByteChain commands;
-    tools::write_key(entry, commands);
+    tools::testing::write_entry(entry, commands);
     std::string log;
     commands.copy_to(log);
     Keys written;
@@ -106,6 +106,9 @@ void check_files(std::string_view bytes) {
   Keys keys;
   if (rdb::is_file(bytes)) {
     const size_t end = keys.take_dump(bytes);
+    const auto streamed = read_dump(FileBytes{.bytes = bytes}.source(), nullptr,
+                                    [](SourceKey&& /*key*/) { return ok(); });
+    if (streamed && end > 0) QUORIS_ASSERT(streamed->bytes == end);
     bytes.remove_prefix(end == 0 ? bytes.size() : end);
   }
   static_cast<void>(keys.run(bytes));

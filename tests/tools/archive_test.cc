@@ -36,15 +36,17 @@ std::string sample_archive(uint64_t keys, const Manifest& manifest) {
 
 }  // namespace
 
+Result<Archive> open_archive(std::string_view bytes) { return Archive::open({.bytes = bytes}); }
+
 TEST_CASE("archive: keys and manifest come back as they were written", "[tools]") {
   const uint64_t keys = GENERATE(0U, 1U, 30'000U);
   const std::string bytes = sample_archive(keys, sample_manifest(keys));
-  const Result<Archive> archive = Archive::open(bytes);
+  const Result<Archive> archive = open_archive(bytes);
   REQUIRE(archive);
   CHECK(archive->manifest() == sample_manifest(keys));
   uint64_t matching = 0;
-  CHECK(archive->for_each_key([&matching](rdb::FileKey& key) {
-    if (key.db == DbIndex{3} && key.key == "key:" + std::to_string(matching)) ++matching;
+  CHECK(archive->keys()([&matching](SourceKey&& key) {
+    if (key.db == DbIndex{3} && key.name == "key:" + std::to_string(matching)) ++matching;
     return ok();
   }));
   CHECK(matching == keys);
@@ -52,23 +54,23 @@ TEST_CASE("archive: keys and manifest come back as they were written", "[tools]"
 
 TEST_CASE("archive: one that is cut or changed at any byte, or extended, is refused", "[tools]") {
   const std::string bytes = sample_archive(200, sample_manifest(200));
-  REQUIRE(Archive::open(bytes));
+  REQUIRE(open_archive(bytes));
   for (size_t at = 0; at < bytes.size(); ++at) {
     INFO(at);
-    REQUIRE_FALSE(Archive::open(bytes.substr(0, at)));
+    REQUIRE_FALSE(open_archive(bytes.substr(0, at)));
     for (unsigned bit = 0; bit < 8; ++bit) {
       std::string changed = bytes;
       changed[at] = static_cast<char>(changed[at] ^ (1 << bit));
-      REQUIRE_FALSE(Archive::open(changed));
+      REQUIRE_FALSE(open_archive(changed));
     }
   }
-  CHECK_FALSE(Archive::open(bytes + '\0'));
-  CHECK_FALSE(Archive::open(bytes + bytes));
+  CHECK_FALSE(open_archive(bytes + '\0'));
+  CHECK_FALSE(open_archive(bytes + bytes));
 }
 
 TEST_CASE("archive: the keys are counted against the manifest", "[tools]") {
   const std::string bytes = sample_archive(2, sample_manifest(3));
-  CHECK_FALSE(Archive::open(bytes)->for_each_key([](rdb::FileKey& /*key*/) { return ok(); }));
+  CHECK_FALSE(open_archive(bytes)->validate_values());
 }
 
 }  // namespace quoris::tools

@@ -5,8 +5,12 @@
 #include <map>
 #include <utility>
 
+#include "rdb/file_writer.h"
+#include "rdb/value_writer.h"
 #include "resp/request_reader.h"
 #include "tests/persistence/snapshot_bench.h"
+#include "tools/backup/archive.h"
+#include "tools/common/filler.h"
 
 namespace quoris::tools::restore {
 namespace {
@@ -121,14 +125,18 @@ class TargetBench {
     return "+OK\r\n";
   }
 
-  Status put_all() {
-    Status status = ok();
-    bench.store.db(DbIndex{0}).for_each([&](const store::Entry& entry) {
-      status = target.put(entry);
-      return status.has_value();
-    });
-    return status ? target.settle() : status;
+  KeySource keys() {
+    return [this](const KeyVisitor& visit) {
+      return read_keyspace(DbIndex{0}, bench.store.db(DbIndex{0}), visit);
+    };
   }
+
+  Status put_all(const KeySource& source) {
+    const Status status = source([this](SourceKey&& key) { return writer.put(std::move(key), 0); });
+    return status ? writer.settle() : status;
+  }
+
+  Status put_all() { return put_all(keys()); }
 
   [[nodiscard]] bool has_all() const {
     return written.size() == kKeys && std::ranges::all_of(written, [](const auto& pair) {
@@ -151,6 +159,7 @@ class TargetBench {
                  .wake = [this] { is_awake_ = true; }},
                 {.addresses = {{.host = "a", .port = 1}, {.host = "b", .port = 2}}, .password = {}},
                 [] {}};
+  KeyWriter writer{target};
 
  private:
   bool is_awake_ = false;
@@ -166,7 +175,7 @@ TEST_CASE("target: what is refused for a while is written again", "[restore]") {
   };
   REQUIRE(bench.put_all());
   CHECK(bench.has_all());
-  CHECK(bench.target.written() == TargetBench::kKeys);
+  CHECK(bench.writer.written() == TargetBench::kKeys);
   CHECK(bench.server.connections == 1);
 }
 
@@ -205,10 +214,65 @@ TEST_CASE("target: a server that stays away is given up, and one that says nothi
   }
   const Status done = bench.put_all();
   REQUIRE_FALSE(done);
-  CHECK_THAT(done.error().message, Catch::Contains("the target accepted no write for 60 s"));
+  CHECK_THAT(done.error().message, Catch::Contains("no progress for 60 s"));
   const uint64_t took_us = (bench.bench.env.clock().monotonic_ns() - begun_ns) / 1'000;
   CHECK(took_us >= Client::kPatienceUs);
   CHECK(took_us < 2 * Client::kPatienceUs);
+}
+
+TEST_CASE("target: a value in parts starts over after a failure in its middle", "[restore]") {
+  std::vector<std::string> items;
+  std::string value(1, '\1');  // a list
+  rdb::append_length(value, 100);
+  for (char i = 0; i < 100; ++i) rdb::append_string(value, items.emplace_back(100'000, i));
+  rdb::FileWriter dump("7.0.0");
+  dump.add(DbIndex{0}, "list", -1, value);
+  dump.end();
+  std::string file;
+  ArchiveWriter archive([&file](std::string_view bytes) {
+    file += bytes;
+    return ok();
+  });
+  REQUIRE(archive.add(dump.take()));
+  REQUIRE(archive.finish({.keys = 1}));
+
+  TargetBench bench;
+  std::vector<std::string> list;
+  size_t pushes = 0;
+  bench.server.answer = [&](const FakeServer::Command& command) -> std::string {
+    if (command[0] == "DEL") list.clear();
+    if (command[0] != "RPUSH") return ":1\r\n";
+    if (++pushes == 20) return "-UNCERTAIN\r\n";
+    if (pushes == 80) return {};
+    list.insert(list.end(), command.begin() + 2, command.end());
+    return ":1\r\n";
+  };
+  REQUIRE(bench.put_all(Archive::open({.bytes = file})->keys()));
+  CHECK((list == items));
+  CHECK(bench.server.connections == 2);
+}
+
+TEST_CASE("target: missing keys are a failure unless other clients explain them", "[restore]") {
+  const auto outcome = [](const std::string& later_info) {
+    TargetBench bench;
+    bench.server.answer = [&](const FakeServer::Command& command) -> std::string {
+      if (command[0] == "DUMP") return "$-1\r\n";
+      if (command[0] != "INFO") return bench.take(command);
+      const std::string info = "\r\n" + (bench.has_all() ? later_info : "connected_clients:1");
+      return "$" + std::to_string(info.size()) + "\r\n" + info + "\r\n";
+    };
+    std::string last_line;
+    const LineSink print = [&last_line](std::string_view line) { last_line = line; };
+    OutcomeCheck check(bench.target);
+    REQUIRE(check.begin());
+    REQUIRE(bench.put_all());
+    const Status done = check.verify(bench.keys(), print);
+    return done ? last_line : "failed: " + done.error().message;
+  };
+  CHECK(outcome("total_connections_received:1").starts_with("WARNING: the target differs in 50"));
+  CHECK(outcome("") == "failed: the target differs in 50 of 50 keys, and had no other client");
+  CHECK(outcome("run_id:new") == "failed: the target lacks 50 of 50 keys: a:1 has restarted");
+  CHECK_THAT(outcome("evicted_keys:7"), Catch::Contains("lacks 50 of 50 keys: a:1 has evicted 7"));
 }
 
 }  // namespace

@@ -18,8 +18,8 @@
 #include "store/write/renames.h"
 #include "store/write/undo_log.h"
 #include "tests/fails_with.h"
+#include "tests/tools/entry_commands.h"
 #include "tests/types/subject.h"
-#include "tools/common/key_commands.h"
 
 namespace quoris::types::testing::conformance_test {
 namespace {
@@ -324,7 +324,7 @@ TEST_CASE("conformance: the commands of a backup rebuild the value", "[types]") 
   for_each_subject([](Subject& subject) {
     age(subject);
     ByteChain out;
-    const size_t count = tools::write_key(*entry_of(subject.node), out);
+    const size_t count = tools::testing::write_entry(*entry_of(subject.node), out);
     std::string bytes;
     out.copy_to(bytes);
     resp::ReplyParser parser;

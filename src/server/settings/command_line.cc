@@ -29,6 +29,7 @@ constexpr auto kSubcommands = std::to_array<Subcommand>({
     {"status [ADDRESS]", "Shows the health of a node or cluster"},
     {"backup --from ADDRESS DIR", "Backs up a running node or cluster"},
     {"restore DIR... --to ADDRESS", "Loads a backup into a running node or cluster"},
+    {"verify SOURCE TARGET", "Compares a backup or a server with another server"},
     {"check DIR", "Verifies a backup or a data directory"},
     {"check-config FILE", "Verifies a config file"},
     {"import FILE --to ADDRESS", "Loads Redis's RDB or append-only files"},
@@ -328,6 +329,7 @@ std::optional<CommandLine::Action> other_program(std::span<const std::string> ar
   if (arguments[0] == "export") return CommandLine::Action::export_file;
   if (arguments[0] == "backup") return CommandLine::Action::backup;
   if (arguments[0] == "status") return CommandLine::Action::status;
+  if (arguments[0] == "verify") return CommandLine::Action::verify;
   if (arguments[0] == "sim") return CommandLine::Action::simulate;
   return std::nullopt;
 }

@@ -7,10 +7,11 @@
 //   quoris check --help
 //   quoris recover --new-cluster DIR                   a cluster of one survivor
 //   quoris restore DIR... --to HOST:PORT [option]...   a backup's keys into a running server
-//                                                      (src/restore reads the options)
-//   quoris import FILE|DIR --to HOST:PORT [option]...  Redis's files into one (src/importing)
-//   quoris export --rdb FILE --from HOST:PORT          the way back (src/importing)
+//                                                      (src/tools reads the options)
+//   quoris import FILE|DIR --to HOST:PORT [option]...  Redis's files into one (src/tools)
+//   quoris export --rdb FILE --from HOST:PORT          the way back (src/tools)
 //   quoris backup --from HOST:PORT DIR                 a backup over the network (src/tools)
+//   quoris verify SOURCE TARGET                        compares their keys (src/tools)
 //   quoris status [HOST:PORT]                          a cluster's health (src/tools)
 //   quoris sim [--option value]...                     simulated nodes (src/sim reads the options)
 //   quoris --help | --version
@@ -53,6 +54,7 @@ struct CommandLine {
     export_file,
     backup,
     status,
+    verify,
     simulate,
   };
 

@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "persistence/record_file.h"
 #include "rdb/crc64.h"
-#include "rdb/file_stream.h"
 
 namespace quoris::tools {
 
@@ -79,6 +78,33 @@ bool decode_manifest(const Record& record, Manifest& manifest) {
          manifest.began_s <= UINT32_MAX;
 }
 
+ByteSource decompress_frame(const FileBytes& frame) {
+  // Shared, because std::function must be copyable.
+  const std::shared_ptr<ZSTD_DCtx> context(ZSTD_createDCtx(), &ZSTD_freeDCtx);
+  QUORIS_ASSERT(context != nullptr);
+  return [context, source = frame.source(), buffer = std::string(ZSTD_DStreamOutSize(), '\0'),
+          in = ZSTD_inBuffer{}]() mutable -> Result<std::string_view> {
+    ZSTD_outBuffer out{.dst = buffer.data(), .size = buffer.size(), .pos = 0};
+    do {
+      if (in.pos == in.size) {
+        const std::string_view bytes = source().value();
+        in = {.src = bytes.data(), .size = bytes.size(), .pos = 0};
+      }
+      const size_t left = ZSTD_decompressStream(context.get(), &out, &in);
+      if (ZSTD_isError(left) != 0) return Error{Errc::corrupt, ZSTD_getErrorName(left)};
+    } while (out.pos == 0 && in.size > 0);
+    return std::string_view(buffer.data(), out.pos);
+  };
+}
+
+uint64_t checksum_of_frame(const FileBytes& frame) {
+  const ByteSource source = frame.source();
+  uint64_t checksum = 0;
+  for (auto bytes = source(); !bytes->empty(); bytes = source())
+    checksum = rdb::crc64(*bytes, checksum);
+  return checksum;
+}
+
 }  // namespace
 
 ArchiveWriter::ArchiveWriter(ByteSink sink)
@@ -113,7 +139,8 @@ Status ArchiveWriter::finish(const Manifest& manifest) {
   return sink_(skippable_frame(persistence::record_text(kRecordKind, record)));
 }
 
-Result<Archive> Archive::open(std::string_view bytes) {
+Result<Archive> Archive::open(FileBytes file) {
+  std::string_view bytes = file.bytes;
   const std::string signature = skippable_frame(kSignature);
   if (!bytes.starts_with(signature)) {
     if (signature.starts_with(bytes)) return damaged("it is empty");
@@ -121,8 +148,9 @@ Result<Archive> Archive::open(std::string_view bytes) {
                  "this is not a backup from `quoris backup`; `quoris import` reads Redis's files"};
   }
   bytes.remove_prefix(signature.size());
-  const size_t size = ZSTD_findFrameCompressedSize(bytes.data(), bytes.size());
-  if (ZSTD_isError(size) != 0) return damaged("its key data is truncated");
+  // The manifest is printable text, so the last magic number is that of its frame.
+  const size_t size = bytes.rfind(signature.substr(0, sizeof(uint32_t)));
+  if (size == std::string_view::npos) return damaged("its key data is truncated");
   const std::string_view text = bytes.substr(std::min(size + kSkippableHeaderSize, bytes.size()));
   if (!bytes.substr(size).starts_with(skippable_header(text.size()))) {
     return damaged("it doesn't end with a manifest");
@@ -130,42 +158,37 @@ Result<Archive> Archive::open(std::string_view bytes) {
   const Result<Record> record = persistence::parse_record(kRecordKind, text);
   if (!record) return record.error();
   Archive archive;
-  archive.frame_ = bytes.substr(0, size);
+  archive.frame_ = {.bytes = bytes.substr(0, size), .page_out = file.page_out};
   uint64_t checksum = 0;
   if (!record->get("crc64", checksum) || !decode_manifest(*record, archive.manifest_)) {
     return damaged("its manifest is malformed");
   }
-  if (checksum != rdb::crc64(archive.frame_)) return damaged("its keys have the wrong checksum");
+  if (checksum != checksum_of_frame(archive.frame_))
+    return damaged("its keys have the wrong checksum");
   return archive;
 }
 
-Status Archive::for_each_key(const std::function<Status(rdb::FileKey&)>& visit) const {
-  const std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> context(ZSTD_createDCtx(),
-                                                                   &ZSTD_freeDCtx);
-  QUORIS_ASSERT(context != nullptr);
-  ZSTD_inBuffer in{.src = frame_.data(), .size = frame_.size(), .pos = 0};
-  std::string buffer(ZSTD_DStreamOutSize(), '\0');
-  rdb::FileStream dump(UINT64_MAX);
-  uint64_t keys = 0;
-  for (bool is_unpacked = false;;) {
-    rdb::FileKey key;
-    const Result<rdb::FileStream::Found> found = dump.next(key, is_unpacked);
-    if (!found) return damaged(found.error().message);
-    if (*found == rdb::FileStream::Found::end) break;
-    if (*found == rdb::FileStream::Found::nothing) {
-      ZSTD_outBuffer out{.dst = buffer.data(), .size = buffer.size(), .pos = 0};
-      const size_t left = ZSTD_decompressStream(context.get(), &out, &in);
-      if (ZSTD_isError(left) != 0) return damaged(ZSTD_getErrorName(left));
-      is_unpacked = left == 0;
-      dump.add({buffer.data(), out.pos});
-    } else if (!key.left_out.empty()) {
-      return Error{Errc::unsupported, "this release can't load " + key.left_out};
-    } else if (key.library.empty()) {
-      ++keys;
-      if (Status visited = visit(key); !visited) return visited;
-    }
-  }
-  if (keys != manifest_.keys) return damaged("the number of keys differs from the manifest");
+KeySource Archive::keys() const {
+  return [this](const KeyVisitor& visit) {
+    return read(make_seekable([this] { return decompress_frame(frame_); }), visit);
+  };
+}
+
+Status Archive::validate_values() const {
+  return read(nullptr, [](SourceKey&& key) -> Status {
+    if (key.outline.left_out.empty()) return ok();
+    return Error{Errc::unsupported, "this release can't load " + key.outline.left_out};
+  });
+}
+
+Status Archive::read(const SeekableSource& seek, const KeyVisitor& visit) const {
+  Status visited = ok();
+  const Result<DumpSummary> dump = read_dump(decompress_frame(frame_), seek, [&](SourceKey&& key) {
+    return visited = visit(std::move(key));
+  });
+  if (!visited) return visited;
+  if (!dump) return damaged(dump.error().message);
+  if (dump->keys != manifest_.keys) return damaged("the number of keys differs from the manifest");
   return ok();
 }
 

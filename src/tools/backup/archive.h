@@ -16,8 +16,8 @@
 #include <string_view>
 #include <vector>
 
-#include "rdb/file_reader.h"
 #include "tools/common/sinks.h"
+#include "tools/keys/source_key.h"
 
 struct ZSTD_CCtx_s;
 
@@ -58,16 +58,19 @@ class ArchiveWriter {
 
 class Archive {
  public:
-  // Verifies every byte. `bytes` outlives the archive. Errors: corrupt, unsupported.
-  [[nodiscard]] static Result<Archive> open(std::string_view bytes);
+  // Verifies every byte. The file outlives the archive. Errors: corrupt, unsupported.
+  [[nodiscard]] static Result<Archive> open(FileBytes file);
 
   [[nodiscard]] const Manifest& manifest() const { return manifest_; }
 
-  // Decodes one key at a time. Fails unless their number is the manifest's.
-  [[nodiscard]] Status for_each_key(const std::function<Status(rdb::FileKey&)>& visit) const;
+  // Both fail unless the number of keys is the manifest's. The source refers to this archive.
+  [[nodiscard]] KeySource keys() const;
+  [[nodiscard]] Status validate_values() const;
 
  private:
-  std::string_view frame_;
+  [[nodiscard]] Status read(const SeekableSource& seek, const KeyVisitor& visit) const;
+
+  FileBytes frame_;
   Manifest manifest_;
 };
 

@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "persistence/paths.h"
 #include "tools/backup/metadata.h"
-#include "tools/common/arguments.h"
+#include "tools/common/download.h"
 #include "tools/common/replies.h"
 #include "tools/export/export.h"
 #include "tools/restore/load.h"
@@ -18,23 +18,14 @@ namespace quoris::tools {
 
 namespace {
 
-constexpr LineForm kBackupForm = {
-    .command = "backup",
-    .usage = "usage: quoris backup --from HOST:PORT DIR|- [option]...",
-    .no_paths = "name a new directory, or - for standard output",
-    .paths_max = 1,
-    .flags = {"--data-only"},
-    .is_reader = true};
-
 // A failover costs one attempt, and the node's return a few more, as primaries move back to it.
 constexpr int kBackupAttempts = 10;
 constexpr uint64_t kBackupPauseUs = 500'000;  // times the number of failed attempts
-constexpr uint64_t kReconnectUs = 30'000'000;
 
 class BackupRun {
  public:
   BackupRun(const BackupEnvironment& environment, const BackupOptions& options)
-      : env_(environment), options_(options), source_(options.source) {
+      : env_(environment), options_(options), source_(options.server.client) {
     source_.patience_us = 0;  // a mistyped address fails at once
   }
 
@@ -70,24 +61,22 @@ class BackupRun {
   }
 
   Status write_file(const std::string& path) {
+    const uint64_t patience_us = options_.server.client.patience_us;
+    uint64_t paused_us = 0;
     for (int attempts = 1;; ++attempts) {
       may_retry_ = false;
-      Status done =
-          write_whole_file(env_.disk, path, [this](const ByteSink& sink) { return attempt(sink); });
-      if (done || !may_retry_ || attempts == kBackupAttempts) return done;
+      Status done = write_whole_file(env_.disk, path, [&](const ByteSink& sink) {
+        const Status written = attempt(sink);
+        return written ? env_.check_file(path + ".part") : written;
+      });
+      const uint64_t pause_us = kBackupPauseUs * static_cast<uint64_t>(attempts);
+      paused_us += pause_us;
+      if (done || !may_retry_ || attempts == kBackupAttempts || paused_us > patience_us)
+        return done;
       env_.print(fmt::format("starting again: {}", done.error().message));
-      pause(kBackupPauseUs * static_cast<uint64_t>(attempts));
-      source_.patience_us = kReconnectUs;
+      env_.edge.pause(pause_us);
+      source_.patience_us = patience_us;
     }
-  }
-
-  void pause(uint64_t delay_us) const {
-    bool is_over = false;
-    static_cast<void>(env_.edge.timers.schedule(delay_us, [&] {
-      is_over = true;
-      env_.edge.wake();
-    }));
-    while (!is_over) env_.edge.sleep();
   }
 
   Status attempt(const ByteSink& sink) {
@@ -96,7 +85,7 @@ class BackupRun {
     if (!address) return address.error();
     ArchiveWriter writer(sink);
     const Download download = download_dump(
-        env_.edge, {.address = *address, .user = source_.user, .password = source_.password},
+        env_.edge, source_.at(*address),
         [&writer](std::string_view bytes) { return writer.add(bytes); }, env_.print);
     may_retry_ = download.is_interrupted || download.is_disconnected;
     if (download.is_disconnected) {
@@ -165,21 +154,26 @@ class BackupRun {
 
 }  // namespace
 
-Result<BackupOptions> parse_backup_options(std::span<const std::string> words) {
-  Result<Arguments> parsed = parse_arguments(words, kBackupForm);
-  if (!parsed) return parsed.error();
-  return BackupOptions{.directory = parsed->shows_help ? std::string() : parsed->paths.front(),
-                       .source = std::move(parsed->filler.target),
-                       .is_data_only = parsed->flags.contains("--data-only"),
-                       .shows_help = parsed->shows_help};
+Syntax backup_syntax() {
+  return {
+      .command = "backup",
+      .usage = "--from HOST:PORT DIR|- [option]...",
+      .about =
+          "Backs up a running node or its whole cluster: keys, functions, users and\n"
+          "cluster-wide settings, with whole transactions. DIR is a new or empty directory;\n"
+          "- is standard output. `quoris check` verifies a backup; `quoris restore` loads it.\n",
+      .operands_max = 1,
+      .flags = {kFromFlag, {"data-only", "", "leaves out users and settings"}}};
 }
 
-std::string backup_help_text() {
-  constexpr std::string_view kAbout =
-      "Backs up a running node or its whole cluster: keys, functions, users and cluster-wide\n"
-      "settings, with whole transactions. DIR is a new or empty directory; - is standard output.\n"
-      "`quoris check` verifies a backup, and `quoris restore` loads it.\n";
-  return help_for(kBackupForm, kAbout) + "  --data-only      leaves out users and settings\n";
+Result<BackupOptions> backup_options(const Arguments& arguments) {
+  if (arguments.operands.empty())
+    return arguments.error("name a new directory, or - for standard output");
+  const Result<Endpoint> server = arguments.endpoint_of(kFromFlag);
+  if (!server) return server.error();
+  return BackupOptions{.directory = arguments.operands.front(),
+                       .server = *server,
+                       .is_data_only = arguments.has("data-only")};
 }
 
 Status run_backup(const BackupEnvironment& environment, const BackupOptions& options) {

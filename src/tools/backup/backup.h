@@ -10,27 +10,27 @@
 
 #include "base/disk.h"
 #include "tools/backup/archive.h"
-#include "tools/common/client.h"
+#include "tools/common/arguments.h"
 
 namespace quoris::tools {
 
 struct BackupOptions {
   std::string directory;  // "-": standard output
-  Client::Options source;
+  Endpoint server;
   bool is_data_only = false;
-  bool shows_help = false;
 };
 
 struct BackupEnvironment {
   Disk& disk;
   Client::Edge edge;
   ByteSink standard_output;
-  std::span<const std::string_view> settings;  // the names of those to back up
+  Status (*check_file)(const std::string& path) = nullptr;  // reads an archive back
+  std::span<const std::string_view> settings;               // the names of those to back up
   LineSink print;
 };
 
-[[nodiscard]] Result<BackupOptions> parse_backup_options(std::span<const std::string> words);
-[[nodiscard]] std::string backup_help_text();
+[[nodiscard]] Syntax backup_syntax();
+[[nodiscard]] Result<BackupOptions> backup_options(const Arguments& arguments);
 [[nodiscard]] Status run_backup(const BackupEnvironment& environment, const BackupOptions& options);
 
 }  // namespace quoris::tools

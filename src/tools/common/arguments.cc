@@ -2,99 +2,141 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <utility>
+// As in the server's command line: all users of cxxopts must agree on this.
+#define CXXOPTS_NO_REGEX true
 
-#include "persistence/dump.h"
+#include <algorithm>
+#include <array>
+#include <cxxopts.hpp>
+
+#include "base/text.h"
 
 namespace quoris::tools {
 
 namespace {
 
-class LineReader {
- public:
-  LineReader(std::span<const std::string> words, const LineForm& form)
-      : words_(words), form_(form) {}
+constexpr auto kConnectionFlags = std::to_array<Flag>({
+    {"user", "NAME", "the user to log in as; by default `default`"},
+    {"password", "WORD", "that user's password; by default $REDISCLI_AUTH or $VALKEYCLI_AUTH"},
+    {"timeout", "SECONDS", "gives up after this long without progress"},
+    {"tls", "", "connects over TLS"},
+    {"cacert", "FILE", "trusted CA certificates; by default the system's"},
+    {"cacertdir", "DIR", "a directory of trusted CA certificates"},
+    {"cert", "FILE", "the client certificate"},
+    {"key", "FILE", "its private key"},
+    {"sni", "NAME", "the name to send and to verify; by default the server's host"},
+    {"no-verify-name", "", "accepts a certificate of a trusted CA for any name"},
+    {"insecure", "", "skips certificate verification"},
+    {"h,help", "", "prints this text"},
+});
 
-  Result<Arguments> read() {
-    while (at_ < words_.size() && !arguments_.shows_help) {
-      if (Status taken = take(words_[at_++]); !taken) return taken.error();
-    }
-    if (arguments_.shows_help || form_.no_paths.empty()) return std::move(arguments_);
-    if (arguments_.paths.empty()) return wrong(form_.no_paths);
-    if (arguments_.filler.target.addresses.empty() && !arguments_.flags.contains("--dry-run")) {
-      return wrong(
-          fmt::format("--{} is missing: give the server's address, as in {} 127.0.0.1:7001",
-                      address_flag().substr(2), address_flag()));
-    }
-    return std::move(arguments_);
+std::string usage_of(const Syntax& syntax) {
+  return fmt::format("usage: quoris {} {}", syntax.command, syntax.usage);
+}
+
+cxxopts::Options declare_flags(const Syntax& syntax) {
+  constexpr size_t kColumns = 100;
+  cxxopts::Options options("", fmt::format("{}\n\n{}", usage_of(syntax), syntax.about));
+  options.custom_help("").set_width(kColumns).allow_unrecognised_options();
+  const auto declare = [&options](const Flag& flag) {
+    options.add_options()(
+        std::string(flag.name), std::string(flag.help),
+        flag.value.empty() ? cxxopts::value<bool>() : cxxopts::value<std::string>(),
+        std::string(flag.value));
+  };
+  std::ranges::for_each(syntax.flags, declare);
+  std::ranges::for_each(kConnectionFlags, declare);
+  return options;
+}
+
+bool is_switch(const Syntax& syntax, std::string_view name) {
+  const auto matches = [name](const Flag& flag) { return flag.name == name && flag.value.empty(); };
+  return std::ranges::any_of(syntax.flags, matches) ||
+         std::ranges::any_of(kConnectionFlags, matches);
+}
+
+Status check_operands(const Arguments& arguments) {
+  for (size_t i = 0; i < arguments.operands.size(); ++i) {
+    const std::string& word = arguments.operands[i];
+    const bool is_flag = word.size() > 1 && word.front() == '-';
+    const bool is_misplaced_url =
+        !arguments.syntax.takes_addresses && word.find("://") != std::string::npos;
+    if (!word.empty() && !is_flag && !is_misplaced_url && i < arguments.syntax.operands_max)
+      continue;
+    const bool is_short_flag = is_flag && word[1] != '-';
+    std::string shown = word.substr(0, is_short_flag ? 2 : word.find_first_of("=: "));
+    if (shown != word) shown += "...";
+    return arguments.error(quote_key(shown) + " is not expected here");
   }
-
- private:
-  [[nodiscard]] std::string_view address_flag() const {
-    return form_.is_reader ? "--from" : "--to";
-  }
-
-  [[nodiscard]] Error wrong(std::string_view what) const { return usage_error(form_, what); }
-
-  Status take(const std::string& word) {
-    if (word == "--help" || word == "-h") {
-      arguments_.shows_help = true;
-    } else if (word == "--replace" && !form_.is_reader) {
-      arguments_.filler.replaces = true;
-    } else if (!word.empty() && std::ranges::count(form_.flags, word) > 0) {
-      arguments_.flags.insert(word);
-    } else if (!word.empty() && std::ranges::count(form_.valued_flags, word) > 0) {
-      if (at_ == words_.size()) return wrong(word + " needs a value");
-      arguments_.values.emplace_back(word, words_[at_++]);
-    } else if (word == address_flag() || word == "--user" || word == "--password") {
-      if (at_ == words_.size()) return wrong(word + " needs a value");
-      return take_value(word, words_[at_++]);
-    } else if (word.empty() || (word.front() == '-' && word != "-") ||
-               arguments_.paths.size() == form_.paths_max) {
-      return wrong(persistence::json_string(word) + " is not expected here");
-    } else {
-      arguments_.paths.push_back(word);
-    }
-    return ok();
-  }
-
-  Status take_value(std::string_view flag, const std::string& value) {
-    Client::Options& target = arguments_.filler.target;
-    if (flag != address_flag()) {
-      (flag == "--user" ? target.user : target.password) = value;
-      return ok();
-    }
-    Result<HostPort> address = parse_host_port(value);
-    if (!address) return wrong(fmt::format("{}: {}", flag, address.error().message));
-    target.addresses.push_back(std::move(address).value());
-    return ok();
-  }
-
-  std::span<const std::string> words_;
-  const LineForm& form_;
-  size_t at_ = 0;
-  Arguments arguments_;
-};
+  return ok();
+}
 
 }  // namespace
 
-Error usage_error(const LineForm& form, std::string_view what) {
-  return {Errc::invalid_argument, fmt::format("{}: {}\n{}", form.command, what, form.usage)};
+Result<Arguments> parse_arguments(std::span<const std::string> words, const Syntax& syntax) {
+  Arguments arguments{.syntax = syntax};
+  std::vector<const char*> argv{"quoris"};
+  for (const std::string& word : words) argv.push_back(word.c_str());
+  try {
+    const cxxopts::ParseResult parsed =
+        declare_flags(syntax).parse(static_cast<int>(argv.size()), argv.data());
+    arguments.operands = parsed.unmatched();
+    for (const cxxopts::KeyValue& flag : parsed.arguments()) {
+      if (is_switch(syntax, flag.key()) && !parsed[flag.key()].as<bool>()) continue;
+      arguments.flags.emplace_back(flag.key(), flag.value());
+    }
+  } catch (const cxxopts::exceptions::missing_argument&) {
+    return arguments.error(words.back() + " needs a value");
+  } catch (const cxxopts::exceptions::exception&) {
+    return arguments.error("a switch takes no value other than true or false");
+  }
+  // cxxopts also finds -h inside a mistyped flag such as -match.
+  if (std::ranges::count(words, "--help") + std::ranges::count(words, "-h") > 0 &&
+      arguments.has("help")) {
+    return arguments;
+  }
+  if (const Status checked = check_operands(arguments); !checked) return checked.error();
+  return arguments;
 }
 
-Result<Arguments> parse_arguments(std::span<const std::string> words, const LineForm& form) {
-  return LineReader(words, form).read();
+std::string help_for(const Syntax& syntax) {
+  std::string text = declare_flags(syntax).help({}, false);
+  if (const size_t gap = text.find("\n\n\n"); gap != std::string::npos) text.erase(gap, 1);
+  return text;
 }
 
-std::string help_for(const LineForm& form, std::string_view about) {
-  return fmt::format(
-      "{}\n\n{}\n"
-      "  {:<17}a node's client port, or a redis:// or rediss:// URL; repeat for fallbacks\n{}"
-      "  --user NAME      the user to log in as; by default `default`\n"
-      "  --password WORD  that user's password; by default $REDISCLI_AUTH\n",
-      form.usage, about, form.is_reader ? "--from HOST:PORT" : "--to HOST:PORT",
-      form.is_reader ? "" : "  --replace        overwrites existing keys, and keeps the others\n");
+std::vector<std::string> Arguments::all(std::string_view flag) const {
+  std::vector<std::string> values;
+  for (const auto& [name, value] : flags) {
+    if (name == flag) values.push_back(value);
+  }
+  return values;
+}
+
+std::string Arguments::last(std::string_view flag) const {
+  return has(flag) ? all(flag).back() : "";
+}
+
+Result<uint64_t> Arguments::number(std::string_view flag, uint64_t otherwise) const {
+  if (!has(flag)) return otherwise;
+  const std::optional<uint64_t> value = parse_uint64(last(flag));
+  if (value && *value <= UINT32_MAX) return *value;
+  return error(fmt::format("--{} needs a whole number", flag));
+}
+
+Result<KeySelection> Arguments::selection() const {
+  KeySelection selected{.patterns = all("match"), .databases = {}};
+  for (const std::string& word : all("db")) {
+    const std::optional<uint64_t> db = parse_uint64(word);
+    if (!db || *db >= UINT16_MAX) return error("--db needs a database number");
+    selected.databases.insert(static_cast<DbIndex>(*db));
+  }
+  return selected;
+}
+
+Error Arguments::error(std::string_view what) const {
+  return {Errc::invalid_argument,
+          fmt::format("{}: {}\n{}", syntax.command, what, usage_of(syntax))};
 }
 
 }  // namespace quoris::tools

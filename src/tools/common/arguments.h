@@ -1,10 +1,10 @@
-// The command lines of the subcommands that connect to a server.
+// The command lines of the subcommands that connect to a server, parsed by cxxopts.
+//
+// Errors never repeat a flag's value or an address, because either may hold a password.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -12,41 +12,72 @@
 #include <vector>
 
 #include "base/result.h"
-#include "tools/common/filler.h"
+#include "tools/common/client.h"
+#include "tools/keys/source_key.h"
 
 namespace quoris::tools {
 
-// How a subcommand differs.
-struct LineForm {
-  std::string_view command;   // "restore"
-  std::string_view usage;     // a line that an error ends with
-  std::string_view no_paths;  // the error if no path is named; empty if none is needed
-  size_t paths_max = SIZE_MAX;
-  std::array<std::string_view, 6> flags = {};  // further flags, without values
-  bool is_reader = false;                      // it takes --from instead of --to and --replace
-  std::array<std::string_view, 3> valued_flags = {};
+struct Flag {
+  std::string_view name;
+  std::string_view value;  // its name in the help; empty for a switch
+  std::string_view help;
 };
+
+// The flags for logins, timeouts and TLS are added to every syntax.
+struct Syntax {
+  std::string_view command;
+  std::string_view usage;
+  std::string_view about;
+  size_t operands_max = SIZE_MAX;
+  bool takes_addresses = false;  // as operands
+  std::vector<Flag> flags = {};
+};
+
+inline constexpr Flag kFromFlag = {
+    "from", "ADDRESS", "HOST:PORT, or a redis:// or rediss:// URL; repeat it for fallbacks"};
+inline constexpr Flag kToFlag = {"to", "ADDRESS", kFromFlag.help};
+inline constexpr Flag kReplaceFlag = {"replace", "",
+                                      "overwrites existing keys, and keeps the others"};
+inline constexpr Flag kNoVerifyFlag = {"no-verify", "", "skips reading the keys back at the end"};
+
+struct Endpoint {
+  Client::Options client;
+  bool uses_tls = false;
+};
+
+// Which login counts if both a URL and the flags have one.
+enum class Login : uint8_t { prefer_flags, prefer_url };
 
 struct Arguments {
-  std::vector<std::string> paths;
-  Filler::Options filler;
-  std::set<std::string> flags;  // those of LineForm::flags that were given
-  std::vector<std::pair<std::string, std::string>> values;  // of LineForm::valued_flags
-  bool shows_help = false;                                  // the rest was not looked at
+  Syntax syntax;
+  std::vector<std::string> operands = {};
+  std::vector<std::pair<std::string, std::string>> flags = {};
+  std::string default_password = {};
+
+  [[nodiscard]] bool has(std::string_view flag) const { return !all(flag).empty(); }
+
+  [[nodiscard]] std::vector<std::string> all(std::string_view flag) const;
+  // Returns the last value; an empty string if there is none.
+  [[nodiscard]] std::string last(std::string_view flag) const;
+  [[nodiscard]] Result<uint64_t> number(std::string_view flag, uint64_t otherwise) const;
+
+  // Reads --match and --db.
+  [[nodiscard]] Result<KeySelection> selection() const;
+
+  // Combines addresses or URLs of one server or cluster with the connection flags.
+  [[nodiscard]] Result<Endpoint> endpoint(const std::vector<std::string>& addresses,
+                                          Login login = Login::prefer_flags) const;
+  // Does the same for the values of a required flag.
+  [[nodiscard]] Result<Endpoint> endpoint_of(const Flag& flag) const;
+
+  // Returns an error that ends with the usage.
+  [[nodiscard]] Error error(std::string_view what) const;
 };
 
-// Returns the error for a wrong command line.
-[[nodiscard]] Error usage_error(const LineForm& form, std::string_view what);
-
-// `words`: behind the name of the command.
+// `words` follow the subcommand's name. With --help, unknown words are no error.
 [[nodiscard]] Result<Arguments> parse_arguments(std::span<const std::string> words,
-                                                const LineForm& form);
+                                                const Syntax& syntax);
 
-// The usage, `about`, and the flags that all such subcommands take.
-[[nodiscard]] std::string help_for(const LineForm& form, std::string_view about);
-
-// Replaces each redis:// or rediss:// URL by HOST:PORT, and prepends the flags that it implies:
-// --tls, --user and --password. Errors never repeat the URL, because it may hold a password.
-[[nodiscard]] Result<std::vector<std::string>> expand_urls(std::span<const std::string> words);
+[[nodiscard]] std::string help_for(const Syntax& syntax);
 
 }  // namespace quoris::tools

@@ -1,5 +1,5 @@
 // Downloads a dump.rdb from a server with SYNC, as `redis-cli --rdb` does, and checks it.
-// Blocks. Holds one key at a time.
+// Blocks. Holds one part of a value at a time.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,6 @@
 #include "tools/common/client.h"
 
 namespace quoris::tools {
-
-struct Source {
-  HostPort address;
-  std::string user;      // empty: the default one
-  std::string password;  // empty: none
-};
 
 struct Download {
   Status status = ok();
@@ -28,7 +22,8 @@ struct Download {
 };
 
 // Passes the file to `sink` in pieces, and reports progress to `print`.
-[[nodiscard]] Download download_dump(const Client::Edge& edge, const Source& source,
+// REQUIRES: `source` has one address.
+[[nodiscard]] Download download_dump(const Client::Edge& edge, Client::Options source,
                                      const ByteSink& sink, const LineSink& print);
 
 }  // namespace quoris::tools

@@ -1,87 +1,86 @@
-// Filler: writes the keys of whole databases into a target.
+// Filler: writes the keys of a restore or an import into a target, and verifies the outcome.
 //
-// A database of the target that has keys is refused unless they may be replaced; what the target
-// has beside them stays. Keys whose time is over are left out, and counted.
+// A database of the target that has keys is refused unless they may be replaced; the target's other
+// keys stay. Expired keys are skipped and counted.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
-#include "store/keyspace/keyspace.h"
-#include "tools/common/client.h"
+#include "tools/common/arguments.h"
+#include "tools/common/key_writer.h"
+#include "tools/verify/outcome.h"
 
 namespace quoris::tools {
 
 class Filler {
  public:
-  // Which keys are written. An empty list selects all.
-  struct Selection {
-    std::vector<std::string> patterns;
-    std::set<DbIndex> databases;
-
-    [[nodiscard]] bool is_all() const { return patterns.empty() && databases.empty(); }
-
-    [[nodiscard]] bool has(DbIndex db) const { return databases.empty() || databases.contains(db); }
-
-    [[nodiscard]] bool matches(std::string_view key) const;
-  };
+  using Selection = KeySelection;
 
   struct Options {
-    Client::Options target;  // may have no address in a dry run
+    Endpoint target;  // may have no address in a dry run
     bool replaces = false;
     Selection selection = {};
     bool is_dry_run = false;  // keys are only counted
+    bool verifies = true;
   };
 
-  // `on_wait`: as Client has it.
-  Filler(const Client::Edge& edge, const Options& options, std::function<void()> on_wait);
+  Filler(const Client::Edge& edge, const Options& options, const LineSink& print);
 
-  // As Client::skip_refused_keys().
-  void skip_refused_keys(LeftOut& left_out) { target_.skip_refused_keys(left_out); }
+  // Extends KeyWriter::skip_refused_keys() to unsupported values and missing databases.
+  void skip_refused_keys(LeftOut& left_out);
 
   // Checks the target before anything is read: the selected databases, or else database 0.
   [[nodiscard]] Status check_target();
 
-  // Makes it the database that write() fills. Errors: the target takes no keys there;
-  // Errc::unsupported if it has no such database, or does not let this user select it.
+  // Selects the database. Fails if the target takes no keys there, with Errc::unsupported if it has
+  // no such database, or does not let this user select it.
   [[nodiscard]] Status begin(DbIndex db);
 
-  // The entries stay as they are until settle().
-  [[nodiscard]] Status write(store::Keyspace& keys);
+  // Sets the number of keys in the source, for the lines of progress. It may be an estimate.
+  void expect(uint64_t keys) { total_ = keys; }
 
-  [[nodiscard]] Status settle() { return target_.settle(); }
+  // Writes the keys, reads them back, and prints "VERB 5 keys".
+  [[nodiscard]] Status fill(const KeySource& source, std::string_view verb);
 
-  // The reply to FUNCTION LOAD, which may be an error of the server's. REQUIRES: settle() was last.
+  // The reply to FUNCTION LOAD, which may be an error of the server's.
   [[nodiscard]] Result<resp::Value> load_library(std::string_view code);
 
-  // What went wrong, with what has to be known of keys that are written already.
+  // Adds to an error how many keys were written before it.
   [[nodiscard]] Error after_some(const Error& error) const;
-  // "restored 5 keys; the time of 2 more is over".
-  [[nodiscard]] std::string summary(std::string_view verb) const;
 
   [[nodiscard]] const Options& options() const { return options_; }
 
-  [[nodiscard]] const Client& target() const { return target_; }
-
-  // Keys that write() has looked at.
-  [[nodiscard]] uint64_t seen() const { return seen_; }
-
  private:
-  [[nodiscard]] Status check_no_key_matches();
+  [[nodiscard]] Status check_no_key_matches(DbIndex db);
+  [[nodiscard]] bool is_selected(const SourceKey& key) const;
+  [[nodiscard]] Status switch_to(DbIndex db);
+  [[nodiscard]] Status write(SourceKey&& key);
+  [[nodiscard]] Status verify(const KeySource& source);
+  [[nodiscard]] std::string summary(std::string_view verb) const;
+  void report();
 
-  Clock& clock_;
   Options options_;
+  const LineSink& print_;
+  ProgressTimer progress_;
   Client target_;
+  KeyWriter writer_{target_};
+  OutcomeCheck outcome_{target_};
+  LeftOut* left_out_ = nullptr;
   std::set<uint16_t> begun_;
   DbIndex db_{0};
+  std::map<DbIndex, std::string> refused_databases_;
   std::map<DbIndex, uint64_t> counted_;  // keys of a dry run
-  uint64_t seen_ = 0;
+  bool is_verifying_ = false;
+  uint64_t total_ = 0;
+  uint64_t seen_ = 0;  // in this pass over the source
   uint64_t expired_ = 0;
 };
+
+// Reads --to and the other flags that restore and import have.
+[[nodiscard]] Result<Filler::Options> filler_options(const Arguments& arguments);
 
 // "loaded 2 libraries of functions".
 [[nodiscard]] std::string libraries_summary(uint64_t loaded);

@@ -1,148 +1,197 @@
 #include "tools/common/key_commands.h"
 
-#include <string_view>
+#include <fmt/format.h>
 
-#include "base/assert.h"
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
 #include "base/text.h"
 #include "rdb/payload.h"
 #include "rdb/value_writer.h"
 #include "resp/command_writer.h"
-#include "store/collections/elements.h"
-#include "store/collections/hash/hash_value.h"
-#include "store/collections/packed_element.h"
-#include "store/collections/zset/score.h"
+#include "types/bloom/dump_formats.h"
+#include "types/stream/restore_commands.h"
 #include "types/type_module.h"
 
 namespace quoris::tools {
 
 namespace {
 
-using store::Entry;
-using store::Type;
-
-// Of a large collection in one command.
-constexpr size_t kPieceBytes = size_t{128} << 10;
-
-// More than this in one transaction comes near to what `client-query-buffer-limit` may allow.
-constexpr size_t kTransactionMax = size_t{64} << 20;
-
-std::string_view command_of(Type type) {
-  switch (type) {
-    case Type::list:
-      return "RPUSH";
-    case Type::set:
-      return "SADD";
-    case Type::zset:
-      return "ZADD";
-    default:
-      QUORIS_ASSERT(type == Type::hash);
-      return "HSET";
-  }
+// `value` begins with its type byte.
+void write_restore_of(const SourceKey& key, std::string value, resp::CommandWriter& out) {
+  rdb::append_footer(value);
+  out.command({"RESTORE", key.name, std::to_string(std::max<int64_t>(key.expire_at_ms, 0)), value,
+               "REPLACE", "ABSTTL"});
 }
 
-class KeyWriter {
+class KeyCommands {
  public:
-  KeyWriter(const Entry& entry, ByteChain& out) : entry_(entry), out_(out) {}
+  KeyCommands(const SourceKey& key, ByteChain& out, const std::function<Status(size_t)>& flush)
+      : key_(key), type_(key.outline.type), bytes_(out), out_(out), flush_(flush) {}
 
-  size_t write() {
-    if (entry_.type() == Type::string) {
-      write_string();
-      return out_.commands();
-    }
-    const types::TypeModule* const type = types::find_type(entry_.type());
-    const size_t growth = type != nullptr ? type->restore.growth : 1;
-    const bool is_transaction = !entry_.is_large() || entry_.memory() * growth <= kTransactionMax;
-    if (is_transaction) out_.command({"MULTI"});
-    out_.command({"DEL", entry_.key()});
-    if (type != nullptr) {
-      write_record_value(type->restore);
-    } else {
-      write_collection();
-    }
-    if (entry_.has_expiry()) out_.command({"PEXPIREAT", entry_.key(), expiry()});
-    if (is_transaction) out_.command({"EXEC"});
+  Result<size_t> write() {
+    const Status done = type_ == Type::string ? write_string()
+                        : type_ == Type::json ? write_document()
+                                              : write_collection();
+    if (!done) return done.error();
     return out_.commands();
   }
 
  private:
-  void write_string() {
-    char digits[kInt64TextMax + 1] = {};
-    const std::string_view value = entry_.string().text(digits);
-    if (entry_.has_expiry()) {
-      out_.command({"SET", entry_.key(), value, "PXAT", expiry()});
-    } else {
-      out_.command({"SET", entry_.key(), value});
-    }
-  }
+  using Type = store::Type;
 
-  void write_record_value(const types::RestoreCommands& commands) {
-    if (commands.write != nullptr) return commands.write(entry_, out_);
-    std::string payload;
-    rdb::append_value(payload, entry_, [](size_t /*count*/) {});
-    rdb::append_footer(payload);
-    out_.command({"RESTORE", entry_.key(), "0", payload});
-  }
+  static constexpr size_t kCommandBytes = size_t{128} << 10;
+  // More than this comes near to what `client-query-buffer-limit` may allow.
+  static constexpr size_t kMultiBytesMax = size_t{64} << 20;
 
-  void write_collection() {
-    store::for_each_piece(entry_, kPieceBytes, [this](std::string_view elements, size_t count) {
-      write_elements(elements, count);
+  Status for_each_part(const std::function<void(const ValuePart&)>& write) {
+    return key_.for_each_part([&](const ValuePart& part) {
+      write(part);
+      return flush_ ? flush_(type_ == Type::string ? 0 : out_.commands()) : ok();
     });
   }
 
-  // Fields and members come with their values and scores; ZADD wants the score first.
-  void write_elements(std::string_view elements, size_t count) {
-    const Type type = entry_.type();
-    const bool is_paired = type == Type::hash || type == Type::zset;
-    out_.begin(2 + (is_paired ? 2 * count : count));
-    out_.word(command_of(type));
-    out_.word(entry_.key());
-    const std::string_view all = elements;
-    while (!elements.empty()) {
-      const store::StringView element = next(elements);
-      if (type == Type::zset) {
-        char score[kDoubleTextMax + 1];
-        const size_t size = format_double(store::score_of(next(elements)), score);
-        out_.word({score, size});
+  Status write_string() {
+    const bool expires = key_.expire_at_ms >= 0;
+    out_.begin(expires ? 5 : 3);
+    out_.word("SET");
+    out_.word(key_.name);
+    bytes_.append(fmt::format("${}\r\n", key_.outline.size));
+    Status done = for_each_part([this](const ValuePart& part) { bytes_.append(part.bytes); });
+    bytes_.append("\r\n");
+    if (expires) {
+      out_.word("PXAT");
+      out_.word(std::to_string(key_.expire_at_ms));
+    }
+    return done;
+  }
+
+  Status write_document() {
+    return for_each_part([this](const ValuePart& part) {
+      const rdb::ModuleCodec& codec = types::find_type(type_)->rdb.module;
+      std::string value(1, static_cast<char>(rdb::ValueType::module));
+      rdb::append_length(value, rdb::encode_module_id(codec.name, codec.version));
+      rdb::append_length(value, raw(rdb::ModuleItem::string));
+      rdb::append_string(value, json_text_of(*part.value));
+      rdb::append_length(value, raw(rdb::ModuleItem::end));
+      write_restore_of(key_, std::move(value), out_);
+    });
+  }
+
+  Status write_collection() {
+    // The server queues each element with a header, and each stream entry as a command.
+    const size_t growth = type_ == Type::stream ? 32 : 8;
+    const bool is_transaction = key_.outline.size <= kMultiBytesMax / growth;
+    if (is_transaction) out_.command({"MULTI"});
+    out_.command({"DEL", key_.name});
+    Status done = write_content();
+    if (key_.expire_at_ms >= 0) {
+      out_.command({"PEXPIREAT", key_.name, std::to_string(key_.expire_at_ms)});
+    }
+    if (is_transaction) out_.command({"EXEC"});
+    return done;
+  }
+
+  Status write_content() {
+    if (type_ == Type::stream) return write_stream();
+    if (type_ == Type::bloom) return write_bloom_filter();
+    if (store::is_record_type(type_)) {
+      return Error{Errc::unsupported, "no commands can build the key " + quote_key(key_.name)};
+    }
+    return for_each_part([this](const ValuePart& part) { write_elements(*part.value); });
+  }
+
+  Status write_stream() {
+    Status done = ok();
+    const auto entries = [&](const store::StreamValue::Visit& visit) {
+      done = for_each_part([&visit](const ValuePart& part) {
+        stream_of(*part.value).forward(store::kNoStreamId, store::kStreamIdMax, visit);
+      });
+    };
+    types::stream::write_stream(key_.name, *key_.outline.stream, entries, out_);
+    return done;
+  }
+
+  // Skips blank pages, which take no memory on a Quoris node.
+  Status write_bloom_filter() {
+    constexpr size_t kPage = types::bloom::PagedBits::kPageBytes;
+    const std::string blank(kPage, '\0');
+    uint64_t iterator = types::bloom::kHeaderIterator;
+    std::string chunk = key_.outline.bloom_header;
+    const auto write_chunk = [&] {
+      if (!chunk.empty())
+        out_.command({"BF.LOADCHUNK", key_.name, std::to_string(iterator), chunk});
+      chunk.clear();
+    };
+    write_chunk();
+    return for_each_part([&](const ValuePart& part) {
+      for (size_t at = 0; at < part.bytes.size(); at += kPage) {
+        const std::string_view page = part.bytes.substr(at, kPage);
+        if (blank.starts_with(page)) {
+          write_chunk();
+        } else {
+          chunk += page;
+        }
+        iterator += page.size();
       }
-      char digits[kInt64TextMax + 1] = {};
-      out_.word(element.text(digits));
-      if (entry_.has_field_times()) {
-        out_.word(next(elements).text(digits));
-        next(elements);
+      write_chunk();
+    });
+  }
+
+  [[nodiscard]] std::string_view add_command() const {
+    if (type_ == Type::list) return "RPUSH";
+    if (type_ == Type::set) return "SADD";
+    return type_ == Type::zset ? "ZADD" : "HSET";
+  }
+
+  void write_elements(const rdb::Value& value) {
+    constexpr size_t kWordOverhead = 8;
+    const auto& elements = value.elements;
+    for (size_t next = 0, end = 0; next < elements.size();) {
+      // An even count keeps a field with its value.
+      for (size_t bytes = 0; end < elements.size() && (bytes < kCommandBytes || end % 2 != 0);) {
+        bytes += elements[end++].size() + kWordOverhead;
+      }
+      out_.begin(2 + (end - next) * (type_ == Type::zset ? 2 : 1));
+      out_.word(add_command());
+      out_.word(key_.name);
+      for (; next < end; ++next) {
+        if (type_ == Type::zset) out_.word(format_double(value.scores[next]));
+        out_.word(elements[next]);
       }
     }
-    if (entry_.has_field_times()) write_times(all);
-  }
-
-  // Of fields that expire.
-  void write_times(std::string_view elements) {
-    while (!elements.empty()) {
-      const store::StringView field = next(elements);
-      next(elements);
-      const store::StringView time = next(elements);
-      if (store::time_of(time) == store::kNoExpiry) continue;
-      char field_digits[kInt64TextMax + 1] = {};
-      char time_digits[kInt64TextMax + 1] = {};
-      out_.command({"HPEXPIREAT", entry_.key(), time.text(time_digits), "FIELDS", "1",
-                    field.text(field_digits)});
+    for (size_t i = 0; i < value.times.size(); ++i) {
+      if (value.times[i] == store::kNoExpiry) continue;
+      out_.command({"HPEXPIREAT", key_.name, std::to_string(value.times[i]), "FIELDS", "1",
+                    elements[2 * i]});
     }
   }
 
-  static store::StringView next(std::string_view& elements) {
-    const store::packed::Decoded element = store::packed::decode(elements.data());
-    elements.remove_prefix(element.size);
-    return element.value;
-  }
-
-  std::string_view expiry() { return {expiry_, format_int64(entry_.expire_at_ms(), expiry_)}; }
-
-  const Entry& entry_;
+  const SourceKey& key_;
+  Type type_;
+  ByteChain& bytes_;
   resp::CommandWriter out_;
-  char expiry_[kInt64TextMax + 1] = {};
+  const std::function<Status(size_t)>& flush_;
 };
 
 }  // namespace
 
-size_t write_key(const Entry& entry, ByteChain& out) { return KeyWriter(entry, out).write(); }
+bool fits_restore(const SourceKey& key) {
+  // Redis uses Valkey's type byte for another format.
+  return key.outline.is_whole && key.outline.type != store::Type::string &&
+         key.rdb_type != raw(rdb::ValueType::hash_valkey);
+}
+
+void write_restore(const SourceKey& key, ByteChain& out) {
+  resp::CommandWriter writer(out);
+  write_restore_of(key, static_cast<char>(key.rdb_type) + key.bytes, writer);
+}
+
+Result<size_t> write_commands(const SourceKey& key, ByteChain& out,
+                              const std::function<Status(size_t)>& flush) {
+  return KeyCommands(key, out, flush).write();
+}
 
 }  // namespace quoris::tools

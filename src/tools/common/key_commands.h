@@ -1,18 +1,26 @@
-// What a key is, as commands that make it so on any server that speaks the Redis protocol.
+// The commands that replace a key on any server that speaks the Redis protocol. They may be
+// repeated as a whole. Pure.
 //
-// A string is one SET. A collection comes within MULTI and EXEC, behind a DEL, so that clients see
-// all of it or none; a very large one without them, for a server limits what a transaction may
-// hold. Either way the same commands may be sent again. Pure.
+// A string is one SET, and another small value one RESTORE. Otherwise the value is built behind a
+// DEL, within MULTI and EXEC unless it is too large for a transaction.
 #pragma once
 
 #include <cstddef>
+#include <functional>
 
 #include "base/byte_chain.h"
-#include "store/entry.h"
+#include "tools/keys/source_key.h"
 
 namespace quoris::tools {
 
-// Appends them to `out`. Returns how many replies they get.
-size_t write_key(const store::Entry& entry, ByteChain& out);
+// Returns whether the value can be sent as it is, by write_restore().
+[[nodiscard]] bool fits_restore(const SourceKey& key);
+
+void write_restore(const SourceKey& key, ByteChain& out);
+
+// Writes the commands of the value's own type, and returns their number. After each part,
+// `flush` gets the number of complete commands so far, and may empty `out`.
+[[nodiscard]] Result<size_t> write_commands(const SourceKey& key, ByteChain& out,
+                                            const std::function<Status(size_t)>& flush = nullptr);
 
 }  // namespace quoris::tools

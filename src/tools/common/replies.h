@@ -3,7 +3,9 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "base/text.h"
 #include "resp/reply_parser.h"
 
 namespace quoris::tools {
@@ -16,13 +18,27 @@ namespace quoris::tools {
   return {};
 }
 
+// Returns the lines of INFO that begin with the prefix, without it.
+[[nodiscard]] inline std::vector<std::string_view> info_lines(const resp::Value& info,
+                                                              const std::string& prefix) {
+  const std::string label = "\n" + prefix;
+  const std::string_view text = info.text;
+  std::vector<std::string_view> lines;
+  for (size_t at = text.find(label); at != std::string_view::npos; at = text.find(label, at)) {
+    at += label.size();
+    lines.push_back(text.substr(at, text.find('\r', at) - at));
+  }
+  return lines;
+}
+
 // Returns a field of INFO; an empty string if it is missing.
 [[nodiscard]] inline std::string info_field(const resp::Value& info, const std::string& name) {
-  const std::string label = "\n" + name + ":";
-  const size_t at = info.text.find(label);
-  if (at == std::string::npos) return {};
-  const size_t begin = at + label.size();
-  return info.text.substr(begin, info.text.find('\r', begin) - begin);
+  const std::vector<std::string_view> lines = info_lines(info, name + ":");
+  return std::string(lines.empty() ? "" : lines.front());
+}
+
+[[nodiscard]] inline uint64_t info_number(const resp::Value& info, const std::string& name) {
+  return parse_uint64(info_field(info, name)).value_or(0);
 }
 
 }  // namespace quoris::tools

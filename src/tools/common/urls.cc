@@ -1,82 +1,151 @@
-// URLs on a command line: redis[s]://[[USER:]PASSWORD@]HOST[:PORT][/0], as redis-cli reads them.
+// Addresses on a command line: HOST[:PORT], or redis[s]://[[USER:]PASSWORD@]HOST[:PORT][/0][?QUERY].
 // valkey[s]:// means the same.
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <charconv>
 #include <optional>
 
+#include "base/text.h"
 #include "tools/common/arguments.h"
 
 namespace quoris::tools {
 
 namespace {
 
+struct ServerUrl {
+  HostPort address;
+  std::optional<bool> uses_tls;  // unknown without a scheme
+  std::string user;
+  std::string password;
+  std::string lone_word;  // a login without a colon
+};
+
 Error url_error(const std::string& what) {
   return {Errc::invalid_argument, "invalid URL: " + what};
 }
 
-Status add_decoded_flag(std::string_view flag, std::string_view text,
-                        std::vector<std::string>& flags) {
-  if (text.empty()) return ok();
-  std::string value;
-  for (size_t i = 0; i < text.size(); ++i) {
-    auto byte = static_cast<uint8_t>(text[i]);
-    if (byte == '%') {
-      const char* const digits = text.data() + i + 1;
-      if (i + 2 >= text.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) {
-        return url_error("% must be followed by two hexadecimal digits");
-      }
-      i += 2;
+// Removes the text up to and including the separator, and returns it without the separator.
+std::string_view take_url_part(std::string_view& text, char separator) {
+  const std::string_view part = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(part.size() + 1, text.size()));
+  return part;
+}
+
+Status decode_url_part(std::string& text) {
+  for (size_t at = text.find('%'); at != std::string::npos; at = text.find('%', at + 1)) {
+    const char* const digits = text.data() + at + 1;
+    uint8_t byte = 0;
+    if (at + 2 >= text.size() || std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) {
+      return url_error("% must be followed by two hexadecimal digits");
     }
-    value += static_cast<char>(byte);
+    text.replace(at, 3, 1, static_cast<char>(byte));
   }
-  flags.emplace_back(flag);
-  flags.push_back(value);
   return ok();
 }
 
-// Returns HOST:PORT. `rest` follows the scheme.
-Result<std::string> split_url(std::string_view rest, std::vector<std::string>& flags) {
+Status parse_server_address(std::string text, ServerUrl& url) {
+  const bool is_port = parse_uint64(text).has_value();
+  if (text.ends_with(']') || text.find(':') == std::string::npos) text += ":6379";
+  const Result<HostPort> address = parse_host_port(text);
+  if (!address || is_port || text.find_first_of("@/#=, ") != std::string::npos) {
+    return Error{Errc::invalid_argument,
+                 "an address must be HOST[:PORT], or a redis:// or rediss:// URL"};
+  }
+  url.address = *address;
+  return ok();
+}
+
+// `rest` follows the scheme. Parameters that only tune a client library are ignored.
+Status parse_url_parts(std::string_view rest, ServerUrl& url) {
   if (const size_t at = rest.rfind('@'); at != std::string_view::npos) {
     std::string_view login = rest.substr(0, at);
     rest.remove_prefix(at + 1);
-    Status added = ok();
-    if (const size_t colon = login.find(':'); colon != std::string_view::npos) {
-      added = add_decoded_flag("--user", login.substr(0, colon), flags);
-      login.remove_prefix(colon + 1);
+    if (login.find("password=") != std::string_view::npos &&
+        login.find('?') != std::string_view::npos) {
+      return url_error("write @ in a parameter as %40");
     }
-    if (added) added = add_decoded_flag("--password", login, flags);
-    if (!added) return added.error();
+    if (login.find(':') == std::string_view::npos) {
+      url.lone_word = login;
+    } else {
+      url.user = take_url_part(login, ':');
+      url.password = login;
+    }
   }
-  std::string address(rest.substr(0, rest.find_first_of("/?#")));
-  rest.remove_prefix(address.size());
-  if (!rest.empty() && rest != "/" && rest != "/0") {
-    return url_error("remove the database and the options; this command covers all databases");
+  std::string_view path = take_url_part(rest, '?');
+  const std::string address(take_url_part(path, '/'));
+  bool names_database = !path.empty() && path != "0";
+  while (!rest.empty()) {
+    std::string_view value = take_url_part(rest, '&');
+    const std::string_view name = take_url_part(value, '=');
+    if (name == "password") url.password = value;
+    if (name == "username" || name == "user") url.user = value;
+    if ((name == "db" || name == "database") && value != "0") names_database = true;
+    if ((name == "ssl" || name == "tls") && to_lower(value) != "false" && value != "0")
+      url.uses_tls = true;
   }
-  if (address.ends_with(']') || address.find(':') == std::string::npos) address += ":6379";
-  if (!parse_host_port(address)) return url_error("the host or the port is malformed");
-  return address;
+  if (names_database) return url_error("remove the database; this command covers all databases");
+  for (std::string* text : {&url.user, &url.password, &url.lone_word}) {
+    if (Status decoded = decode_url_part(*text); !decoded) return decoded;
+  }
+  return parse_server_address(address, url);
+}
+
+// Adds to what earlier addresses have put into `url`.
+Status parse_server_url(const std::string& text, ServerUrl& url) {
+  const bool is_tls = text.starts_with("rediss://") || text.starts_with("valkeys://");
+  if (!is_tls && !text.starts_with("redis://") && !text.starts_with("valkey://")) {
+    return parse_server_address(text, url);
+  }
+  ServerUrl next;
+  next.uses_tls = is_tls;
+  Status parsed = parse_url_parts(std::string_view(text).substr(text.find("//") + 2), next);
+  if (!parsed) return parsed;
+  if (url.uses_tls && url.uses_tls != next.uses_tls) {
+    return url_error("redis:// and rediss:// can't be mixed");
+  }
+  for (const auto field : {&ServerUrl::user, &ServerUrl::password, &ServerUrl::lone_word}) {
+    if ((next.*field).empty()) next.*field = url.*field;
+  }
+  url = next;
+  return ok();
 }
 
 }  // namespace
 
-Result<std::vector<std::string>> expand_urls(std::span<const std::string> words) {
-  std::vector<std::string> expanded(words.begin(), words.end());
-  std::vector<std::string> flags;
-  std::optional<bool> uses_tls;
-  for (size_t i = 0; i < words.size(); ++i) {
-    const std::string_view word = words[i];
-    if (word == "--user" || word == "--password" || word == "--match") ++i;
-    const bool is_tls = word.starts_with("rediss://") || word.starts_with("valkeys://");
-    if (!is_tls && !word.starts_with("redis://") && !word.starts_with("valkey://")) continue;
-    if (uses_tls.value_or(is_tls) != is_tls)
-      return url_error("redis:// and rediss:// can't be mixed");
-    uses_tls = is_tls;
-    const Result<std::string> address = split_url(word.substr(word.find("//") + 2), flags);
-    if (!address) return address.error();
-    expanded[i] = *address;
+Result<Endpoint> Arguments::endpoint(const std::vector<std::string>& addresses, Login login) const {
+  Endpoint result;
+  Client::Options& client = result.client;
+  ServerUrl url;
+  for (const std::string& text : addresses) {
+    if (const Status parsed = parse_server_url(text, url); !parsed)
+      return error(parsed.error().message);
+    client.addresses.push_back(url.address);
   }
-  if (uses_tls.value_or(false)) flags.emplace_back("--tls");
-  expanded.insert(expanded.begin(), flags.begin(), flags.end());
-  return expanded;
+  result.uses_tls = has("tls") || url.uses_tls.value_or(false);
+  const bool uses_flags = login == Login::prefer_flags || url.password.empty();
+  client.user = uses_flags && has("user") ? last("user") : url.user;
+  client.password = uses_flags && has("password") ? last("password") : url.password;
+  if (client.password.empty()) client.password = default_password;
+  // redis-cli takes a lone word as the password. It is the user if the password comes from elsewhere.
+  if (!url.lone_word.empty() && url.lone_word != client.password) {
+    if (client.user.empty() && !client.password.empty()) {
+      client.user = url.lone_word;
+    } else if (!has("password")) {
+      client.password = url.lone_word;
+    }
+  }
+  if (!has("timeout")) return result;
+  const Result<uint64_t> seconds = number("timeout", 0);
+  if (!seconds || *seconds == 0) return error("--timeout needs a positive number of seconds");
+  client.patience_us = client.silence_us = *seconds * 1'000'000;
+  return result;
+}
+
+Result<Endpoint> Arguments::endpoint_of(const Flag& flag) const {
+  if (has(flag.name)) return endpoint(all(flag.name));
+  return error(fmt::format(
+      "--{0} is missing: give the server's address, as in --{0} 127.0.0.1:7001", flag.name));
 }
 
 }  // namespace quoris::tools

@@ -5,19 +5,13 @@
 #include <utility>
 
 #include "base/text.h"
+#include "tools/common/download.h"
 
 namespace quoris::tools {
 
 namespace {
 
-constexpr std::string_view kExportUsage =
-    "usage: quoris export --rdb FILE --from HOST:PORT [--user NAME] [--password WORD]";
-
 constexpr int kExportAttempts = 3;
-
-Error wrong_export(const std::string& what) {
-  return {Errc::invalid_argument, fmt::format("export: {}\n{}", what, kExportUsage)};
-}
 
 void report_export(const Download& download, const std::string& path, const LineSink& print) {
   print(fmt::format("exported {} to {}", counted(download.keys, "key"), path));
@@ -50,46 +44,25 @@ Status write_whole_file(Disk& disk, const std::string& path, const Producer& pro
   return disk.sync_directory(path.substr(0, path.rfind('/') + 1) + ".");
 }
 
-std::string export_help_text() {
-  return fmt::format(
-      "{}\n\n"
-      "Writes all keys of a running server, or of its whole cluster, into a file that "
-      "redis-server\n"
-      "7.0 and later load. Clients are not blocked. The file holds the keys as they were when\n"
-      "the export began, with every transaction and script whole or not at all.\n\n"
-      "  --rdb FILE        the output file; an existing file is replaced\n"
-      "  --from HOST:PORT  a node's client port, or a redis:// or rediss:// URL\n"
-      "  --user NAME       the user to log in as; by default `default`\n"
-      "  --password WORD   that user's password; by default $REDISCLI_AUTH\n",
-      kExportUsage);
+Syntax export_syntax() {
+  return {.command = "export",
+          .usage = "--rdb FILE --from HOST:PORT [option]...",
+          .about =
+              "Writes all keys of a running server, or of its whole cluster, into a file that\n"
+              "Redis 7.0 and later load. The file holds the keys as they were when the export\n"
+              "began, with every transaction and script whole or not at all.\n",
+          .operands_max = 0,
+          .flags = {{"rdb", "FILE", "the output file; an existing file is replaced"},
+                    {"from", "ADDRESS", "HOST:PORT, or a redis:// or rediss:// URL"}}};
 }
 
-Result<ExportOptions> parse_export_options(std::span<const std::string> arguments) {
-  ExportOptions options;
-  for (size_t i = 0; i < arguments.size(); ++i) {
-    const std::string& word = arguments[i];
-    if (word == "--help" || word == "-h") {
-      options.shows_help = true;
-      return options;
-    }
-    if (word != "--rdb" && word != "--from" && word != "--user" && word != "--password") {
-      return wrong_export(fmt::format("'{}' is not expected here", word));
-    }
-    if (i + 1 == arguments.size()) return wrong_export(word + " needs a value");
-    const std::string& value = arguments[++i];
-    if (word == "--rdb") options.path = value;
-    if (word == "--user") options.source.user = value;
-    if (word == "--password") options.source.password = value;
-    if (word != "--from") continue;
-    Result<HostPort> address = parse_host_port(value);
-    if (!address) return wrong_export("--from: " + address.error().message);
-    options.source.address = std::move(address).value();
-  }
-  if (options.path.empty()) return wrong_export("name the output file, as in --rdb dump.rdb");
-  if (options.source.address.host.empty()) {
-    return wrong_export("name the source server, as in --from 127.0.0.1:7001");
-  }
-  return options;
+Result<ExportOptions> export_options(const Arguments& arguments) {
+  const std::string path = arguments.last("rdb");
+  if (path.empty()) return arguments.error("name the output file, as in --rdb dump.rdb");
+  Result<Endpoint> server = arguments.endpoint_of(kFromFlag);
+  if (!server) return server.error();
+  server->client = server->client.at(server->client.addresses.back());
+  return ExportOptions{.path = path, .server = *server};
 }
 
 Status run_export(Disk& disk, const Client::Edge& edge, const ExportOptions& options,
@@ -97,7 +70,7 @@ Status run_export(Disk& disk, const Client::Edge& edge, const ExportOptions& opt
   for (int attempt = 1;; ++attempt) {
     Download download;
     Status done = write_whole_file(disk, options.path, [&](const ByteSink& sink) {
-      download = download_dump(edge, options.source, sink, print);
+      download = download_dump(edge, options.server.client, sink, print);
       return download.status;
     });
     if (done) report_export(download, options.path, print);

@@ -6,25 +6,20 @@
 // way. FILE is there as a whole, or not at all.
 #pragma once
 
-#include <span>
 #include <string>
-#include <vector>
 
 #include "base/disk.h"
-#include "tools/common/download.h"
+#include "tools/common/arguments.h"
 
 namespace quoris::tools {
 
 struct ExportOptions {
   std::string path;
-  Source source;
-  bool shows_help = false;
+  Endpoint server;
 };
 
-// `arguments`: behind the word `export`.
-[[nodiscard]] Result<ExportOptions> parse_export_options(std::span<const std::string> arguments);
-
-[[nodiscard]] std::string export_help_text();
+[[nodiscard]] Syntax export_syntax();
+[[nodiscard]] Result<ExportOptions> export_options(const Arguments& arguments);
 
 // Writes PATH.part, and renames it once it is whole and durable. A failure leaves no file.
 [[nodiscard]] Status write_whole_file(Disk& disk, const std::string& path, const Producer& produce);

@@ -2,12 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
 #include "base/left_out.h"
 #include "base/text.h"
-#include "base/units.h"
 #include "rdb/file_reader.h"
 #include "rdb/store_value.h"
 #include "resp/refusals.h"
@@ -18,7 +18,6 @@ namespace quoris::tools::importing {
 
 namespace {
 
-constexpr uint64_t kReportUs = 2'000'000;
 // What the setting `databases` allows; empty ones cost next to nothing.
 constexpr size_t kDatabases = std::numeric_limits<uint16_t>::max();
 
@@ -28,11 +27,10 @@ class Importer {
            const LineSink& print)
       : files_(files),
         rng_(rng),
-        clock_(edge.clock),
+        progress_(edge.clock),
         print_(print),
-        filler_(edge, options.filler, [this] { report(); }) {
+        filler_(edge, options.filler, print) {
     filler_.skip_refused_keys(left_out_);
-    renew_store();
   }
 
   Result<bool> run(const std::string& path) {
@@ -42,19 +40,12 @@ class Importer {
       print_(
           fmt::format("skipping {}: the append-only file was modified later", inputs->older_dump));
     }
-    for (const Input& input : inputs->files) {
-      total_ += input.bytes.size();
-      logs_follow_ |= !rdb::is_file(input.bytes);
-    }
-    if (const Status ready = filler_.begin(DbIndex{0}); !ready) return ready.error();
-    for (const Input& input : inputs->files) {
-      print_(fmt::format("reading {}", input.name));
-      if (const Status done = read(input); !done) return filler_.after_some(done.error());
-    }
-    if (const Status done = write_all(); !done) return filler_.after_some(done.error());
+    if (const Status ready = filler_.check_target(); !ready) return ready.error();
+    const Result<KeySource> keys = open_keys(inputs->files);
+    if (!keys) return keys.error();
+    if (const Status done = filler_.fill(*keys, "imported"); !done) return done.error();
     const Result<uint64_t> loaded = load_libraries();
     if (!loaded) return filler_.after_some(loaded.error());
-    print_(filler_.summary("imported"));
     if (*loaded > 0) print_(libraries_summary(*loaded));
     for (const std::string& line : left_out_.lines()) print_(line);
     return left_out_.empty();
@@ -63,15 +54,50 @@ class Importer {
  private:
   // --- reading ----------------------------------------------------------------------------------
 
+  // Reads all files once, so that nothing is written if one is damaged.
+  Result<KeySource> open_keys(const std::vector<Input>& files) {
+    for (const Input& input : files) total_ += input.bytes.size();
+    for (const Input& input : files) {
+      print_(fmt::format("reading {}", input.name));
+      const FileBytes file{.bytes = input.bytes, .page_out = files_.page_out};
+      const bool may_stream = file.bytes.size() == total_ && rdb::is_file(file.bytes);
+      const Result<bool> streams = may_stream ? check_dump(file) : Result<bool>(false);
+      if (streams && *streams) return keys_of_dump(file);
+      const Status done = streams ? read(input) : Status(streams.error());
+      if (!done) return Error{done.error().code, input.name + ": " + done.error().message};
+    }
+    return KeySource([this](const KeyVisitor& visit) { return read_store(visit); });
+  }
+
+  // Returns false if a log of commands follows the dump.
+  Result<bool> check_dump(const FileBytes& file) {
+    const auto counting = [this, source = file.source()] {
+      Result<std::string_view> bytes = source();
+      read_now_ += bytes->size();
+      report();
+      return bytes;
+    };
+    const auto dump = read_dump(counting, nullptr, [](SourceKey&& /*key*/) { return ok(); });
+    if (!dump) return dump.error();
+    if (dump->bytes < file.bytes.size()) return false;
+    filler_.expect(dump->keys);
+    for (const std::string& code : dump->libraries) libraries_.load(code);
+    leave_out_modules(dump->modules);
+    return true;
+  }
+
+  void leave_out_modules(const std::vector<std::string>& names) {
+    for (const std::string& name : names) left_out_.add("a module's data", name);
+  }
+
   Status read(const Input& input) {
     const std::string& name = input.name;
-    const auto with_name = [&name](const Error& error) {
-      return Error{error.code, fmt::format("{}: {}", name, error.message)};
-    };
+    if (!store_)
+      store_ = std::make_unique<store::Store>(kDatabases, HashSecret{rng_.next()}, NodeNumber{0});
     std::string_view log = input.bytes;
     if (rdb::is_file(log)) {
       const Result<size_t> end = read_keys(log);
-      if (!end) return with_name(end.error());
+      if (!end) return end.error();
       log.remove_prefix(*end);
     }
     read_before_ += input.bytes.size() - log.size();
@@ -79,7 +105,7 @@ class Importer {
     CommandLog commands(*store_, libraries_, rng_, left_out_);
     commands.set_major_version(major_version_);
     const auto outcome = commands.run(log, [this] { report(); });
-    if (!outcome) return with_name(outcome.error());
+    if (!outcome) return outcome.error();
     if (outcome->unfinished > 0) {
       left_out_.add(
           fmt::format("the last {} of a file, from byte {} on (a torn write or a damaged length)",
@@ -100,7 +126,6 @@ class Importer {
       const Result<bool> found = reader.next(key);
       if (!found) return found.error();
       if (!*found) break;
-      logs_follow_ |= reader.begins_log();
       if (!key.library.empty()) {
         libraries_.load(key.library);
       } else if (key.left_out.empty()) {
@@ -112,50 +137,29 @@ class Importer {
       if (count % kLookEvery != 0) continue;
       read_now_ = reader.offset();
       report();
-      if (logs_follow_ || store_bytes_ < kPartBytes) continue;
-      if (const Status done = write_all(); !done) return done.error();
     }
     read_now_ = 0;
     major_version_ = reader.major_version();
-    for (uint64_t i = 0; i < reader.notes_of_modules(); ++i) left_out_.add("a module's data", "");
+    leave_out_modules(reader.modules_with_data());
     return reader.offset();
   }
 
   void put(rdb::FileKey& key) {
     constexpr int64_t kStandingStillMs = 1;
-    store_bytes_ += key.key.size();
-    for (const std::string_view element : key.value.elements) store_bytes_ += element.size();
-    const store::RecordContent& content = key.value.content;
-    store_bytes_ += content.large != nullptr ? content.large->memory() : content.block.size();
     store::Writer writer(*store_, key.db, stats_, rng_, kStandingStillMs, {});
     rdb::put_key(writer, std::move(key));
   }
 
   // --- writing ----------------------------------------------------------------------------------
 
-  Status write_all() {
-    for (uint16_t i = 0; i < kDatabases; ++i) {
-      store::Keyspace& keys = store_->db(DbIndex{i});
-      if (keys.size() == 0) continue;
-      if (Status ready = filler_.begin(DbIndex{i}); !ready) {
-        if (ready.error().code != Errc::unsupported) return ready;
-        leave_out(keys, ready.error().message);
-        continue;
-      }
-      if (Status written = filler_.write(keys); !written) return written;
-      if (Status settled = filler_.settle(); !settled) return settled;
+  Status read_store(const KeyVisitor& visit) {
+    uint64_t keys = 0;
+    for (const DbIndex db : store_->created()) keys += store_->db(db).size();
+    filler_.expect(keys);
+    for (const DbIndex db : store_->created()) {
+      if (Status done = read_keyspace(db, store_->db(db), visit); !done) return done;
     }
-    renew_store();
     return ok();
-  }
-
-  void leave_out(store::Keyspace& keys, const std::string& reason) {
-    const int64_t now_ms = clock_.wall_us() / kUsPerMs;
-    const std::string kind = fmt::format("a key ({})", reason);
-    keys.for_each([&](const store::Entry& entry) {
-      if (!entry.is_expired(now_ms)) left_out_.add(kind, entry.key());
-      return true;
-    });
   }
 
   // Returns how many the target has taken.
@@ -174,40 +178,25 @@ class Importer {
     return loaded;
   }
 
-  void renew_store() {
-    store_ = std::make_unique<store::Store>(kDatabases, HashSecret{rng_.next()}, NodeNumber{0});
-    store_bytes_ = 0;
-  }
-
   void report() {
-    const uint64_t now_us = clock_.monotonic_ns() / kNsPerUs;
-    if (reported_us_ == 0) reported_us_ = now_us;
-    if (now_us < reported_us_ + kReportUs) return;
-    reported_us_ = now_us;
-    const std::string& problem = filler_.target().problem();
-    print_(fmt::format("{:.0f} % read, {} written{}",
-                       100 * static_cast<double>(read_before_ + read_now_) /
-                           static_cast<double>(std::max<uint64_t>(total_, 1)),
-                       counted(filler_.target().written(), "key"),
-                       problem.empty() ? "" : "; trying again: " + problem));
+    if (!progress_.is_due()) return;
+    print_(
+        fmt::format("{} % read", 100 * (read_before_ + read_now_) / std::max<uint64_t>(total_, 1)));
   }
 
   const Files& files_;
   Rng& rng_;
-  Clock& clock_;
+  ProgressTimer progress_;
   const LineSink& print_;
   LeftOut left_out_;
   Filler filler_;
   Libraries libraries_;
   std::unique_ptr<store::Store> store_;
   store::KeyspaceStats stats_;
-  uint64_t store_bytes_ = 0;    // of keys and values that were put there
-  bool logs_follow_ = false;    // so all keys are needed until the end
   uint64_t major_version_ = 0;  // of the Redis that wrote the last dump
   uint64_t total_ = 0;
   uint64_t read_before_ = 0;
   uint64_t read_now_ = 0;
-  uint64_t reported_us_ = 0;
 };
 
 }  // namespace

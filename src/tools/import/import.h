@@ -6,13 +6,12 @@
 // FILE: dump.rdb, or an appendonly.aof of Redis before 7. DIR: an appendonlydir, or the directory
 // in which it stands; inputs.h says how a dump.rdb beside it counts. Any file may be gzipped.
 //
-// Memory: of a dump.rdb parts of about kPartBytes are held at a time; the keys of a log of commands
-// all at once, for later ones change earlier ones.
+// Memory: a dump.rdb is streamed. With a log of commands all keys are held at once, because later
+// commands change earlier keys.
 #pragma once
 
 #include <functional>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,18 +22,13 @@
 
 namespace quoris::tools::importing {
 
-inline constexpr uint64_t kPartBytes = uint64_t{512} << 20;
-
 struct Options {
   std::string path;
   Filler::Options filler;
-  bool shows_help = false;
 };
 
-// `arguments`: behind the word `import`.
-[[nodiscard]] Result<Options> parse_options(std::span<const std::string> arguments);
-
-[[nodiscard]] std::string help_text();
+[[nodiscard]] Syntax syntax();
+[[nodiscard]] Result<Options> parse_options(const Arguments& arguments);
 
 // Tells by `print` how far it is, and what could not be taken. Returns true if that was nothing.
 [[nodiscard]] Result<bool> run(const Files& files, Rng& rng, const Client::Edge& edge,

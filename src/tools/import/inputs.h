@@ -19,6 +19,7 @@ struct Files {
   std::function<Result<std::string_view>(const std::string& path)> read;
   // Keeps what the producer writes, which may be larger than memory.
   std::function<Result<std::string_view>(const Producer&)> spool;
+  void (*page_out)(std::string_view) = nullptr;  // see FileBytes
 };
 
 struct Input {

@@ -1,38 +1,25 @@
 // The command line of `quoris import`.
-#include <utility>
-
-#include "tools/common/arguments.h"
 #include "tools/import/import.h"
 
 namespace quoris::tools::importing {
 
-namespace {
-
-constexpr LineForm kForm = {
-    .command = "import",
-    .usage =
-        "usage: quoris import FILE|DIR --to HOST:PORT [--replace] [--user NAME] [--password WORD]",
-    .no_paths = "name a file or directory",
-    .paths_max = 1};
-
-constexpr std::string_view kAbout =
-    "Writes the keys of Redis's or Valkey's files into a running server or cluster, through\n"
-    "the given node. FILE is a dump.rdb or an appendonly.aof, DIR an appendonlydir or\n"
-    "the data directory of redis-server. Files may be gzipped.\n";
-
-}  // namespace
-
-std::string help_text() {
-  return help_for(kForm, kAbout) +
-         "\nExit status: 0 if everything was imported, 3 if something was skipped, 1 on failure.\n";
+Syntax syntax() {
+  return {.command = "import",
+          .usage = "FILE|DIR --to HOST:PORT [option]...",
+          .about =
+              "Writes the keys of Redis's or Valkey's files into a running server or cluster, and\n"
+              "verifies them. FILE is a dump.rdb or an appendonly.aof, DIR an appendonlydir or\n"
+              "the data directory of redis-server. Files may be gzipped.\n"
+              "Exit status: 0 everything was imported, 3 something was skipped, 1 failure.\n",
+          .operands_max = 1,
+          .flags = {kToFlag, kReplaceFlag, kNoVerifyFlag}};
 }
 
-Result<Options> parse_options(std::span<const std::string> arguments) {
-  Result<Arguments> parsed = parse_arguments(arguments, kForm);
-  if (!parsed) return parsed.error();
-  return Options{.path = parsed->shows_help ? std::string() : std::move(parsed->paths.front()),
-                 .filler = std::move(parsed->filler),
-                 .shows_help = parsed->shows_help};
+Result<Options> parse_options(const Arguments& arguments) {
+  if (arguments.operands.empty()) return arguments.error("name a file or directory");
+  const Result<Filler::Options> filler = filler_options(arguments);
+  if (!filler) return filler.error();
+  return Options{.path = arguments.operands.front(), .filler = *filler};
 }
 
 }  // namespace quoris::tools::importing

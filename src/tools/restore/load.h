@@ -20,10 +20,10 @@ namespace quoris::tools {
 [[nodiscard]] std::string describe_contents(const Manifest& manifest);
 
 // Verifies the checksums, and decodes every key.
-[[nodiscard]] Status check_archive(std::string_view bytes, const LineSink& print);
+[[nodiscard]] Status check_archive(FileBytes file, const LineSink& print);
 
 // Writes nothing unless the checksums are right and the target takes all databases.
-[[nodiscard]] Status restore_archive(std::string_view bytes, Rng& rng, const Client::Edge& edge,
+[[nodiscard]] Status restore_archive(FileBytes file, const Client::Edge& edge,
                                      const restore::Options& options, const LineSink& print);
 
 }  // namespace quoris::tools

@@ -1,82 +1,58 @@
 // The command line of `quoris restore`.
-#include <utility>
-
-#include "base/text.h"
-#include "tools/common/arguments.h"
 #include "tools/restore/moment.h"
 #include "tools/restore/restore.h"
 
 namespace quoris::tools::restore {
 
-namespace {
+Syntax syntax() {
+  return {
+      .command = "restore",
+      .usage = "DIR... --to HOST:PORT [option]...",
+      .about =
+          "Writes the keys and functions of a backup into a running server or cluster, and\n"
+          "verifies them. DIR is a backup from `quoris backup`: its directory, its file, or -\n"
+          "for standard input. DIR may also be the data directory of a stopped node, or a\n"
+          "copy from scripts/backup; name one for each member.\n",
+      .flags = {
+          kToFlag,
+          kReplaceFlag,
+          kNoVerifyFlag,
+          {"until", "TIME",
+           "restores the state at that time, from data directories. TIME is Unix seconds, or like "
+           "2026-03-01T12:30:05.250Z"},
+          {"before-flush", "",
+           "restores the state before the last FLUSHALL or FLUSHDB; with --until, before the last "
+           "one up to that time"},
+          {"match", "PATTERN", "restores only keys that match, and no functions; may be repeated"},
+          {"db", "NUMBER", "restores only that database, and no functions; may be repeated"},
+          {"dry-run", "", "says what would be restored, and writes nothing; --to is optional"},
+          {"users", "", "also restores the users of a backup from `quoris backup`"},
+          {"settings", "", "also restores its cluster-wide settings"},
+          {"partial", "", "restores the available keys, even if the directories lack some"},
+          {"newest", "", "keeps the newest writes, even if that restores part of a transaction"}}};
+}
 
-constexpr LineForm kForm = {
-    .command = "restore",
-    .usage = "usage: quoris restore DIR... --to HOST:PORT [option]...",
-    .no_paths = "name a backup or data directories",
-    .flags = {"--partial", "--newest", "--users", "--settings", "--before-flush", "--dry-run"},
-    .valued_flags = {"--until", "--match", "--db"}};
-
-constexpr std::string_view kAbout =
-    "Writes the keys and functions of a backup into a running server or cluster. DIR is a backup\n"
-    "from `quoris backup`: its directory, its file, or - for standard input. DIR may also be the\n"
-    "data directory of a stopped node, or a copy from scripts/backup; name one for each member.\n";
-
-Status take_value(const std::string& flag, const std::string& value, Options& options) {
-  Filler::Selection& selection = options.filler.selection;
-  if (flag == "--match") {
-    selection.patterns.push_back(value);
-  } else if (flag == "--db") {
-    const std::optional<uint64_t> number = parse_uint64(value);
-    if (!number || *number >= UINT16_MAX) return usage_error(kForm, "--db needs a database number");
-    selection.databases.insert(static_cast<DbIndex>(*number));
-  } else {
-    if (options.until_ms) return usage_error(kForm, "--until is given twice");
+Result<Options> parse_options(const Arguments& arguments) {
+  if (arguments.operands.empty()) return arguments.error("name a backup or data directories");
+  const Result<Filler::Options> filler = filler_options(arguments);
+  if (!filler) return filler.error();
+  Options options{.directories = arguments.operands,
+                  .filler = *filler,
+                  .is_partial = arguments.has("partial"),
+                  .takes_newest = arguments.has("newest"),
+                  .restores_users = arguments.has("users"),
+                  .restores_settings = arguments.has("settings"),
+                  .is_before_flush = arguments.has("before-flush")};
+  for (const std::string& value : arguments.all("until")) {
+    if (options.until_ms) return arguments.error("--until is given twice");
     options.until_ms = parse_time(value);
-    if (options.until_ms) return ok();
-    return usage_error(kForm,
-                       "--until needs Unix seconds, or a time with a zone, such as "
-                       "2026-03-01T12:30:05Z or 2026-03-01T13:30:05.250+01:00");
-  }
-  return ok();
-}
-
-}  // namespace
-
-std::string help_text() {
-  return help_for(kForm, kAbout) +
-         "  --until TIME     restores the state at that time, from data directories. TIME is Unix\n"
-         "                   seconds, or like 2026-03-01T12:30:05.250Z\n"
-         "  --before-flush   restores the state before the last FLUSHALL or FLUSHDB; with "
-         "--until,\n"
-         "                   before the last one up to that time\n"
-         "  --match PATTERN  restores only keys that match, and no functions; may be repeated\n"
-         "  --db NUMBER      restores only that database, and no functions; may be repeated\n"
-         "  --dry-run        says what would be restored, and writes nothing; --to is optional\n"
-         "  --users          also restores the users of a backup from `quoris backup`\n"
-         "  --settings       also restores its cluster-wide settings\n"
-         "  --partial        restores the available keys, even if the directories lack some\n"
-         "  --newest         keeps the newest writes, even if that restores part of a "
-         "transaction\n";
-}
-
-Result<Options> parse_options(std::span<const std::string> arguments) {
-  Result<Arguments> parsed = parse_arguments(arguments, kForm);
-  if (!parsed) return parsed.error();
-  Options options{.directories = std::move(parsed->paths),
-                  .filler = std::move(parsed->filler),
-                  .is_partial = parsed->flags.contains("--partial"),
-                  .takes_newest = parsed->flags.contains("--newest"),
-                  .restores_users = parsed->flags.contains("--users"),
-                  .restores_settings = parsed->flags.contains("--settings"),
-                  .is_before_flush = parsed->flags.contains("--before-flush"),
-                  .shows_help = parsed->shows_help};
-  options.filler.is_dry_run = parsed->flags.contains("--dry-run");
-  for (const auto& [flag, value] : parsed->values) {
-    if (Status taken = take_value(flag, value, options); !taken) return taken.error();
+    if (options.until_ms) continue;
+    return arguments.error(
+        "--until needs Unix seconds, or a time with a zone, such as "
+        "2026-03-01T12:30:05Z or 2026-03-01T13:30:05.250+01:00");
   }
   if (options.takes_newest && options.has_moment()) {
-    return usage_error(kForm, "--newest can't be combined with --until or --before-flush");
+    return arguments.error("--newest can't be combined with --until or --before-flush");
   }
   return options;
 }

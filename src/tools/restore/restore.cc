@@ -23,7 +23,6 @@ namespace quoris::tools::restore {
 
 namespace {
 
-constexpr uint64_t kReportUs = 2'000'000;
 // Above the replication lag of a healthy node, and the lead of a clock that restarts after a crash.
 constexpr int64_t kDiscardedMsMax = 10'000;
 // At an earlier moment, only transactions that were in flight are rolled back.
@@ -36,7 +35,7 @@ class Restorer {
         clock_(edge.clock),
         options_(options),
         print_(print),
-        filler_(edge, options.filler, [this] { report(); }) {}
+        filler_(edge, options.filler, print) {}
 
   Status run() {
     if (Status opened = open_all(); !opened) return opened;
@@ -47,11 +46,8 @@ class Restorer {
     }
     if (Status chosen = choose(); !chosen) return chosen;
     if (Status ready = filler_.check_target(); !ready) return ready;
-    for (const Job& job : jobs_) {
-      if (const Status done = restore(job); !done) return filler_.after_some(done.error());
-      ++jobs_done_;
-    }
-    print_(filler_.summary("restored"));
+    const KeySource keys = [this](const KeyVisitor& visit) { return read_jobs(visit); };
+    if (Status filled = filler_.fill(keys, "restored"); !filled) return filled;
     const std::vector<std::string>& libraries = with_newest_map().libraries();
     if (options_.has_moment() && options_.filler.selection.is_all() && !libraries.empty()) {
       print_("functions have no history, so these are the newest ones in the directories");
@@ -252,29 +248,38 @@ class Restorer {
 
   // --- what is written --------------------------------------------------------------------------
 
-  Status restore(const Job& job) {
-    Result<Backup::Loaded> loaded = job.from->load(job.share, cut_);
-    if (!loaded) return loaded.error();
-    store::Store& store = *loaded->store;
-    const uint16_t partitions = job.from->partitions();
-    if (partitions > 0) {
-      for (const auto& backup : backups_) take_hints(backup->hints(), job.share, *loaded);
+  // The verification reads all keys again, so a single job stays in memory.
+  Status read_jobs(const KeyVisitor& visit) {
+    for (const Job& job : jobs_) {
+      if (jobs_.size() > 1) loaded_.reset();
+      if (!loaded_) {
+        Result<Backup::Loaded> loaded = job.from->load(job.share, cut_);
+        if (!loaded) return loaded.error();
+        if (job.from->partitions() > 0) {
+          for (const auto& backup : backups_) take_hints(backup->hints(), job.share, *loaded);
+        }
+        loaded_.emplace(std::move(loaded).value());
+      }
+      if (Status read = read_store(*loaded_->store, job.from->partitions(), visit); !read)
+        return read;
     }
+    return ok();
+  }
+
+  Status read_store(store::Store& store, uint16_t partitions, const KeyVisitor& visit) {
     const store::PartitionLayout layout(partitions);
     std::map<DbIndex, std::vector<DbIndex>> keyspaces;  // by the number of their database
-    keys_of_job_ = 0;
-    seen_before_job_ = filler_.seen();
+    uint64_t keys = 0;
     for (const DbIndex db : store.created()) {
       if (store.db(db).size() == 0 || (partitions > 0 && !layout.holds_keys(db))) continue;
       keyspaces[partitions > 0 ? layout.number_of(db) : db].push_back(db);
-      keys_of_job_ += store.db(db).size();
+      keys += store.db(db).size();
     }
+    filler_.expect(keys * jobs_.size());
     for (const auto& [number, parts] : keyspaces) {
-      if (Status ready = filler_.begin(number); !ready) return ready;
       for (const DbIndex db : parts) {
-        if (Status written = filler_.write(store.db(db)); !written) return written;
+        if (Status read = read_keyspace(number, store.db(db), visit); !read) return read;
       }
-      if (Status settled = filler_.settle(); !settled) return settled;
     }
     return ok();
   }
@@ -300,23 +305,6 @@ class Restorer {
     }
   }
 
-  // --- progress ---------------------------------------------------------------------------------
-
-  void report() {
-    const uint64_t now_us = clock_.monotonic_ns() / kNsPerUs;
-    if (reported_us_ == 0) reported_us_ = now_us;
-    if (now_us < reported_us_ + kReportUs) return;
-    reported_us_ = now_us;
-    const uint64_t seen = filler_.seen() - seen_before_job_;
-    const double of_job =
-        keys_of_job_ == 0 ? 0 : static_cast<double>(seen) / static_cast<double>(keys_of_job_);
-    const double share =
-        (static_cast<double>(jobs_done_) + of_job) / static_cast<double>(jobs_.size());
-    print_(fmt::format(
-        "{:.0f} %, {}{}", 100 * share, counted(filler_.target().written(), "key"),
-        filler_.target().problem().empty() ? "" : "; trying again: " + filler_.target().problem()));
-  }
-
   Disk& disk_;
   Clock& clock_;
   const Options& options_;
@@ -326,10 +314,7 @@ class Restorer {
   Rewound rewound_;
   Cut cut_;
   std::vector<Job> jobs_;
-  size_t jobs_done_ = 0;
-  uint64_t keys_of_job_ = 0;
-  uint64_t seen_before_job_ = 0;
-  uint64_t reported_us_ = 0;
+  std::optional<Backup::Loaded> loaded_;
 };
 
 }  // namespace

@@ -14,7 +14,6 @@
 
 #include <functional>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,16 +35,13 @@ struct Options {
   bool restores_settings = false;
   bool is_before_flush = false;
   std::optional<int64_t> until_ms = std::nullopt;
-  bool shows_help = false;
 
   // An earlier state is asked for (rewind.h).
   [[nodiscard]] bool has_moment() const { return is_before_flush || until_ms.has_value(); }
 };
 
-// `arguments`: behind the word `restore`.
-[[nodiscard]] Result<Options> parse_options(std::span<const std::string> arguments);
-
-[[nodiscard]] std::string help_text();
+[[nodiscard]] Syntax syntax();
+[[nodiscard]] Result<Options> parse_options(const Arguments& arguments);
 
 // Tells by `print` how far it is. Returns when all is there. Errors: what the directories lack,
 // what the target refuses; keys that were written before stay.

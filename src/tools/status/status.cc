@@ -9,17 +9,11 @@
 
 #include "base/join_strings.h"
 #include "base/text.h"
-#include "tools/common/arguments.h"
 #include "tools/common/replies.h"
 
 namespace quoris::tools {
 
 namespace {
-
-constexpr LineForm kStatusForm = {.command = "status",
-                                  .usage = "usage: quoris status [HOST:PORT]... [option]...",
-                                  .no_paths = {},
-                                  .is_reader = true};
 
 constexpr uint64_t kStatusSilenceUs = 5'000'000;
 constexpr auto kVerdicts =
@@ -37,7 +31,17 @@ struct Report {
 };
 
 void judge_node(const resp::Value& info, Report& report) {
-  if (info_field(info, "loading") == "1") report.add(Health::unavailable, "the node is loading");
+  if (info_field(info, "master_sync_in_progress") == "1") {
+    report.add(Health::unavailable, "the node is loading a full sync from its REPLICAOF source");
+  } else if (info_field(info, "loading") == "1") {
+    report.add(Health::unavailable, "the node is loading");
+  } else if (info_field(info, "master_link_status") == "down" &&
+             info_field(info, "cluster_state").empty()) {
+    report.add(Health::degraded, "the link to the REPLICAOF source is down");
+  }
+  const std::string paused = info_field(info, "paused_actions");
+  if (paused == "write") report.add(Health::degraded, "writes are paused by CLIENT PAUSE");
+  if (paused == "all") report.add(Health::unavailable, "clients are paused by CLIENT PAUSE");
   if (info_field(info, "aof_last_write_status") == "err") {
     report.add(Health::degraded, "the node can't write its log");
   }
@@ -48,6 +52,49 @@ void judge_node(const resp::Value& info, Report& report) {
     report.add(Health::unavailable,
                "there is no leader, or some keys lack a primary or a majority");
   }
+}
+
+std::vector<std::string> nodes_above_maxmemory(const resp::Value& info) {
+  std::vector<std::string> names;
+  const uint64_t limit = info_number(info, "maxmemory");
+  const bool is_above = limit > 0 && info_number(info, "used_memory") >
+                                         limit + info_number(info, "mem_not_counted_for_evict");
+  if (is_above || info_number(info, "current_eviction_exceeded_time") > 0)
+    names.emplace_back("the node");
+  for (const std::string_view peer : info_lines(info, "copies_at")) {
+    if (peer.find(",full=1") == std::string_view::npos) continue;
+    const size_t name = peer.find('=') + 1;
+    names.emplace_back(peer.substr(name, peer.find(',') - name));
+  }
+  return names;
+}
+
+// A cache is above its limit now and then. It refuses writes only if it has nothing to evict.
+Status judge_memory(Client& server, const resp::Value& info, Report& report) {
+  constexpr int kSamples = 5;
+  constexpr uint64_t kSamplePauseUs = 100'000;
+  const std::string policy = info_field(info, "maxmemory_policy");
+  std::vector<std::string> full = nodes_above_maxmemory(info);
+  for (int i = 0; i < kSamples && !full.empty() && policy != "noeviction"; ++i) {
+    server.edge().pause(kSamplePauseUs);
+    const Result<resp::Value> later = server.query({"INFO"});
+    if (!later) return later.error();
+    if (info_number(*later, "evicted_keys") > info_number(info, "evicted_keys")) return ok();
+    const std::vector<std::string> still = nodes_above_maxmemory(*later);
+    std::erase_if(full,
+                  [&still](const auto& name) { return std::ranges::count(still, name) == 0; });
+  }
+  if (full.empty()) return ok();
+  report.add(Health::degraded, fmt::format("maxmemory is reached on {}, so writes get -OOM ({})",
+                                           join_strings(full, ", "), policy));
+  return ok();
+}
+
+// INFO doesn't show on every node that a full sync is running, or was interrupted.
+Status judge_replica(Client& server, const resp::Value& info, const Report& report) {
+  if (info_field(info, "role") != "slave" || report.health == Health::unavailable) return ok();
+  const Result<resp::Value> size = server.call({"DBSIZE"});
+  return size ? ok() : Status(size.error());
 }
 
 void judge_plan(const resp::Value& plan, Report& report) {
@@ -96,6 +143,8 @@ Status judge(Client& server, Report& report) {
   const Result<resp::Value> info = server.query({"INFO"});
   if (!info) return info.error();
   judge_node(*info, report);
+  if (Status judged = judge_memory(server, *info, report); !judged) return judged;
+  if (Status judged = judge_replica(server, *info, report); !judged) return judged;
   if (!info_field(*info, "cluster_state").empty()) return judge_cluster(server, report);
   report.details.push_back(format_host_port(server.address()) + " is a standalone node");
   return ok();
@@ -103,31 +152,29 @@ Status judge(Client& server, Report& report) {
 
 }  // namespace
 
-Result<StatusOptions> parse_status_options(std::span<const std::string> words) {
-  const Result<Arguments> parsed = parse_arguments(words, kStatusForm);
-  if (!parsed) return parsed.error();
-  StatusOptions options{.source = parsed->filler.target, .shows_help = parsed->shows_help};
-  std::vector<HostPort>& addresses = options.source.addresses;
-  for (const std::string& word : parsed->paths) {
-    const Result<HostPort> address = parse_host_port(word);
-    if (!address) return address.error();
-    addresses.push_back(*address);
-  }
-  if (addresses.empty()) addresses.push_back({.host = "127.0.0.1", .port = 6379});
-  options.source.patience_us = 0;
-  options.source.silence_us = kStatusSilenceUs;
-  return options;
+Syntax status_syntax() {
+  return {.command = "status",
+          .usage = "[HOST:PORT]... [option]...",
+          .about =
+              "Prints the health of a node or its cluster. The default address is 127.0.0.1:6379.\n"
+              "Exit status: 0 healthy, 1 degraded, 2 unavailable or unreachable, 3 unknown.\n",
+          .takes_addresses = true,
+          .flags = {kFromFlag}};
 }
 
-std::string status_help_text() {
-  constexpr std::string_view kAbout =
-      "Prints the health of a node or its cluster. The default address is 127.0.0.1:6379.\n"
-      "Exit status: 0 healthy, 1 degraded, 2 unavailable or unreachable, 3 unknown.\n";
-  return help_for(kStatusForm, kAbout);
+Result<StatusOptions> status_options(const Arguments& arguments) {
+  std::vector<std::string> addresses = arguments.all("from");
+  addresses.insert(addresses.end(), arguments.operands.begin(), arguments.operands.end());
+  if (addresses.empty()) addresses.emplace_back("127.0.0.1");
+  Result<Endpoint> server = arguments.endpoint(addresses);
+  if (!server) return server.error();
+  server->client.patience_us = 0;
+  if (!arguments.has("timeout")) server->client.silence_us = kStatusSilenceUs;
+  return StatusOptions{.server = *server};
 }
 
 Health run_status(const Client::Edge& edge, const StatusOptions& options, const LineSink& print) {
-  Client server(edge, options.source, [] {});
+  Client server(edge, options.server.client, [] {});
   Report report;
   if (const Status judged = judge(server, report); !judged) {
     const bool is_down = judged.error().code == Errc::io || report.health == Health::unavailable;

@@ -2,10 +2,8 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
-#include <string>
 
-#include "tools/common/client.h"
+#include "tools/common/arguments.h"
 
 namespace quoris::tools {
 
@@ -13,12 +11,11 @@ namespace quoris::tools {
 enum class Health : uint8_t { healthy = 0, degraded = 1, unavailable = 2, unknown = 3 };
 
 struct StatusOptions {
-  Client::Options source;
-  bool shows_help = false;
+  Endpoint server;
 };
 
-[[nodiscard]] Result<StatusOptions> parse_status_options(std::span<const std::string> words);
-[[nodiscard]] std::string status_help_text();
+[[nodiscard]] Syntax status_syntax();
+[[nodiscard]] Result<StatusOptions> status_options(const Arguments& arguments);
 
 // The first line that it prints is the verdict.
 [[nodiscard]] Health run_status(const Client::Edge& edge, const StatusOptions& options,

@@ -122,27 +122,6 @@ std::optional<ChunkStart> find_chunk(const Filter& filter, int64_t iterator) {
   return std::nullopt;
 }
 
-void write_load_commands(const store::Entry& entry, resp::CommandWriter& out) {
-  constexpr size_t kChunkBytes = size_t{256} << 10;
-  const auto& filter = store::record_value<Filter>(entry);
-  uint64_t iterator = kHeaderIterator;
-  std::string chunk = dump_header(filter);
-  const auto flush = [&] {
-    if (!chunk.empty()) out.command({"BF.LOADCHUNK", entry.key(), std::to_string(iterator), chunk});
-    chunk.clear();
-  };
-  flush();
-  for (const Layer& layer : filter.layers()) {
-    for (size_t page = 0; page < layer.bits.page_count(); ++page) {
-      const bool is_blank = layer.bits.is_blank(page);
-      if (is_blank || chunk.size() >= kChunkBytes) flush();
-      if (!is_blank) chunk += layer.bits.page(page);
-      iterator += layer.bits.page(page).size();
-    }
-    flush();
-  }
-}
-
 rdb::Verdict load_rdb(rdb::ModuleReader& in, uint32_t version, Breath& breath,
                       store::RecordContent& out) {
   if (version != kRdbVersion) return rdb::Verdict::unsupported;

@@ -13,7 +13,6 @@
 #include <string_view>
 
 #include "rdb/type_codec.h"
-#include "resp/command_writer.h"
 #include "types/bloom/filter.h"
 
 namespace quoris::types::bloom {
@@ -37,9 +36,6 @@ struct ChunkStart {
 
 // Returns where the chunk behind `iterator` begins, or nothing if that is outside the filter.
 [[nodiscard]] std::optional<ChunkStart> find_chunk(const Filter& filter, int64_t iterator);
-
-// Writes the BF.LOADCHUNK commands that create the entry's filter. They skip blank pages.
-void write_load_commands(const store::Entry& entry, resp::CommandWriter& out);
 
 // See rdb::ModuleCodec.
 [[nodiscard]] rdb::Verdict load_rdb(rdb::ModuleReader& in, uint32_t version, Breath& breath,

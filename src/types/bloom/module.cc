@@ -209,7 +209,6 @@ const TypeModule& type_module() {
                                                             .version = kRdbVersion,
                                                             .load = &load_rdb,
                                                             .save = &save_rdb}},
-                                         .restore = {.write = &write_load_commands, .growth = 2},
                                          .http = {.command = "BF.INFO"}};
   return kModule;
 }

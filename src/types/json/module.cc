@@ -80,7 +80,6 @@ const TypeModule& type_module() {
                    .module_version = 20809},
       .rdb =
           {.module = {.name = "ReJSON-RL", .version = kTextVersion, .load = &load, .save = &save}},
-      .restore = {.growth = 6},  // a control character prints as \u0001
       .http = {.command = "JSON.GET", .is_json_text = true},
   };
   return module;

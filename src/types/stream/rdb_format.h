@@ -33,6 +33,10 @@ inline constexpr uint64_t kNamesOfNode = 2;
 [[nodiscard]] std::unique_ptr<store::StreamValue> read_stream(ValueType type, ByteReader& reader,
                                                               Breath& breath);
 
+// Reads only what follows the nodes, and returns a stream without entries.
+[[nodiscard]] std::unique_ptr<store::StreamValue> read_stream_state(ValueType type,
+                                                                    ByteReader& reader);
+
 // Returns stream_2, which Redis 7.0 reads but which has no active times, unless the stream has
 // producer state: that needs stream_4 of Redis 8.6.
 [[nodiscard]] ValueType stream_type_of(const store::StreamValue& stream);

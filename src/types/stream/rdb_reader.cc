@@ -66,6 +66,11 @@ class StreamReader {
   std::unique_ptr<StreamValue> read() {
     const uint64_t nodes = read_length(reader_);
     for (uint64_t i = 0; i < nodes && reader_.is_good(); ++i) read_node();
+    has_entries_ = true;
+    return read_behind_nodes();
+  }
+
+  std::unique_ptr<StreamValue> read_behind_nodes() {
     read_state();
     const uint64_t groups = read_length(reader_);
     for (uint64_t i = 0; i < groups && reader_.is_good(); ++i) read_group();
@@ -174,7 +179,8 @@ class StreamReader {
     group.last_id = id_as_lengths();
     if (type_ == ValueType::stream) {
       const auto read = store::added_up_to(*stream_, group.last_id);
-      group.entries_read = read ? static_cast<int64_t>(*read) : StreamGroup::kUnknown;
+      group.entries_read =
+          read && has_entries_ ? static_cast<int64_t>(*read) : StreamGroup::kUnknown;
     } else {
       const auto read = static_cast<int64_t>(read_length(reader_));
       group.entries_read = std::max(read, StreamGroup::kUnknown);
@@ -299,6 +305,7 @@ class StreamReader {
   std::unique_ptr<StreamValue> stream_ = std::make_unique<StreamValue>();
   ByteArena strings_;  // of the node or group that is being read
   std::vector<StringView> fields_;
+  bool has_entries_ = false;
   std::vector<Delivery> deliveries_;
   uint64_t block_bytes_ = 0;  // of entries in the last block
   uint64_t entry_bytes_ = 0;  // that the last entry adds
@@ -310,6 +317,11 @@ class StreamReader {
 
 std::unique_ptr<StreamValue> read_stream(ValueType type, ByteReader& reader, Breath& breath) {
   return StreamReader(type, reader, breath).read();
+}
+
+std::unique_ptr<StreamValue> read_stream_state(ValueType type, ByteReader& reader) {
+  Breath none;
+  return StreamReader(type, reader, none).read_behind_nodes();
 }
 
 }  // namespace quoris::rdb

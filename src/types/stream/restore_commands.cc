@@ -28,15 +28,16 @@ class StreamWriter {
   StreamWriter(std::string_view key, const StreamValue& stream, resp::CommandWriter& out)
       : key_(key), stream_(stream), out_(out) {}
 
-  void write() {
+  void write(const EntrySource& entries) {
     find_missing();
-    write_entries();
+    write_entries(entries);
     for (const auto& [name, group] : stream_.groups()) write_group(name, group);
     if (stream_.producers() != nullptr) write_producers(*stream_.producers());
     remove_missing();
     const store::StreamState& state = stream_.state();
     out_.command({"XSETID", key_, text_of(state.last_id), "ENTRIESADDED",
-                  std::to_string(state.added), "MAXDELETEDID", text_of(state.erased_id)});
+                  std::to_string(std::max(state.added, length_)), "MAXDELETEDID",
+                  text_of(state.erased_id)});
     // ENTRIESREAD is capped at ENTRIESADDED, so it comes last.
     for (const auto& [name, group] : stream_.groups()) {
       out_.command({"XGROUP", "SETID", key_, name, text_of(group.last_id), "ENTRIESREAD",
@@ -50,31 +51,35 @@ class StreamWriter {
 
   // An entry that is gone may still be pending or have an iid, but XCLAIM and XIDMPRECORD need it.
   // So these are there for a while; and one is, if the stream is empty, to make it.
+  // This collects all such IDs, and write_entries() removes those that exist.
   void find_missing() {
     for (const auto& [name, group] : stream_.groups()) {
       for (const auto& [id, pending] : group.pending()) {
-        if (!stream_.contains(id)) missing_.insert(id);
+        missing_.insert(id);
       }
     }
     if (stream_.producers() != nullptr) {
       for (const store::TrackedIid* tracked : stream_.producers()->by_age()) {
-        if (!stream_.contains(tracked->entry)) missing_.insert(tracked->entry);
+        missing_.insert(tracked->entry);
       }
     }
-    if (stream_.size() == 0 && missing_.empty()) missing_.insert(StreamId{.ms = 0, .seq = 1});
   }
 
-  void write_entries() {
+  void write_entries(const EntrySource& entries) {
     auto missing = missing_.begin();
     const auto write_missing = [&] {
       out_.command({"XADD", key_, text_of(*missing), "gone", ""});
       ++missing;
     };
-    stream_.forward(store::kNoStreamId, store::kStreamIdMax, [&](const StreamEntry& entry) {
+    entries([&](const StreamEntry& entry) {
       while (missing != missing_.end() && *missing < entry.id) write_missing();
+      if (missing != missing_.end() && *missing == entry.id) missing = missing_.erase(missing);
+      if (length_++ == 0) first_id_ = entry.id;
       write_entry(entry);
       return true;
     });
+    if (length_ == 0 && missing_.empty())
+      missing = missing_.insert(StreamId{.ms = 0, .seq = 1}).first;
     while (missing != missing_.end()) write_missing();
   }
 
@@ -93,8 +98,8 @@ class StreamWriter {
   // XTRIM where it does: XDEL leaves a mark, which XSETID can move but not take away.
   void remove_missing() {
     if (missing_.empty()) return;
-    const StreamId first = stream_.first_id();
-    if (stream_.size() == 0) return out_.command({"XTRIM", key_, "MAXLEN", "0"});
+    const StreamId first = first_id_;
+    if (length_ == 0) return out_.command({"XTRIM", key_, "MAXLEN", "0"});
     if (*missing_.begin() < first) out_.command({"XTRIM", key_, "MINID", text_of(first)});
     const std::vector<StreamId> between(missing_.upper_bound(first), missing_.end());
     for (size_t from = 0; from < between.size(); from += kIdsMax) {
@@ -166,13 +171,16 @@ class StreamWriter {
   std::string_view key_;
   const StreamValue& stream_;
   resp::CommandWriter& out_;
+  uint64_t length_ = 0;
+  StreamId first_id_ = {};
   std::set<StreamId> missing_;  // pending or tracked, but not there
 };
 
 }  // namespace
 
-void write_stream(std::string_view key, const StreamValue& stream, resp::CommandWriter& out) {
-  StreamWriter(key, stream, out).write();
+void write_stream(std::string_view key, const StreamValue& stream, const EntrySource& entries,
+                  resp::CommandWriter& out) {
+  StreamWriter(key, stream, out).write(entries);
 }
 
 }  // namespace quoris::types::stream

@@ -2,6 +2,7 @@
 // ids and counts behind which it goes on. Only when a consumer was last seen can't be said. Pure.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 #include "resp/command_writer.h"
@@ -9,7 +10,11 @@
 
 namespace quoris::types::stream {
 
-// Where there is no such key.
-void write_stream(std::string_view key, const store::StreamValue& stream, resp::CommandWriter& out);
+// Visits the entries in the order of their IDs.
+using EntrySource = std::function<void(const store::StreamValue::Visit&)>;
+
+// `stream` provides everything but the entries. REQUIRES: the key does not exist.
+void write_stream(std::string_view key, const store::StreamValue& stream,
+                  const EntrySource& entries, resp::CommandWriter& out);
 
 }  // namespace quoris::types::stream

@@ -4,7 +4,6 @@
 
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/rdb_format.h"
-#include "types/stream/restore_commands.h"
 #include "types/stream/value/stream_access.h"
 #include "types/type_module.h"
 
@@ -16,9 +15,6 @@ using rdb::ValueType;
 
 constexpr std::array kRdbTypes = {ValueType::stream, ValueType::stream_2, ValueType::stream_3,
                                   ValueType::stream_4, ValueType::stream_5};
-
-// Each entry becomes a command, which repeats the key and the names that the stream keeps once.
-constexpr size_t kRestoreGrowth = 32;
 
 std::unique_ptr<store::RecordValue> create() { return std::make_unique<store::StreamValue>(); }
 
@@ -35,10 +31,6 @@ void save(const store::Entry& entry, std::string& out, const rdb::SaveStep& step
   rdb::append_stream(out, store::stream_in(entry), step);
 }
 
-void write_commands(const store::Entry& entry, resp::CommandWriter& out) {
-  write_stream(entry.key(), store::stream_in(entry), out);
-}
-
 constexpr TypeModule kStreamModule = {
     .info = {.type = store::Type::stream,
              .name = "stream",
@@ -51,7 +43,6 @@ constexpr TypeModule kStreamModule = {
     .commands = {.rows = &command::stream_command_rows,
                  .translate = &command::translate_stream_command},
     .rdb = {.native = {.types = kRdbTypes, .load = &load, .type_of = &rdb_type_of, .save = &save}},
-    .restore = {.write = &write_commands, .growth = kRestoreGrowth},
     .http = {.command = "XRANGE", .arguments = {"-", "+"}},
 };
 

@@ -73,6 +73,10 @@ void write_clients(Modules& node, InfoWriter& out) {
   out.add("blocked_clients", node.connections.clients().blocked_count());
   out.add("tracking_clients", node.exec.tracking().clients());
   out.add("clients_in_timeout_table", with_timeout);
+  const Pause pause = node.runtime.pause();
+  out.add("paused_actions", pause == Pause::none    ? "none"
+                            : pause == Pause::write ? "write"
+                                                    : "all");
 }
 
 // --- memory -------------------------------------------------------------------------------------

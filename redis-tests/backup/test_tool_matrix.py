@@ -1,0 +1,145 @@
+"""Every tool against a server in trouble: it does its job, or it fails and names the cause."""
+
+import os
+import signal
+import socket
+import subprocess
+import unittest
+
+from support.fixtures.bank import DEADLINE_S
+from support.fixtures.tools import ToolTest, call, url
+from support.harness import QUORIS, clean_environment, quoris_is_oracle, start_quoris, wait_until
+from support.ports import free_port
+from support.tls_server import Certificates, TlsServer
+
+KEYS = 300
+FAILURE = {"backup": 1, "export": 1, "restore": 1, "import": 1, "verify_from": 2, "verify_to": 2,
+           "status": 2}
+# The cells of a server that answers reads, and lacks some of the source's keys.
+READABLE = {"backup": (0, "backed up"), "export": (0, "exported"),
+            "verify_from": (1, "only in the target"), "verify_to": (1, "missing in the target")}
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("Redis has no such commands")
+
+
+def failures(cause, tools=tuple(FAILURE)):
+    return {tool: (FAILURE[tool], cause) for tool in tools}
+
+
+class Matrix(ToolTest):
+    def setUp(self):
+        super().setUp()
+        self.source, self.dump = self.server(), self.folder / "dump.rdb"
+        with self.source.client() as client:
+            client.pipeline([("SET", f"key:{number}", "x" * 20_000) for number in range(KEYS)])
+        self.quoris("backup", "--from", url(self.source), self.backup)
+        self.quoris("export", "--from", url(self.source), "--rdb", self.dump)
+
+    def check(self, port, cells, timeout_s=DEADLINE_S):
+        """Runs the tools at once. A cell is an exit status and a pattern for the output."""
+        address, output = f"127.0.0.1:{port}", self.folder / str(port)
+        output.mkdir(exist_ok=True)
+        words = {"backup": ("backup", "--from", address, output / "backup"),
+                 "export": ("export", "--from", address, "--rdb", output / "dump.rdb"),
+                 "restore": ("restore", self.backup, "--replace", "--to", address),
+                 "import": ("import", self.dump, "--replace", "--to", address),
+                 "verify_from": ("verify", address, url(self.source), "--rechecks=0"),
+                 "verify_to": ("verify", self.backup, address, "--rechecks=0"),
+                 "status": ("status", address)}
+        running = {}
+        for tool in cells:
+            running[tool] = self.enterContext(subprocess.Popen(
+                [QUORIS, *words[tool], f"--timeout={timeout_s:.0f}"], env=clean_environment(),
+                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+            self.addCleanup(running[tool].kill)
+        for tool, (status, pattern) in cells.items():
+            said = running[tool].communicate(timeout=2 * DEADLINE_S)[0][-2000:]
+            self.assertEqual(running[tool].returncode, status, f"{tool}: {said}")
+            self.assertRegex(said, pattern, tool)
+        for tool, file in (("backup", "backup/quoris-backup.zst"), ("export", "dump.rdb")):
+            if tool in cells:
+                self.assertEqual((output / file).exists(), cells[tool][0] == 0, tool)
+
+    def test_loading(self):
+        node = self.cluster().add(seeds=[f"127.0.0.1:{free_port()}"])
+        node.begin()
+        wait_until(lambda: node.info("persistence").get("loading") == "1", "it waits", DEADLINE_S)
+        self.check(node.port, failures("(?i)loading"), timeout_s=2)
+
+    def test_syncing(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(DEADLINE_S)
+        call(self.target, "REPLICAOF", *listener.getsockname())
+        link, dump = self.enterContext(listener.accept()[0]), self.dump.read_bytes()
+        while (request := link.recv(4096)) and b"PSYNC" not in request:
+            link.sendall(b"+PONG\r\n" * request.count(b"PING") +
+                         b"+OK\r\n" * request.count(b"REPLCONF"))
+        link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(dump), dump[:100_000]))
+        with self.target.client() as client:
+            wait_until(lambda: client.ask("DBSIZE").is_error, "it loads", DEADLINE_S)
+        self.check(self.target.port, failures("(?i)loading"), timeout_s=2)
+
+    def test_full(self):
+        call(self.target, "CONFIG", "SET", "maxmemory", 1)
+        self.check(self.target.port, {**READABLE, "restore": (1, "OOM"), "import": (3, "OOM"),
+                                      "status": (1, "maxmemory is reached")})
+
+    def test_another_member_is_full_or_evicts(self):
+        nodes = self.cluster(2, "--partitions", "16")
+        nodes.wait_settled()
+        first, second = nodes.nodes
+        second.call("CONFIG", "SET", "maxmemory", 1)
+        wait_until(lambda: b"full=1" in first.call("INFO"), "the first node knows", DEADLINE_S)
+        self.check(first.port, {"status": (1, f"maxmemory is reached on .*{second.name}")})
+        for node in nodes.nodes:
+            node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+        limit = int(second.info("memory")["used_memory"]) + 2**21
+        second.call("CONFIG", "SET", "maxmemory", limit)
+        wait_until(lambda: b"full=1" not in first.call("INFO"), "it has room", DEADLINE_S)
+        self.check(first.port, {"restore": (1, "has evicted|OOM")})
+
+    def test_evicting(self):
+        cache = self.server(start_quoris, "--maxmemory", "5mb", "--maxmemory-policy", "allkeys-lru")
+        for tool in ("restore", "import"):
+            self.check(cache.port, {tool: (1, rf"lacks \d+ of {KEYS} keys: .* has evicted")})
+        self.check(cache.port, {"status": (0, "^healthy")})
+        self.check(cache.port, READABLE)
+
+    def test_writes_are_paused(self):
+        call(self.target, "CLIENT", "PAUSE", 600_000, "WRITE")
+        self.check(self.target.port, {**READABLE, "status": (1, "CLIENT PAUSE")})
+        self.check(self.target.port, failures("CLIENT PAUSE", ("restore", "import")), timeout_s=1)
+
+    def test_paused(self):
+        self.addCleanup(self.target.kill)
+        call(self.target, "CLIENT", "PAUSE", 600_000, "ALL")
+        self.check(self.target.port, failures("doesn't answer.*CLIENT PAUSE"), timeout_s=1)
+
+    def test_frozen(self):
+        self.addCleanup(self.target.kill)
+        os.kill(self.target.pid, signal.SIGSTOP)
+        self.check(self.target.port, failures("doesn't answer.*frozen"), timeout_s=1)
+
+    def test_without_a_majority(self):
+        first, *others = self.bank_cluster(3, factor=3).nodes
+        for node in others:
+            node.kill()
+        wait_until(lambda: first.info("cluster")["cluster_state"] == "fail", "it knows", DEADLINE_S)
+        self.check(first.port, failures("UNAVAILABLE|NOPRIMARY|majority"), timeout_s=6)
+
+    def test_the_wrong_kind_of_port(self):
+        http_port, bus_port, certificates = free_port(), free_port(), Certificates()
+        self.addCleanup(certificates.remove)
+        certificates.make("server", by="ca")
+        server = self.server(TlsServer, certificates, "--http-port", str(http_port),
+                             "--cluster-port", str(bus_port), "--appendonly", "yes")
+        self.check(http_port, failures("this is an HTTP port"))
+        self.check(server.tls_port, failures("a TLS port needs --tls"), timeout_s=1)
+        self.check(bus_port, failures("cluster bus port"), timeout_s=1)
+
+
+if __name__ == "__main__":
+    unittest.main()

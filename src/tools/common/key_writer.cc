@@ -1,0 +1,169 @@
+#include "tools/common/key_writer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "resp/refusals.h"
+#include "tools/common/key_commands.h"
+
+namespace quoris::tools {
+
+Status KeyWriter::put(SourceKey&& key, uint64_t index) {
+  // A large value can be read only during this call, and its replies are read while it is sent.
+  const bool is_large = !key.outline.is_whole;
+  if (is_large) {
+    if (Status settled = settle(); !settled) return settled;
+  }
+  unsent_.push_back({.key = std::move(key), .index = index});
+  return is_large ? settle() : run(false);
+}
+
+Status KeyWriter::settle() {
+  if (!unsent_.empty() || !unanswered_.empty()) {
+    if (Status done = run(true); !done) return done;
+  }
+  for (const std::string& key : std::exchange(partial_keys_, {})) {
+    const Result<resp::Value> reply = client_.call({"DEL", key});
+    if (!reply) return reply.error();
+    if (const std::string_view error = resp::error_in(*reply); !error.empty()) {
+      return Error{
+          Errc::invalid_argument,
+          fmt::format("the partly written key {} cannot be deleted: {}", quote_key(key), error)};
+    }
+  }
+  return ok();
+}
+
+Status KeyWriter::run(bool settles) {
+  return client_.retry([&](Connection& connection) -> Status {
+    const Status done = advance(connection, settles);
+    settles = true;  // no new key is sent until the repeated ones have succeeded
+    if (!done) return requeue_unanswered(connection, done.error());
+    if (transient_error_.empty()) return ok();
+    return Error{Errc::io, transient_error_};
+  });
+}
+
+Status KeyWriter::advance(Connection& connection, bool settles) {
+  transient_error_.clear();
+  for (;;) {
+    const bool has_failed = !transient_error_.empty();
+    const bool is_full = unanswered_.size() >= kKeysMax || unanswered_bytes_ >= kBytesMax;
+    Status done = ok();
+    if (!unsent_.empty() && !has_failed && !is_full) {
+      Job& job = unanswered_.emplace_back(std::move(unsent_.front()));
+      unsent_.pop_front();
+      unanswered_bytes_ += job.bytes();
+      done = send(connection, job);
+    } else if (!unanswered_.empty() && (settles || has_failed || is_full)) {
+      done = receive_oldest(connection);
+    } else {
+      return done;
+    }
+    if (!done) return done;
+  }
+}
+
+Status KeyWriter::send(Connection& connection, Job& job) {
+  constexpr size_t kUnansweredCommandsMax = 10'000;
+  Attempt& attempt = job.attempt = {.commands = 1};
+  attempt.is_restore =
+      fits_restore(job.key) && !job.is_restore_refused && !needs_commands_[job.key.rdb_type];
+  const auto flush = [&](size_t commands) {
+    connection.drain();
+    if (job.key.outline.is_whole) return ok();
+    if (!job.is_repeated) client_.note_progress();
+    // A closed connection may still hold the reason.
+    if (!connection.is_open()) return receive(connection, job, SIZE_MAX);
+    return receive(connection, job, commands - std::min(commands, kUnansweredCommandsMax));
+  };
+  if (attempt.is_restore) {
+    write_restore(job.key, connection.output());
+    return flush(1);
+  }
+  const Result<size_t> commands = write_commands(job.key, connection.output(), flush);
+  if (!commands) return commands.error();
+  attempt.commands = *commands;
+  return ok();
+}
+
+// Reads until the job has had this many replies.
+Status KeyWriter::receive(Connection& connection, Job& job, size_t replies) {
+  using Kind = resp::Value::Kind;
+  for (Attempt& attempt = job.attempt; attempt.replies < replies; ++attempt.replies) {
+    const Result<resp::Value> reply = connection.receive();
+    if (!reply) return reply.error();
+    if (attempt.error.empty()) attempt.error = resp::error_in(*reply);
+    if (attempt.replies == 0) attempt.is_first_refused = !attempt.error.empty();
+    // DEL answers with an integer if it runs outside a transaction, EXEC with an array.
+    job.has_changed_key |= reply->kind == Kind::integer || reply->kind == Kind::array;
+  }
+  return ok();
+}
+
+Status KeyWriter::receive_oldest(Connection& connection) {
+  Job& job = unanswered_.front();
+  if (Status read = receive(connection, job, job.attempt.commands); !read) return read;
+  return conclude_oldest();
+}
+
+Status KeyWriter::conclude_oldest() {
+  Job job = std::move(unanswered_.front());
+  unanswered_.pop_front();
+  unanswered_bytes_ -= job.bytes();
+  const std::string& error = job.attempt.error;
+  if (resp::passes(error)) {
+    transient_error_ = error;
+  } else if (job.attempt.is_restore && (error.starts_with("ERR") || error.starts_with("NOPERM"))) {
+    job.is_restore_refused = true;
+  } else {
+    client_.note_progress();
+    if (!error.empty()) return refuse(job);
+    if (job.is_restore_refused) needs_commands_.set(job.key.rdb_type);
+    ++written_;
+    return ok();
+  }
+  job.is_repeated = true;
+  unsent_.push_back(std::move(job));
+  return ok();
+}
+
+Status KeyWriter::refuse(const Job& job) {
+  constexpr size_t kErrorShown = 120;
+  const std::string& error = job.attempt.error;
+  // Every further collection would fail in the same way, after replacing the server's value.
+  const bool is_unguarded = job.attempt.is_first_refused && job.has_changed_key;
+  if (left_out_ == nullptr || !refuses_request_only(error) || is_unguarded) {
+    return Error{Errc::invalid_argument,
+                 fmt::format("the key {} is refused: {}{}", quote_key(job.key.name), error,
+                             error.starts_with("MOVED")
+                                 ? "; the node sends clients to other nodes. Set its "
+                                   "cluster-client-mode to `any` until the keys are restored"
+                                 : "")};
+  }
+  left_out_->add(fmt::format("a key that the target refuses{} ({})",
+                             job.has_changed_key ? " after a partial write, which is deleted" : "",
+                             error.substr(0, kErrorShown)),
+                 job.key.name);
+  if (job.has_changed_key) partial_keys_.push_back(job.key.name);
+  if (job.index >= skipped_.size()) skipped_.resize(job.index + 1);
+  skipped_[job.index] = true;
+  return ok();
+}
+
+// Returns `error`, unless a key is refused for good.
+Status KeyWriter::requeue_unanswered(Connection& connection, const Error& error) {
+  connection.close(error.message);
+  // A server hangs up on a value above its size limit, and would do so again.
+  if (!unanswered_.empty() && unanswered_.front().attempt.error.starts_with("ERR Protocol error")) {
+    if (Status concluded = conclude_oldest(); !concluded) return concluded;
+  }
+  for (Job& job : unanswered_) unsent_.emplace_back(std::move(job)).is_repeated = true;
+  unanswered_.clear();
+  unanswered_bytes_ = 0;
+  return error;
+}
+
+}  // namespace quoris::tools

@@ -1,0 +1,86 @@
+// KeyWriter: writes keys through one connection, many at a time.
+//
+// A key is written again after a transient error or a lost connection, and with the commands of its
+// own type if the server refuses its RESTORE. Any other refusal ends the run, but see
+// skip_refused_keys(). The client must not be used otherwise between put() and settle().
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "base/left_out.h"
+#include "tools/common/client.h"
+#include "tools/keys/source_key.h"
+
+namespace quoris::tools {
+
+class KeyWriter {
+ public:
+  // Limits on unanswered keys. More takes memory on both sides; less leaves a slow link idle.
+  static constexpr size_t kKeysMax = 2'000;
+  static constexpr size_t kBytesMax = size_t{4} << 20;
+
+  explicit KeyWriter(Client& client) : client_(client) {}
+
+  // From now on a key that the server refuses (too large, no memory, no permission) is added to
+  // `left_out`, which outlives this, and no part of its value stays on the server. A server that
+  // refuses MULTI or DEL but runs the commands behind it still ends the run.
+  void skip_refused_keys(LeftOut& left_out) { left_out_ = &left_out; }
+
+  // `index` is the key's position in its source.
+  [[nodiscard]] Status put(SourceKey&& key, uint64_t index);
+
+  // Waits until all keys are answered.
+  [[nodiscard]] Status settle();
+
+  [[nodiscard]] uint64_t written() const { return written_; }
+
+  [[nodiscard]] bool has_skipped(uint64_t index) const {
+    return index < skipped_.size() && skipped_[index];
+  }
+
+ private:
+  struct Attempt {
+    bool is_restore = false;
+    size_t commands = 0;
+    size_t replies = 0;
+    std::string error = {};  // the first one
+    bool is_first_refused = false;
+  };
+
+  struct Job {
+    SourceKey key;
+    uint64_t index = 0;
+    bool is_restore_refused = false;
+    bool has_changed_key = false;
+    bool is_repeated = false;
+    Attempt attempt = {};
+
+    [[nodiscard]] size_t bytes() const { return key.name.size() + key.bytes.size(); }
+  };
+
+  [[nodiscard]] Status advance(Connection& connection, bool settles);
+  [[nodiscard]] Status send(Connection& connection, Job& job);
+  [[nodiscard]] Status receive(Connection& connection, Job& job, size_t replies);
+  [[nodiscard]] Status receive_oldest(Connection& connection);
+  [[nodiscard]] Status conclude_oldest();
+  [[nodiscard]] Status refuse(const Job& job);
+  [[nodiscard]] Status requeue_unanswered(Connection& connection, const Error& error);
+  [[nodiscard]] Status run(bool settles);
+
+  Client& client_;
+  std::deque<Job> unsent_;
+  std::deque<Job> unanswered_;
+  size_t unanswered_bytes_ = 0;
+  std::string transient_error_;
+  std::bitset<256> needs_commands_;  // the RDB types whose RESTORE the server lacks
+  LeftOut* left_out_ = nullptr;
+  std::vector<bool> skipped_;
+  std::vector<std::string> partial_keys_;  // refused after a part was written
+  uint64_t written_ = 0;
+};
+
+}  // namespace quoris::tools

@@ -1,0 +1,77 @@
+// SourceKey: a key of a backup, an RDB file or a store, on its way to a server or to a comparison.
+//
+// A small value is held in memory. A large one is read again, in parts, whenever it is needed.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "store/keyspace/keyspace.h"
+#include "tools/keys/value_parts.h"
+
+namespace quoris::tools {
+
+struct SourceKey {
+  DbIndex db{0};
+  std::string name;
+  int64_t expire_at_ms = store::kNoExpiry;
+  uint8_t rdb_type = 0;
+  ValueOutline outline;
+  std::string_view lacks;  // names an unsupported part; a literal
+  std::string bytes;       // the encoded value, if outline.is_whole
+  // Otherwise this reads it, but only until the KeyVisitor returns.
+  std::function<ByteSource()> reopen;
+
+  [[nodiscard]] Status for_each_part(const PartVisitor& visit) const;
+
+  [[nodiscard]] bool is_expired(int64_t now_ms) const {
+    return expire_at_ms >= 0 && expire_at_ms < now_ms;
+  }
+};
+
+using KeyVisitor = std::function<Status(SourceKey&&)>;
+
+// Visits the same keys in the same order each time it is called.
+using KeySource = std::function<Status(const KeyVisitor&)>;
+
+// An empty list selects all.
+struct KeySelection {
+  std::vector<std::string> patterns;
+  std::set<DbIndex> databases;
+
+  [[nodiscard]] bool is_all() const { return patterns.empty() && databases.empty(); }
+
+  [[nodiscard]] bool has(DbIndex db) const { return databases.empty() || databases.contains(db); }
+
+  [[nodiscard]] bool matches(std::string_view key) const;
+};
+
+// What an RDB file holds besides its keys.
+struct DumpSummary {
+  uint64_t keys = 0;
+  uint64_t bytes = 0;  // a log of commands may follow
+  std::vector<std::string> libraries;
+  std::vector<std::string> modules;  // those with data that belongs to no key
+};
+
+// Reads an RDB file. `seek` reads the same file, for large values. If it is null, the values are
+// validated instead, and the visitor can't read them.
+[[nodiscard]] Result<DumpSummary> read_dump(ByteSource source, const SeekableSource& seek,
+                                            const KeyVisitor& visit);
+
+[[nodiscard]] KeySource keys_of_dump(FileBytes file);
+
+[[nodiscard]] Status read_entry(DbIndex db, const store::Entry& entry, const KeyVisitor& visit);
+
+// Skips values that a resync had copied only in part.
+[[nodiscard]] Status read_keyspace(DbIndex db, store::Keyspace& keys, const KeyVisitor& visit);
+
+// Returns the start of a key's name in quotes.
+[[nodiscard]] std::string quote_key(std::string_view name);
+
+}  // namespace quoris::tools

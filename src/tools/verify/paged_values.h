@@ -1,0 +1,23 @@
+// Reads a large value from a server in pages, so that neither side holds a copy or blocks for long.
+// A value that changes meanwhile yields a fingerprint that matches nothing.
+#pragma once
+
+#include <string_view>
+
+#include "tools/common/client.h"
+#include "tools/verify/fingerprint.h"
+
+namespace quoris::tools {
+
+// Reads the value of type `out.type`. Returns false if that type can't be read in pages.
+[[nodiscard]] Result<bool> read_paged_value(Client& server, std::string_view key, Fingerprint& out);
+
+// Visits the fields of a hash with their expiry times.
+[[nodiscard]] Status read_hash_pages(Client& server, std::string_view key,
+                                     const PartVisitor& visit);
+
+// Accepts an error reply that only means that the key has changed. Returns Errc::unsupported if the
+// user may not read, and Errc::io if the error is transient.
+[[nodiscard]] Status check_read_reply(std::string_view error);
+
+}  // namespace quoris::tools

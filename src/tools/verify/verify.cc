@@ -1,0 +1,243 @@
+#include "tools/verify/verify.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "rdb/file_reader.h"
+#include "tools/backup/archive.h"
+
+namespace quoris::tools {
+
+namespace {
+
+class VerifyRun {
+ public:
+  VerifyRun(const VerifyEnvironment& environment, const VerifyOptions& options)
+      : env_(environment),
+        options_(options),
+        progress_(env_.target.clock),
+        source_client_(env_.source, options.source.client, [this] { report(); }),
+        target_client_(env_.target, options.target.client, [this] { report(); }),
+        comparison_(env_.target, options.path.empty() ? &source_ : nullptr, target_,
+                    options.comparison,
+                    [this](const Difference& found) { env_.print(found.line); }) {}
+
+  Result<bool> run() {
+    Status done = discover(target_, "target");
+    if (done) done = options_.path.empty() ? compare_servers() : compare_file();
+    if (done) done = comparison_.finish();
+    if (!done) return done.error();
+    const uint64_t differences = comparison_.differences();
+    env_.print(
+        fmt::format("compared {}: {}", counted(comparison_.compared(), "key"),
+                    differences == 0 ? "no differences" : counted(differences, "difference")));
+    return differences == 0;
+  }
+
+ private:
+  using Names = std::vector<std::string>;
+
+  // Summarizes the names with the same leading bits in their hash.
+  struct Bucket {
+    uint64_t source_keys = 0;
+    uint64_t balance = 0;  // the sum of the source's hashes, less that of the target's
+  };
+
+  static constexpr unsigned kBucketBits = 16;
+  static constexpr uint64_t kHashesPerPass = uint64_t{2} << 20;
+
+  static uint64_t hash_of(DbIndex db, std::string_view name) {
+    return mix_bits(hash_bytes(name, {}) + raw(db));
+  }
+
+  static size_t bucket_of(uint64_t hash) { return hash >> (64 - kBucketBits); }
+
+  Status discover(ServerKeys& server, std::string_view side) {
+    const Result<std::set<DbIndex>> found = server.discover();
+    if (!found)
+      return Error{found.error().code, fmt::format("{}: {}", side, found.error().message)};
+    databases_.insert(found->begin(), found->end());
+    return ok();
+  }
+
+  Status scan(ServerKeys& server, const std::function<Status(DbIndex, Names&)>& visit) {
+    for (const DbIndex db : databases_) {
+      if (!options_.selection.has(db)) continue;
+      Status done = server.scan(db, [&](Names& names) {
+        report();
+        std::erase_if(names,
+                      [this](const auto& name) { return !options_.selection.matches(name); });
+        return visit(db, names);
+      });
+      if (!done) return done;
+    }
+    return ok();
+  }
+
+  Status add(DbIndex db, Names& names) {
+    for (std::string& name : names) {
+      if (Status added = comparison_.add(db, std::move(name)); !added) return added;
+    }
+    return ok();
+  }
+
+  Status compare_servers() {
+    Status done = discover(source_, "source");
+    if (done) done = scan(source_, [this](DbIndex db, Names& names) { return add(db, names); });
+    if (!done || options_.comparison.allows_extra) return done;
+    phase_ = "; looking for extra keys in the target";
+    return scan(target_, [this](DbIndex db, Names& names) {
+      Status read = source_.select(db);
+      if (read) read = source_.keep_missing(names);
+      return read ? add(db, names) : read;
+    });
+  }
+
+  Status compare_file() {
+    if (rdb::is_file(env_.file.bytes)) return compare_keys(keys_of_dump(env_.file));
+    const Result<Archive> archive = Archive::open(env_.file);
+    if (!archive) return archive.error();
+    return compare_keys(archive->keys());
+  }
+
+  Status compare_keys(const KeySource& all) {
+    const KeySource selected = [&](const KeyVisitor& visit) {
+      return all([&](SourceKey&& key) {
+        report();
+        const bool is_selected =
+            options_.selection.has(key.db) && options_.selection.matches(key.name);
+        return is_selected ? visit(std::move(key)) : ok();
+      });
+    };
+    buckets_.resize(size_t{1} << kBucketBits);
+    Status done = selected([this](SourceKey&& key) {
+      const uint64_t hash = hash_of(key.db, key.name);
+      ++buckets_[bucket_of(hash)].source_keys;
+      buckets_[bucket_of(hash)].balance += hash;
+      return comparison_.add(std::move(key));
+    });
+    if (!done || options_.comparison.allows_extra) return done;
+    phase_ = "; looking for extra keys in the target";
+    done = scan(target_, [this](DbIndex db, Names& names) {
+      for (const std::string& name : names) {
+        const uint64_t hash = hash_of(db, name);
+        buckets_[bucket_of(hash)].balance -= hash;
+      }
+      return ok();
+    });
+    while (done && std::ranges::any_of(buckets_, &Bucket::balance))
+      done = find_extra_keys(selected);
+    return done;
+  }
+
+  // A file has no index, so each pass loads the names' hashes for some of the unbalanced buckets.
+  Status find_extra_keys(const KeySource& keys) {
+    std::vector<bool> is_chosen(buckets_.size());
+    uint64_t count = 0;
+    for (size_t i = 0; i < buckets_.size() && count < kHashesPerPass; ++i) {
+      is_chosen[i] = std::exchange(buckets_[i].balance, 0) != 0;
+      if (is_chosen[i]) count += buckets_[i].source_keys;
+    }
+    std::vector<uint64_t> known;
+    known.reserve(count);
+    Status done = keys([&](SourceKey&& key) {
+      const uint64_t hash = hash_of(key.db, key.name);
+      if (is_chosen[bucket_of(hash)]) known.push_back(hash);
+      return ok();
+    });
+    if (!done) return done;
+    std::ranges::sort(known);
+    return scan(target_, [&](DbIndex db, Names& names) {
+      std::erase_if(names, [&](const std::string& name) {
+        const uint64_t hash = hash_of(db, name);
+        return !is_chosen[bucket_of(hash)] || std::ranges::binary_search(known, hash);
+      });
+      return add(db, names);
+    });
+  }
+
+  void report() {
+    if (!progress_.is_due()) return;
+    const std::string problem = source_client_.problem() + target_client_.problem();
+    env_.print(fmt::format("{} compared so far{}{}", counted(comparison_.compared(), "key"), phase_,
+                           problem.empty() ? "" : "; trying again: " + problem));
+  }
+
+  const VerifyEnvironment& env_;
+  const VerifyOptions& options_;
+  ProgressTimer progress_;
+  Client source_client_;
+  Client target_client_;
+  ServerKeys source_{source_client_};
+  ServerKeys target_{target_client_};
+  Comparison comparison_;
+  std::set<DbIndex> databases_;
+  std::vector<Bucket> buckets_;
+  std::string_view phase_;
+};
+
+}  // namespace
+
+Syntax verify_syntax() {
+  return {
+      .command = "verify",
+      .usage = "SOURCE TARGET [option]...",
+      .about =
+          "Compares keys, values and TTLs in all databases, and lists the differences. TARGET is\n"
+          "the address of a Quoris, Redis or Valkey server, or of any node of a cluster. SOURCE "
+          "is\n"
+          "another address, a backup from `quoris backup`, or an RDB file. Each URL may have its\n"
+          "own login.\n"
+          "Exit status: 0 no differences, 1 differences, 2 the comparison could not be "
+          "completed.\n",
+      .operands_max = 2,
+      .takes_addresses = true,
+      .flags = {{"match", "PATTERN", "compares only keys that match; may be repeated"},
+                {"db", "NUMBER", "compares only that database; may be repeated"},
+                {"allow-extra", "", "ignores keys that are only in the target"},
+                {"tolerance", "MS", "how far expiry times may differ; by default 1000"},
+                {"rechecks", "COUNT", "how often a differing key is read again; by default 3"}}};
+}
+
+Result<VerifyOptions> verify_options(const Arguments& arguments,
+                                     bool (*exists)(const std::string&)) {
+  if (arguments.operands.size() != 2) return arguments.error("name a source and a target");
+  VerifyOptions options;
+  const std::string& source = arguments.operands[0];
+  if (source == "-" || exists(source)) {
+    options.path = source;
+  } else if (source.find(':') == std::string::npos && source != "localhost") {
+    return arguments.error("the source is neither an existing file nor HOST:PORT");
+  } else {
+    const Result<Endpoint> server = arguments.endpoint({source}, Login::prefer_url);
+    if (!server) return server.error();
+    options.source = *server;
+  }
+  const Result<Endpoint> target = arguments.endpoint({arguments.operands[1]}, Login::prefer_url);
+  if (!target) return target.error();
+  options.target = *target;
+  const Result<KeySelection> selection = arguments.selection();
+  if (!selection) return selection.error();
+  options.selection = *selection;
+  const auto tolerance =
+      arguments.number("tolerance", static_cast<uint64_t>(options.comparison.tolerance_ms));
+  if (!tolerance) return tolerance.error();
+  const auto rechecks = arguments.number("rechecks", options.comparison.rechecks);
+  if (!rechecks) return rechecks.error();
+  options.comparison = {.tolerance_ms = static_cast<int64_t>(*tolerance),
+                        .rechecks = *rechecks,
+                        .allows_extra = arguments.has("allow-extra")};
+  return options;
+}
+
+Result<bool> run_verify(const VerifyEnvironment& environment, const VerifyOptions& options) {
+  return VerifyRun(environment, options).run();
+}
+
+}  // namespace quoris::tools
