@@ -75,8 +75,8 @@ class Matrix(ToolTest):
         call(self.target, "REPLICAOF", *listener.getsockname())
         link, dump = self.enterContext(listener.accept()[0]), self.dump.read_bytes()
         while (request := link.recv(4096)) and b"PSYNC" not in request:
-            link.sendall(b"+PONG\r\n" * request.count(b"PING") +
-                         b"+OK\r\n" * request.count(b"REPLCONF"))
+            link.sendall(b"+PONG\r\n" if b"PING" in request else b"+OK\r\n" if b"REPLCONF" in request
+                         else b"-ERR unknown command\r\n")
         link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(dump), dump[:100_000]))
         with self.target.client() as client:
             wait_until(lambda: client.ask("DBSIZE").is_error, "it loads", DEADLINE_S)
@@ -124,11 +124,11 @@ class Matrix(ToolTest):
         self.check(self.target.port, failures("doesn't answer.*frozen"), timeout_s=1)
 
     def test_without_a_majority(self):
-        first, *others = self.bank_cluster(3, factor=3).nodes
+        first, *others = self.cluster(3, "--partitions", "16", "--request-timeout", "1500").nodes
         for node in others:
             node.kill()
         wait_until(lambda: first.info("cluster")["cluster_state"] == "fail", "it knows", DEADLINE_S)
-        self.check(first.port, failures("UNAVAILABLE|NOPRIMARY|majority"), timeout_s=6)
+        self.check(first.port, failures("UNAVAILABLE|NOPRIMARY|majority"), timeout_s=3)
 
     def test_the_wrong_kind_of_port(self):
         http_port, bus_port, certificates = free_port(), free_port(), Certificates()
@@ -137,8 +137,8 @@ class Matrix(ToolTest):
         server = self.server(TlsServer, certificates, "--http-port", str(http_port),
                              "--cluster-port", str(bus_port), "--appendonly", "yes")
         self.check(http_port, failures("this is an HTTP port"))
-        self.check(server.tls_port, failures("a TLS port needs --tls"), timeout_s=1)
-        self.check(bus_port, failures("cluster bus port"), timeout_s=1)
+        for port, cause in ((server.tls_port, "speaks TLS"), (bus_port, "is the cluster port")):
+            self.check(port, {**failures(cause), "status": (3, cause)})
 
 
 if __name__ == "__main__":

@@ -100,14 +100,14 @@ class Differences(VerifyTest):
         redis = self.server(start_oracle)
         with redis.client() as client:
             fill(client)
-        self.run_all(redis, [words for words in every_type(1200)
-                             if not re.match("JSON|BF|HPEXPIREAT", words[0])] + [("SAVE",)])
+        large = [words for words in every_type(1200) if not re.match("JSON|BF|HPEX", words[0])]
+        self.run_all(redis, [("SELECT", 11), *large, ("SAVE",)])
         dump = os.path.join(redis.folder, "dump.rdb")
         self.quoris("import", dump, *self.to, says="verified")
         self.quoris("verify", dump, url(redis), says="no differences")
         call(redis, "CONFIG", "SET", "requirepass", "word")
         self.quoris("verify", url(redis), url(self.target), status=2, says="source: INFO: NOAUTH")
-        call(self.target, *PLANTED["list"].split())
+        self.run_all(self.target, [("SELECT", 11), PLANTED["list"].split()])
         self.assertEqual(self.differing(url(redis, ":word@"), self.target), ["list"])
 
     def test_a_redis_cluster(self):

@@ -31,6 +31,7 @@ MARKS = {
         "test_script_libraries.ScriptTime.*",
         "test_server.*",
         "test_slots_port.UnderLoad.*",
+        "test_tool_matrix.*",
         # They keep every core busy and have fixed deadlines.
         "test_dashboard.*",
         "test_docs.*",

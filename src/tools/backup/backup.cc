@@ -62,7 +62,7 @@ class BackupRun {
 
   Status write_file(const std::string& path) {
     const uint64_t patience_us = options_.server.client.patience_us;
-    uint64_t paused_us = 0;
+    progress_us_ = env_.edge.monotonic_us();
     for (int attempts = 1;; ++attempts) {
       may_retry_ = false;
       Status done = write_whole_file(env_.disk, path, [&](const ByteSink& sink) {
@@ -70,9 +70,8 @@ class BackupRun {
         return written ? env_.check_file(path + ".part") : written;
       });
       const uint64_t pause_us = kBackupPauseUs * static_cast<uint64_t>(attempts);
-      paused_us += pause_us;
-      if (done || !may_retry_ || attempts == kBackupAttempts || paused_us > patience_us)
-        return done;
+      const bool is_stalled = env_.edge.monotonic_us() + pause_us > progress_us_ + patience_us;
+      if (done || !may_retry_ || attempts == kBackupAttempts || is_stalled) return done;
       env_.print(fmt::format("starting again: {}", done.error().message));
       env_.edge.pause(pause_us);
       source_.patience_us = patience_us;
@@ -87,6 +86,9 @@ class BackupRun {
     const Download download = download_dump(
         env_.edge, source_.at(*address),
         [&writer](std::string_view bytes) { return writer.add(bytes); }, env_.print);
+    // A frozen node uses up the time limit, but another member may do better.
+    const bool may_fail_over = download.is_disconnected && !std::exchange(has_failed_over_, true);
+    if (download.keys > 0 || may_fail_over) progress_us_ = env_.edge.monotonic_us();
     may_retry_ = download.is_interrupted || download.is_disconnected;
     if (download.is_disconnected) {
       std::erase(source_.addresses, *address);
@@ -149,6 +151,8 @@ class BackupRun {
   Client::Options source_;
   std::set<std::string> members_;
   Manifest manifest_;
+  uint64_t progress_us_ = 0;
+  bool has_failed_over_ = false;
   bool may_retry_ = false;
 };
 

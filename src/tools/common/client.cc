@@ -23,6 +23,10 @@ Status Client::handshake_step(std::initializer_list<std::string_view> words,
   const std::string_view error = resp::error_in(*reply);
   const bool is_turned_away = error.starts_with("ERR max number") || error.starts_with("DENIED");
   if (resp::passes(error) || is_turned_away) return connection_->close(error);
+  // The TLS port and the cluster port explain themselves, and then hang up.
+  if (error.starts_with("ERR this ") && error.find(" port") != std::string_view::npos) {
+    return Error{Errc::invalid_argument, connection_->close(error).message};
+  }
   if (error.empty() || failure.empty()) return ok();
   connection_->close(error);
   return Error{Errc::invalid_argument, fmt::format("{}: {}", failure, error)};

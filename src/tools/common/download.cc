@@ -49,13 +49,15 @@ class Downloader {
     const std::string_view failure = rdb::failure_in(last_bytes_);
     if (!failure.empty()) return refusal(failure);
     result_.is_disconnected = true;
-    return error;
+    if (read_refusal_.empty() || result_.keys > 0) return error;
+    return {error.code, fmt::format("{}. Reads fail with: {}", error.message, read_refusal_)};
   }
 
   // Releases before 0.4 export the incomplete data of a full sync, but refuse reads meanwhile.
   Status check_loaded(Connection& connection) {
     const Result<resp::Value> size = connection.ask({"DBSIZE"});
     if (size && resp::error_in(*size).starts_with("LOADING")) return refusal(size->text);
+    if (size && resp::passes(resp::error_in(*size))) read_refusal_ = size->text;
     return ok();
   }
 
@@ -137,6 +139,7 @@ class Downloader {
   Download result_;
   std::string mark_;            // follows a file of unknown length
   uint64_t left_ = UINT64_MAX;  // of a file of known length
+  std::string read_refusal_;
   std::string buffer_;
   std::string last_bytes_;  // enough of them to hold the error that ends a failed export
 };

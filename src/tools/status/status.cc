@@ -31,10 +31,10 @@ struct Report {
 };
 
 void judge_node(const resp::Value& info, Report& report) {
-  if (info_field(info, "master_sync_in_progress") == "1") {
-    report.add(Health::unavailable, "the node is loading a full sync from its REPLICAOF source");
-  } else if (info_field(info, "loading") == "1") {
+  if (info_field(info, "loading") == "1") {
     report.add(Health::unavailable, "the node is loading");
+  } else if (info_field(info, "master_sync_in_progress") == "1") {
+    report.add(Health::degraded, "a full sync from the REPLICAOF source is running");
   } else if (info_field(info, "master_link_status") == "down" &&
              info_field(info, "cluster_state").empty()) {
     report.add(Health::degraded, "the link to the REPLICAOF source is down");
@@ -90,7 +90,7 @@ Status judge_memory(Client& server, const resp::Value& info, Report& report) {
   return ok();
 }
 
-// INFO doesn't show on every node that a full sync is running, or was interrupted.
+// INFO doesn't show whether a full sync makes reads fail.
 Status judge_replica(Client& server, const resp::Value& info, const Report& report) {
   if (info_field(info, "role") != "slave" || report.health == Health::unavailable) return ok();
   const Result<resp::Value> size = server.call({"DBSIZE"});
