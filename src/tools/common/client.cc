@@ -58,6 +58,7 @@ Status Client::retry(const std::function<Status(Connection&)>& attempt) {
   constexpr uint64_t kBackoffMaxUs = 2'000'000;
   const size_t addresses = options_.addresses.size();
   note_progress();
+  std::string refusal;  // often explains why the server hangs up later
   size_t lost = 0;
   size_t rejections = 0;
   for (uint64_t pause_us = kFirstBackoffUs;; pause_us = std::min(2 * pause_us, kBackoffMaxUs)) {
@@ -75,6 +76,11 @@ Status Client::retry(const std::function<Status(Connection&)>& attempt) {
     }
     if (done.error().code != Errc::io || rejections >= addresses) return done;
     problem_ = done.error().message;
+    if (resp::passes(problem_)) {
+      refusal = problem_;
+    } else if (!refusal.empty()) {
+      problem_ += ", after " + refusal;
+    }
     const bool has_tried_all = connection_ || lost >= addresses;
     if (has_tried_all && edge_.monotonic_us() >= progress_us_ + options_.patience_us) {
       if (options_.patience_us == 0) return done;
@@ -94,7 +100,7 @@ Result<std::vector<resp::Value>> Client::pipeline(size_t count,
     Status transient = ok();
     for (replies.clear(); replies.size() < count;) {
       Result<resp::Value> reply = connection.receive();
-      if (!reply) return reply.error();
+      if (!reply) return transient ? reply.error() : transient.error();
       const std::string_view error = resp::error_in(*reply);
       if (resp::passes(error)) transient = Error{Errc::io, std::string(error)};
       replies.push_back(std::move(reply).value());

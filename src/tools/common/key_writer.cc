@@ -153,7 +153,7 @@ Status KeyWriter::refuse(const Job& job) {
   return ok();
 }
 
-// Returns `error`, unless a key is refused for good.
+// Returns the error that best explains the failed attempt.
 Status KeyWriter::requeue_unanswered(Connection& connection, const Error& error) {
   connection.close(error.message);
   // A server hangs up on a value above its size limit, and would do so again.
@@ -163,7 +163,8 @@ Status KeyWriter::requeue_unanswered(Connection& connection, const Error& error)
   for (Job& job : unanswered_) unsent_.emplace_back(std::move(job)).is_repeated = true;
   unanswered_.clear();
   unanswered_bytes_ = 0;
-  return error;
+  if (error.code != Errc::io || transient_error_.empty()) return error;
+  return Error{Errc::io, transient_error_};
 }
 
 }  // namespace quoris::tools
