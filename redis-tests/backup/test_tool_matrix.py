@@ -75,7 +75,8 @@ class Matrix(ToolTest):
         call(self.target, "REPLICAOF", *listener.getsockname())
         link, dump = self.enterContext(listener.accept()[0]), self.dump.read_bytes()
         while (request := link.recv(4096)) and b"PSYNC" not in request:
-            link.sendall(b"+PONG\r\n" if b"PING" in request else b"+OK\r\n" if b"REPLCONF" in request
+            link.sendall(b"+PONG\r\n" if b"PING" in request
+                         else b"+OK\r\n" if b"REPLCONF" in request
                          else b"-ERR unknown command\r\n")
         link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(dump), dump[:100_000]))
         with self.target.client() as client:

@@ -1,4 +1,4 @@
-// Addresses on a command line: HOST[:PORT], or redis[s]://[[USER:]PASSWORD@]HOST[:PORT][/0][?QUERY].
+// Server addresses: HOST[:PORT], or redis[s]://[[USER:]PASSWORD@]HOST[:PORT][/0][?QUERY].
 // valkey[s]:// means the same.
 #include <fmt/format.h>
 
@@ -127,7 +127,7 @@ Result<Endpoint> Arguments::endpoint(const std::vector<std::string>& addresses, 
   client.user = uses_flags && has("user") ? last("user") : url.user;
   client.password = uses_flags && has("password") ? last("password") : url.password;
   if (client.password.empty()) client.password = default_password;
-  // redis-cli takes a lone word as the password. It is the user if the password comes from elsewhere.
+  // redis-cli takes a lone word as the password. It is the user if a password is given too.
   if (!url.lone_word.empty() && url.lone_word != client.password) {
     if (client.user.empty() && !client.password.empty()) {
       client.user = url.lone_word;

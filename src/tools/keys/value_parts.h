@@ -1,6 +1,6 @@
 // Reads an RDB value of any size in parts of about kValuePartBytes.
 //
-// A collection is cut between its elements, and each part is decoded by rdb::read_value() as a value
+// A collection is cut between its elements, and rdb::read_value() decodes each part as a value
 // of its own. Strings and the bits of Bloom filters come as runs of bytes. An element, a JSON
 // document and the consumer groups of a stream are never cut.
 #pragma once
