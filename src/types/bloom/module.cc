@@ -212,7 +212,6 @@ const TypeModule& type_module() {
                                                             .save = &save_rdb},
                                                  .begin_encoding = &begin_encoding,
                                                  .dense_bytes = &dense_bytes},
-                                         .restore = {.write = &write_load_commands, .growth = 2},
                                          .http = {.command = "BF.INFO"}};
   return kModule;
 }

@@ -82,7 +82,6 @@ const TypeModule& type_module() {
       .rdb =
           {.module = {.name = "ReJSON-RL", .version = kTextVersion, .load = &load, .save = &save},
            .begin_encoding = &begin_encoding},
-      .restore = {.growth = 6},  // a control character prints as \u0001
       .http = {.command = "JSON.GET", .is_json_text = true},
   };
   return module;

@@ -1,0 +1,118 @@
+// Client: how every subcommand talks to a server, or to a cluster through any of its nodes.
+//
+// It logs in, selects the database, and retries after a transient error or a lost connection, at
+// the next address if there are several, until nothing has succeeded for a while. Calls block.
+#pragma once
+
+#include <functional>
+#include <initializer_list>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/host_port.h"
+#include "base/ids.h"
+#include "tools/common/connection.h"
+#include "tools/common/sinks.h"
+
+namespace quoris::tools {
+
+class Client {
+ public:
+  // A cluster that has lost a node, or restarts one after the other, is back long before.
+  static constexpr uint64_t kPatienceUs = 60'000'000;
+
+  // Nodes answer within seconds, if only with an error, but a very large value takes its time.
+  static constexpr uint64_t kSilenceUs = 30'000'000;
+
+  using Edge = ClientEnvironment;
+
+  struct Options {
+    std::vector<HostPort> addresses;     // at least one
+    std::string user = {};               // empty: the default one
+    std::string password;                // empty: none
+    uint64_t patience_us = kPatienceUs;  // each address is tried at least once
+    uint64_t silence_us = kSilenceUs;
+
+    // Returns the same options for one other address.
+    [[nodiscard]] Options at(const HostPort& address) const {
+      return {{address}, user, password, patience_us, silence_us};
+    }
+  };
+
+  // `on_wait` is called now and then while this waits.
+  Client(Edge edge, Options options, std::function<void()> on_wait);
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+
+  // Repeats `attempt` while it fails with Errc::io. A failed attempt must leave no reply unread,
+  // unless it closes the connection.
+  [[nodiscard]] Status retry(const std::function<Status(Connection&)>& attempt);
+
+  // Restarts the time limit of the running retry().
+  void note_progress();
+
+  // Returns the reply, which may be a permanent error of the server's.
+  [[nodiscard]] Result<resp::Value> call(std::span<const std::string_view> words);
+
+  [[nodiscard]] Result<resp::Value> call(std::initializer_list<std::string_view> words) {
+    return call(std::span(words.begin(), words.size()));
+  }
+
+  // Like call(), but an error of the server's is an error too, and names the command.
+  [[nodiscard]] Result<resp::Value> query(std::initializer_list<std::string_view> words);
+
+  // Like call(), for the `count` commands that `send` writes. They may all be repeated.
+  [[nodiscard]] Result<std::vector<resp::Value>> pipeline(
+      size_t count, const std::function<void(Connection&)>& send);
+
+  // Errc::unsupported: the server has no such database, or this user may not select it.
+  [[nodiscard]] Status select(DbIndex db);
+
+  // The address that has answered the last call.
+  [[nodiscard]] const HostPort& address() const { return options_.addresses[next_address_]; }
+
+  // Why the client is retrying; empty if it isn't.
+  [[nodiscard]] const std::string& problem() const { return problem_; }
+
+  // The number of connections that were opened so far.
+  [[nodiscard]] uint64_t connections() const { return connections_; }
+
+  [[nodiscard]] const Edge& edge() const { return edge_; }
+
+  [[nodiscard]] const Options& options() const { return options_; }
+
+ private:
+  [[nodiscard]] Status connect();
+  [[nodiscard]] Status handshake_step(std::initializer_list<std::string_view> words,
+                                      std::string_view failure);
+
+  Edge edge_;
+  Options options_;
+  std::function<void()> on_wait_;
+  std::unique_ptr<Connection> connection_;
+  uint64_t connections_ = 0;
+  size_t next_address_ = 0;
+  DbIndex db_{0};
+  std::string problem_;
+  uint64_t progress_us_ = 0;
+};
+
+// Tells errors about one request from those that any request would get, like READONLY or MOVED.
+[[nodiscard]] bool refuses_request_only(std::string_view error);
+
+// Tells when the next line of progress is due.
+class ProgressTimer {
+ public:
+  explicit ProgressTimer(Clock& clock) : clock_(clock), last_ns_(clock.monotonic_ns()) {}
+
+  [[nodiscard]] bool is_due();
+
+ private:
+  Clock& clock_;
+  uint64_t last_ns_;
+};
+
+}  // namespace quoris::tools

@@ -1,0 +1,106 @@
+#include "tools/restore/load.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include "base/text.h"
+#include "persistence/identity.h"
+#include "persistence/paths.h"
+#include "tools/backup/metadata.h"
+#include "tools/common/libraries.h"
+
+namespace quoris::tools {
+
+namespace {
+
+Status load_archive(const Archive& archive, Filler& filler, const LineSink& print) {
+  if (Status ready = filler.check_target(); !ready) return ready;
+  for (const DbIndex db : archive.manifest().databases) {
+    if (Status ready = filler.begin(db); !ready) return ready;
+  }
+  filler.expect(archive.manifest().keys);
+  if (Status filled = filler.fill(archive.keys(), "restored"); !filled) return filled;
+  return load_libraries(filler, archive.manifest().libraries, print);
+}
+
+Result<Archive> open_and_describe(FileBytes file, const LineSink& print) {
+  Result<Archive> archive = Archive::open(file);
+  if (!archive) return archive;
+  const Manifest& manifest = archive->manifest();
+  print(fmt::format("backup of {:%F %T} UTC: {}",
+                    fmt::gmtime(static_cast<std::time_t>(manifest.began_s)),
+                    describe_contents(manifest)));
+  return archive;
+}
+
+// These follow the keys, because both can make the target refuse writes.
+Status restore_metadata(const Manifest& manifest, const Client::Edge& edge,
+                        const restore::Options& options, const LineSink& print) {
+  if (options.filler.is_dry_run) {
+    if (!options.restores_settings && !options.restores_users) return ok();
+    print(fmt::format("dry run: would have restored {} and {}",
+                      counted(options.restores_settings ? manifest.settings.size() : 0, "setting"),
+                      counted(options.restores_users ? manifest.users.size() : 0, "user")));
+    return ok();
+  }
+  Client server(edge, options.filler.target.client, [] {});
+  if (options.restores_settings) {
+    if (Status written = write_settings(server, manifest); !written) return written;
+    print("restored " + counted(manifest.settings.size(), "setting"));
+  }
+  if (options.restores_users) {
+    const std::string& user = options.filler.target.client.user;
+    Status written = write_users(server, manifest, user.empty() ? "default" : user);
+    if (!written) return written;
+    print("restored " + counted(manifest.users.size(), "user"));
+  }
+  return ok();
+}
+
+}  // namespace
+
+std::optional<std::string> find_archive(const std::string& path,
+                                        const std::function<bool(const std::string&)>& exists) {
+  const auto holds = [&](std::string_view name) { return exists(persistence::join(path, name)); };
+  if (path == "-" || (exists(path) && !holds("."))) return path;
+  if (holds(persistence::kIdentityName)) return std::nullopt;
+  std::string archive = persistence::join(path, kArchiveName);
+  if (exists(archive) || exists(archive + ".part")) return archive;
+  return std::nullopt;
+}
+
+std::string describe_contents(const Manifest& manifest) {
+  return fmt::format(
+      "{}, {} function {}, {} and {}", counted(manifest.keys, "key"), manifest.libraries.size(),
+      manifest.libraries.size() == 1 ? "library" : "libraries",
+      counted(manifest.users.size(), "user"), counted(manifest.settings.size(), "setting"));
+}
+
+Status check_archive(FileBytes file, const LineSink& print) {
+  const Result<Archive> archive = open_and_describe(file, print);
+  if (!archive) return archive.error();
+  return archive->validate_values();
+}
+
+Status restore_archive(FileBytes file, const Client::Edge& edge, const restore::Options& options,
+                       const LineSink& print) {
+  if (options.has_moment()) {
+    return Error{Errc::invalid_argument,
+                 "--until and --before-flush need data directories or their copies: a backup from "
+                 "`quoris backup` has no log"};
+  }
+  const Result<Archive> archive = open_and_describe(file, print);
+  if (!archive) return archive.error();
+  if ((options.restores_users || options.restores_settings) && archive->manifest().users.empty()) {
+    return Error{Errc::not_found,
+                 "this backup was taken with --data-only: it has no users or settings"};
+  }
+  Filler filler(edge, options.filler, print);
+  if (Status loaded = load_archive(*archive, filler, print); !loaded) return loaded;
+  const Status done = restore_metadata(archive->manifest(), edge, options, print);
+  if (done) return ok();
+  return Error{done.error().code,
+               "the keys are restored, but not all users and settings: " + done.error().message};
+}
+
+}  // namespace quoris::tools
