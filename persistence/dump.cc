@@ -8,6 +8,7 @@
 #include "persistence/mutation_codec.h"
 #include "store/collections/packed_element.h"
 #include "store/collections/zset/score.h"
+#include "store/flush_cause.h"
 
 namespace quoris::persistence {
 
@@ -83,7 +84,12 @@ std::string mutation_json(LogPosition frame, size_t batch, const Mutation& mutat
     json += fmt::format(R"(,"type":"{}","encoding":"{}")", store::type_name(mutation.type),
                         store::encoding_name(mutation.type, mutation.encoding));
   }
-  if (mutation.expire_at_ms != store::kNoExpiry || mutation.kind == MutationKind::set_expiry) {
+  if (mutation.kind == MutationKind::flush) {
+    const store::FlushCause cause = store::flush_cause_of(mutation);
+    if (cause == store::FlushCause::command) json += R"(,"cause":"command")";
+    if (cause == store::FlushCause::swap) json += R"(,"cause":"swap")";
+  } else if (mutation.expire_at_ms != store::kNoExpiry ||
+             mutation.kind == MutationKind::set_expiry) {
     json += fmt::format(R"(,"expire_at_ms":{})", mutation.expire_at_ms);
   }
   if (mutation.kind == MutationKind::swap) {

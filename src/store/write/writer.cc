@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "store/flush_cause.h"
 #include "store/link_marker_key.h"
 #include "store/write/key_observer.h"
 #include "store/write/undo_log.h"
@@ -247,7 +248,7 @@ void Writer::flush(bool lazily, const std::function<void()>& step) {
     undo_log()->save_database(db_, lazily);
   store_.flush_db(db_, lazily, version, step);
   stats_.changes += removed;
-  emit({.kind = MutationKind::flush, .version = version, .key = {}, .value = {}});
+  emit(flush_mutation(db_, version, FlushCause::command));
   if (waiters_ != nullptr) wake_databases(db_);
 }
 

@@ -1,6 +1,7 @@
 // The changes of whole databases that only a partition of a cluster needs.
 #include <utility>
 
+#include "store/flush_cause.h"
 #include "store/link_marker_key.h"
 #include "store/write/undo_log.h"
 #include "store/write/writer.h"
@@ -11,7 +12,7 @@ void Writer::flush_other(DbIndex db, bool lazily, const std::function<void()>& s
   if (store_.find(db) != nullptr) return in(db).flush(lazily, step);
   if (sink_ == nullptr) return;
   // An older hint for this database may still arrive.
-  sink_->emit({.kind = MutationKind::flush, .db = db, .version = stamp(), .key = {}, .value = {}});
+  sink_->emit(flush_mutation(db, stamp(), FlushCause::command));
 }
 
 void Writer::swap_by_rewriting(DbIndex other_db) {
@@ -35,7 +36,7 @@ void Writer::swap_by_rewriting(DbIndex other_db) {
 void Writer::rewrite_all() {
   const Version flushed = stamp();
   store_.db_versions_[raw(db_)] = flushed;
-  emit({.kind = MutationKind::flush, .version = flushed, .key = {}, .value = {}});
+  emit(flush_mutation(db_, flushed, FlushCause::swap));
   keyspace_.for_each([this](Entry& entry) {
     store_.breath().work();
     if (undo_log() != nullptr)

@@ -15,17 +15,31 @@ namespace {
 // The parts of a flush are at most the longest request-timeout apart, with its extensions.
 constexpr int64_t kSpreadMsMax = 40'000;
 
-// A cluster logs SWAPDB as a flush of two databases with new writes of their keys. Otherwise
-// only a transaction flushes exactly two. Returns the parts of transactions that may be either.
+// Removes the parts that are or may be of a swap, and returns the latter. An empty partition shows
+// no writes in a swap, so its part is judged by those of the other partitions.
 std::vector<FlushPart> drop_swaps(std::vector<FlushPart>& parts) {
-  std::set<store::Version> swaps;
-  std::vector<FlushPart> ambiguous;
+  using Kind = FlushPart::Kind;
+  std::set<store::Version> ambiguous_ids;
+  std::set<int64_t> swap_times_ms;
   for (const FlushPart& part : parts) {
-    if (part.databases.size() != 2 || !(part.has_writes || part.batch == BatchId{0})) continue;
-    swaps.insert(part.id);
-    if (part.batch != BatchId{0}) ambiguous.push_back(part);
+    if (part.kind == Kind::ambiguous) ambiguous_ids.insert(part.id);
+    if (part.kind == Kind::swap) swap_times_ms.insert(part.time_ms);
   }
-  std::erase_if(parts, [&](const FlushPart& part) { return swaps.contains(part.id); });
+  const auto is_near_swap = [&](const FlushPart& part) {
+    const auto next = swap_times_ms.lower_bound(part.time_ms - kSpreadMsMax);
+    return next != swap_times_ms.end() && *next <= part.time_ms + kSpreadMsMax;
+  };
+  std::vector<FlushPart> ambiguous;
+  for (FlushPart& part : parts) {
+    if (part.kind == Kind::likely_flush &&
+        (part.batch == BatchId{0} ? is_near_swap(part) : ambiguous_ids.contains(part.id))) {
+      part.kind = Kind::ambiguous;
+    }
+    if (part.kind == Kind::ambiguous) ambiguous.push_back(part);
+  }
+  std::erase_if(parts, [](const FlushPart& part) {
+    return part.kind == Kind::swap || part.kind == Kind::ambiguous;
+  });
   return ambiguous;
 }
 
@@ -62,15 +76,16 @@ size_t count_last_flush(const std::vector<FlushPart>& parts) {
 
 Result<ChosenFlush> choose_flush(std::vector<FlushPart> parts, uint16_t partitions,
                                  const FlushFilter& filter) {
-  std::vector<FlushPart> ambiguous = partitions > 0 ? drop_swaps(parts) : std::vector<FlushPart>();
+  std::vector<FlushPart> ambiguous = drop_swaps(parts);
   sort_and_filter(parts, filter);
   sort_and_filter(ambiguous, filter);
   if (!ambiguous.empty() && (parts.empty() || ambiguous.front().version > parts.front().version)) {
-    return Error{Errc::invalid_argument,
-                 fmt::format("the transaction at {} flushed or swapped two databases, and the log "
-                             "doesn't show which. Use --until with an earlier time; add "
-                             "--before-flush only if it was a swap",
-                             format_time(ambiguous.front().time_ms))};
+    return Error{
+        Errc::invalid_argument,
+        fmt::format(
+            "the change at {} flushed or swapped databases, and releases before 0.4.0 don't log "
+            "which. Use --until with an earlier time; add --before-flush only if it was a swap",
+            format_time(ambiguous.front().time_ms))};
   }
   if (parts.empty()) return Error{Errc::not_found, "the logs hold no such flush"};
   const size_t count = count_last_flush(parts);
@@ -85,6 +100,7 @@ Result<ChosenFlush> choose_flush(std::vector<FlushPart> parts, uint16_t partitio
   for (const FlushPart& part : std::span(parts).first(count)) {
     if (partitions > 0) flush.bounds.partitions[raw(part.partition)].version = part.version;
     flush.databases.insert(part.databases.begin(), part.databases.end());
+    flush.is_certain = flush.is_certain || part.kind == FlushPart::Kind::flush;
   }
   if (count == parts.size()) return flush;
   const int64_t previous_ms = parts[count].time_ms;

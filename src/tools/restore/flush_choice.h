@@ -28,6 +28,7 @@ struct ChosenFlush {
   std::set<DbIndex> databases;
   size_t missed = 0;                   // partitions
   std::optional<int64_t> previous_ms;  // of the last part of an earlier flush
+  bool is_certain = false;             // false: it may have been a swap of empty databases
 };
 
 // Returns the last flush. `parts` may come from several replicas. Errors: not_found if there is no

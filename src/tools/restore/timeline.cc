@@ -5,6 +5,8 @@
 
 #include "base/text.h"
 #include "cluster/data/replica/replica_store.h"
+#include "store/flush_cause.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::tools::restore {
 
@@ -23,6 +25,24 @@ std::optional<size_t> owner_of(const Mutation& mutation, const store::PartitionL
 
 bool is_partial(const data::ReplicaState& state) {
   return state.completeness == data::Completeness::partial;
+}
+
+// Judges a member's change whose flushes have no recorded cause.
+FlushPart::Kind infer_flush_kind(const FlushPart& part, std::span<const Mutation> batch,
+                                 const store::PartitionLayout& layout) {
+  using Kind = FlushPart::Kind;
+  // Swaps flush databases in pairs.
+  const auto flushes = std::ranges::count(batch, store::MutationKind::flush, &Mutation::kind);
+  if (flushes % 2 == 1 || part.databases.size() == 1) return Kind::flush;
+  const bool has_all = part.databases.size() == layout.databases();
+  if (has_all && layout.databases() > 2) return Kind::flush;
+  const bool has_writes = std::ranges::any_of(batch, [&](const Mutation& mutation) {
+    return mutation.kind != store::MutationKind::flush && layout.holds_keys(mutation.db) &&
+           mutation.key != store::kLinkMarkerKey;
+  });
+  const bool is_one_command = layout.partitions() > 1 && part.batch == BatchId{0};
+  if (is_one_command && flushes == 2 && (has_writes || !has_all)) return Kind::swap;
+  return has_writes ? Kind::ambiguous : Kind::likely_flush;
 }
 
 }  // namespace
@@ -138,18 +158,25 @@ void TimelineScanner::note_partition(size_t partition, const Touch& touch,
 }
 
 void TimelineScanner::note_flush(FlushPart part, std::span<const Mutation> batch) {
-  if (std::ranges::count(batch, store::MutationKind::flush, &Mutation::kind) == 0) return;
+  using store::FlushCause;
+  std::optional<FlushCause> cause;  // a transaction that flushes and swaps counts as a flush
+  for (const Mutation& mutation : batch) {
+    if (mutation.kind != store::MutationKind::flush || cause == FlushCause::command) continue;
+    cause = store::flush_cause_of(mutation);
+  }
+  if (!cause) return;
   const bool is_member = layout_.partitions() > 0;
   for (const Mutation& mutation : batch) {
     if (mutation.kind == store::MutationKind::flush) {
+      if (store::flush_cause_of(mutation) != cause) continue;
       if (part.databases.empty()) part.id = mutation.version;
       part.databases.insert(is_member ? layout_.number_of(mutation.db) : mutation.db);
-    } else if (!is_member || layout_.holds_keys(mutation.db)) {
-      part.has_writes = true;
-    } else if (const auto record = partition_record_in(mutation, layout_)) {
-      part.batch = record->applied;
+    } else if (is_member) {
+      if (const auto record = partition_record_in(mutation, layout_)) part.batch = record->applied;
     }
   }
+  if (cause == FlushCause::swap) part.kind = FlushPart::Kind::swap;
+  if (cause == FlushCause::unknown && is_member) part.kind = infer_flush_kind(part, batch, layout_);
   part.time_ms = clock_.time_of(part.version);
   timeline_.flushes.push_back(std::move(part));
 }

@@ -44,6 +44,14 @@ struct Stops {
 
 // One partition's part of a flush, or a whole flush of a standalone node.
 struct FlushPart {
+  // A cluster logs SWAPDB as flushes too, and releases before 0.4.0 don't say which is which.
+  enum class Kind : uint8_t {
+    flush,
+    swap,
+    likely_flush,  // or a swap of empty databases
+    ambiguous,     // a swap, or a transaction that flushes and writes
+  };
+
   PartitionIndex partition{0};
   data::Position position = {};                // of the change
   store::Version id = store::kNoVersion;       // the same in all parts of one transaction
@@ -51,7 +59,7 @@ struct FlushPart {
   int64_t time_ms = 0;
   BatchId batch{0};  // of the transaction, if it was one
   std::set<DbIndex> databases = {};
-  bool has_writes = false;
+  Kind kind = Kind::flush;
 };
 
 struct Timeline {
