@@ -110,6 +110,8 @@ class OneNode(UndoTest):
         for until in (early, f"{float(first) - 0.001:.3f}"):
             self.refused(f"earliest restorable time is {shown}", copy, "--until", until, *self.to)
         self.refused("complete only up to", copy, "--until", moment(), *self.to)
+        self.refused("in the future", copy, "--until", "2100-01-01 0:00 UTC", *self.to)
+        self.refused("earliest restorable time", copy, "--until", "10 minutes ago", *self.to)
         self.refused("no such flush", copy, "--before-flush", *self.to)
         self.refused("with a zone", copy, "--until", shown[:-1], *self.to)
         for until in (first, shown):
@@ -216,7 +218,8 @@ class ThreeNodes(UndoTest):
         for flush in ([("FLUSHALL",)], [("MULTI",), ("SET", "half", 1), ("FLUSHDB",), ("EXEC",)]):
             wanted = self.state()
             with self.first.client() as client:
-                client.pipeline([*flush, ("SET", "later", 1), ("SWAPDB", 0, 1)])
+                client.pipeline([*flush, ("SET", "later", 1), ("SWAPDB", 0, 1), ("MULTI",),
+                                 ("SWAPDB", 6, 7), ("SWAPDB", 8, 9), ("EXEC",)])
             for node in self.nodes.nodes * 3:
                 with node.client() as client:
                     wait_until(lambda: not client.ask("SAVE").is_error, "no snapshot runs", 30)
@@ -242,10 +245,11 @@ class ThreeNodes(UndoTest):
         with self.first.client() as client:
             client.call("FLUSHALL")
             client.call("SET", "newer", 1)
+            wanted = self.state()
             client.pipeline([("MULTI",), ("FLUSHDB",), ("SELECT", 1), ("FLUSHDB",),
                              ("SET", "seeded", 1), ("EXEC",)])
             client.call("WAITCONVERGED", 30_000)
-        self.refused("flushed or swapped", *self.copies(), "--before-flush", *self.to)
+        self.check_restores(wanted, *self.copies(), "--before-flush")
 
     def test_a_replica_that_missed_the_moment_is_no_source_and_no_witness(self):
         _, second, third = self.nodes.nodes
@@ -264,7 +268,7 @@ class ThreeNodes(UndoTest):
         self.assertIn("MAY LACK", self.restore(three, "--until", until, "--partial", "--dry-run"))
         self.check_restores(wanted, one, two, three, "--until", until)
         self.refused("earliest restorable time", one, two, three, "--until", "1600000000", *self.to)
-        self.refused("after that moment", one, two, three, "--until", "4000000000", *self.to)
+        self.refused("in the future", one, two, three, "--until", "4000000000", *self.to)
 
     def test_hints_count_from_their_acknowledgement_and_discarded_writes_not_at_all(self):
         alone = self.nodes.others(self.first)[0]

@@ -65,13 +65,52 @@ TEST_CASE("moment: a time is Unix seconds or has a zone", "[restore]") {
   for (const char* text :
        {"1772368205.25", "2026-03-01T12:30:05.250Z", "2026-03-01 12:30:05.2509 UTC",
         "2026-03-01T13:30:05.25+01:00", "2026-03-01T07:00:05.25-05:30"}) {
-    CHECK(parse_time(text) == 1'772'368'205'250);
+    CHECK(parse_time(text, kStartMs) == 1'772'368'205'250);
   }
   CHECK(format_time(1'772'368'205'050) == "2026-03-01T12:30:05.050Z");
   for (const char* text :
        {"", ".5", "-1", "1.", "1772368205250", "2026-03-01T12:30:05", "2026-03-01",
         "2026-02-30T12:30:05Z", "2026-03-01T24:00:00Z", "1969-03-01T12:30:05Z"}) {
-    CHECK_FALSE(parse_time(text));
+    CHECK_FALSE(parse_time(text, kStartMs));
+  }
+}
+
+TEST_CASE("moment: a time is read as people and programs write it", "[restore]") {
+  constexpr int64_t kWantedMs = 1'614'601'800'000;  // 2021-03-01T12:30:00Z
+  constexpr int64_t kNowMs = kWantedMs + 5'400'000;
+  for (const char* text :
+       {"2021-03-01 13:30:00 +0100", "2021-03-01T13:30+01", "2021-03-01 13:30:00 +0100 CET",
+        "2021-03-01 12:30:00 +0000 UTC", "2021/03/01 12:30 utc", "Mon Mar  1 12:30:00 UTC 2021",
+        "Mon Mar 1 13:30:00 2021 +0100", "Mon, 01 Mar 2021 12:30:00 GMT",
+        "Mon 2021-03-01 12:30:00 UTC", "March 1, 2021 1:30 pm UTC+1", "12:30 PM UTC",
+        "today at 7:00 -05:30", "yesterday 23:30 +11", "@1614601800", "90 minutes ago", "1h30m ago",
+        "1.5 hours ago", "an hour and 30 min ago", "-5400s"}) {
+    CAPTURE(text);
+    CHECK(is_time(text));
+    CHECK(parse_time(text, kNowMs) == kWantedMs);
+  }
+  for (const char* text : {"12:30",
+                           "12:30 CST",
+                           "12:60 UTC",
+                           "12:30:60 UTC",
+                           "13:30 pm UTC",
+                           "12:30 +01 UTC",
+                           "12:30 +01 +02",
+                           "12:30 +01 ago",
+                           "12:30 +130",
+                           "03/01/2021 12:30 UTC",
+                           "Mar 1 12:30 UTC",
+                           "monday 12:30 UTC",
+                           "Tue 2021-03-01 12:30 UTC",
+                           "2021-03-01 1:30 +01 pm",
+                           "10 minutes",
+                           "10 ago",
+                           " ago",
+                           "1 month ago",
+                           "5 ms ago",
+                           "99999999999999999999 days ago"}) {
+    CAPTURE(text);
+    CHECK_FALSE(is_time(text));
   }
 }
 
@@ -122,6 +161,23 @@ TEST_CASE("moment: each partition stops at its own part of the last flush", "[re
   CHECK(flush->bounds.partitions[2].version == version_at(9'000));
   CHECK(flush->missed == 1);
   CHECK(flush->previous_ms == kStartMs + 11);
+}
+
+TEST_CASE("moment: a flush in an older release's log is uncertain if it may be a swap",
+          "[restore]") {
+  using Kind = FlushPart::Kind;
+  const auto choose = [](Kind first, Kind second) {
+    std::vector parts{part_at(0, 10), part_at(1, 11), part_at(0, 9'000), part_at(1, 9'001)};
+    parts[2].kind = first;
+    parts[3].kind = second;
+    return choose_flush(parts, 2, {});
+  };
+  CHECK(choose(Kind::swap, Kind::swap).value().time_ms == kStartMs + 10);
+  CHECK(choose(Kind::likely_flush, Kind::likely_flush).value().time_ms == kStartMs + 9'000);
+  CHECK_FALSE(choose(Kind::likely_flush, Kind::likely_flush).value().is_certain);
+  CHECK(choose(Kind::likely_flush, Kind::flush).value().is_certain);
+  CHECK_FALSE(choose(Kind::likely_flush, Kind::swap));
+  CHECK_FALSE(choose(Kind::ambiguous, Kind::ambiguous));
 }
 
 TEST_CASE("moment: the parts of two flushes are not mixed", "[restore]") {

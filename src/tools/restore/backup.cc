@@ -20,6 +20,7 @@
 #include "persistence/paths.h"
 #include "persistence/restore_files.h"
 #include "rdb/payload.h"
+#include "store/link_marker.h"
 
 namespace quoris::tools::restore {
 
@@ -190,6 +191,7 @@ Status Backup::find_copies() {
   options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
   options.is_wanted = [this](const store::Mutation& mutation) {
     if (mutation.kind == store::MutationKind::rename) renamed_.emplace(mutation.value);
+    if (mutation.key == store::kLinkMarkerKey) return true;
     return partitions_ > 0 && !store::PartitionLayout(partitions_).holds_keys(mutation.db);
   };
   apply_stops(options);
@@ -207,6 +209,17 @@ Status Backup::find_copies() {
       replica.completeness = data::Completeness::partial;
   }
   return ok();
+}
+
+bool Backup::is_loading(const Share& share) const {
+  const auto is_marked = [this](DbIndex db) {
+    store::Keyspace* const keyspace = beside_->find(db);
+    return keyspace != nullptr && store::link_marker_in(*keyspace).position.is_loading();
+  };
+  for (uint16_t i = 0; i < partitions_; ++i) {
+    if (share.partitions[i] && is_marked(DbIndex{i})) return true;
+  }
+  return partitions_ == 0 && is_marked(DbIndex{0});
 }
 
 void Backup::take_hints(std::unique_ptr<store::Store> beside) {

@@ -85,6 +85,9 @@ class Backup {
   // The node ran with `appendonly no`, so writes after its last snapshot are missing.
   [[nodiscard]] bool is_unlogged() const { return is_unlogged_; }
 
+  // A REPLICAOF full sync had flushed a part of the share, and had not finished loading it.
+  [[nodiscard]] bool is_loading(const Share& share) const;
+
   // Of snapshot and log, as far as they are read.
   [[nodiscard]] uint64_t bytes() const { return bytes_; }
 
@@ -145,7 +148,7 @@ class Backup {
   uint64_t bytes_ = 0;
   // The sources of the log's rename mutations. Every share loads them, as it may have the target.
   std::set<std::string, std::less<>> renamed_;
-  std::unique_ptr<store::Store> beside_;    // the databases behind those of the partitions
+  std::unique_ptr<store::Store> beside_;    // all but the keys of clients
   std::unique_ptr<data::HintStore> hints_;  // in one of them
 };
 

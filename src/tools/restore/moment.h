@@ -8,9 +8,17 @@
 
 namespace quoris::tools::restore {
 
-// Returns milliseconds since 1970. Takes Unix seconds or RFC 3339, both with an optional fraction.
+inline constexpr std::string_view kTimeForms =
+    "a time with a zone ('2026-03-01 13:30:05 +01:00', '12:30 UTC'), an age ('10 minutes ago') or "
+    "Unix seconds";
+
+// Returns milliseconds since 1970. Takes Unix seconds, an age, or a time of day with a zone. The
+// date is year-month-day, has a month's name, is "yesterday", or is today in that zone.
 // A time without a zone is refused, because the server and the operator may mean different zones.
-[[nodiscard]] std::optional<int64_t> parse_time(std::string_view text);
+[[nodiscard]] std::optional<int64_t> parse_time(std::string_view text, int64_t now_ms);
+
+// Returns true if the text has one of these forms.
+[[nodiscard]] bool is_time(std::string_view text);
 
 // "2026-03-01T12:30:05.250Z".
 [[nodiscard]] std::string format_time(int64_t time_ms);

@@ -31,12 +31,9 @@ Status take_value(const std::string& flag, const std::string& value, Options& op
     if (!number || *number >= UINT16_MAX) return usage_error(kForm, "--db needs a database number");
     selection.databases.insert(static_cast<DbIndex>(*number));
   } else {
-    if (options.until_ms) return usage_error(kForm, "--until is given twice");
-    options.until_ms = parse_time(value);
-    if (options.until_ms) return ok();
-    return usage_error(kForm,
-                       "--until needs Unix seconds, or a time with a zone, such as "
-                       "2026-03-01T12:30:05Z or 2026-03-01T13:30:05.250+01:00");
+    if (options.until) return usage_error(kForm, "--until is given twice");
+    options.until = value;
+    if (!is_time(value)) return usage_error(kForm, "--until needs " + std::string(kTimeForms));
   }
   return ok();
 }
@@ -46,7 +43,7 @@ Status take_value(const std::string& flag, const std::string& value, Options& op
 std::string help_text() {
   return help_for(kForm, kAbout) +
          "  --until TIME     restores the state at that time, from data directories. TIME is Unix\n"
-         "                   seconds, or like 2026-03-01T12:30:05.250Z\n"
+         "                   seconds, or like '2026-03-01 13:30 +01' or '10 minutes ago'\n"
          "  --before-flush   restores the state before the last FLUSHALL or FLUSHDB; with "
          "--until,\n"
          "                   before the last one up to that time\n"

@@ -41,11 +41,12 @@ class Restorer {
   Status run() {
     if (Status opened = open_all(); !opened) return opened;
     if (options_.has_moment()) {
-      Result<Rewound> rewound = rewind(backups_, options_, print_);
+      Result<Rewound> rewound = rewind(backups_, options_, now_ms(), print_);
       if (!rewound) return rewound.error();
       rewound_ = std::move(rewound).value();
     }
     if (Status chosen = choose(); !chosen) return chosen;
+    if (Status synced = check_full_sync(); !synced) return synced;
     if (Status ready = filler_.check_target(); !ready) return ready;
     for (const Job& job : jobs_) {
       if (const Status done = restore(job); !done) return filler_.after_some(done.error());
@@ -237,6 +238,22 @@ class Restorer {
                    what +
                        ". Name the directories of more nodes, or restore what there is with "
                        "--partial"};
+    }
+    print_("THE BACKUP IS NOT COMPLETE: " + what);
+    return ok();
+  }
+
+  Status check_full_sync() const {
+    const auto job =
+        std::ranges::find_if(jobs_, [](const Job& one) { return one.from->is_loading(one.share); });
+    if (job == jobs_.end()) return ok();
+    const std::string what =
+        job->from->directory() +
+        " was in the middle of a REPLICAOF full sync, and holds only a part of the source's keys";
+    if (!options_.is_partial) {
+      return Error{Errc::not_found, what +
+                                        ". --before-flush restores the state before that sync, and "
+                                        "--partial restores what there is"};
     }
     print_("THE BACKUP IS NOT COMPLETE: " + what);
     return ok();

@@ -35,11 +35,11 @@ struct Options {
   bool restores_users = false;
   bool restores_settings = false;
   bool is_before_flush = false;
-  std::optional<int64_t> until_ms = std::nullopt;
+  std::optional<std::string> until = std::nullopt;  // see parse_time()
   bool shows_help = false;
 
   // An earlier state is asked for (rewind.h).
-  [[nodiscard]] bool has_moment() const { return is_before_flush || until_ms.has_value(); }
+  [[nodiscard]] bool has_moment() const { return is_before_flush || until.has_value(); }
 };
 
 // `arguments`: behind the word `restore`.

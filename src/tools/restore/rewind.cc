@@ -26,10 +26,11 @@ std::string describe_databases(const std::set<DbIndex>& databases) {
 
 class Rewinder {
  public:
-  Rewinder(std::span<const std::unique_ptr<Backup>> backups, const Options& options,
+  Rewinder(std::span<const std::unique_ptr<Backup>> backups, const Options& options, int64_t now_ms,
            const LineSink& print)
       : backups_(backups),
         options_(options),
+        now_ms_(now_ms),
         print_(print),
         partitions_(backups[0]->partitions()) {}
 
@@ -46,6 +47,7 @@ class Rewinder {
       if (Status clear = check_moment(directory, *timeline); !clear) return clear.error();
       timelines_.push_back(std::move(timeline).value());
     }
+    if (Status past = check_past(); !past) return past.error();
     if (Status proven = partitions_ == 0 ? check_node() : check_cluster(); !proven) {
       return proven.error();
     }
@@ -74,8 +76,11 @@ class Rewinder {
   // --- the moment -------------------------------------------------------------------------------
 
   Status choose_moment() {
+    const std::optional<int64_t> until_ms =
+        options_.until ? parse_time(*options_.until, now_ms_) : std::nullopt;
+    if (options_.until && !until_ms) return Error{Errc::invalid_argument, "--until is before 1970"};
     if (!options_.is_before_flush) {
-      rewound_.time_ms = options_.until_ms.value_or(0);
+      rewound_.time_ms = until_ms.value_or(0);
       const Bound bound{.time_ms = rewound_.time_ms};
       bounds_ = {.others = bound, .partitions = std::vector(partitions_, bound)};
       print_("the moment is " + format_time(rewound_.time_ms));
@@ -83,9 +88,9 @@ class Rewinder {
     }
     Result<std::vector<FlushPart>> parts = find_flush_parts();
     if (!parts) return parts.error();
-    Result<ChosenFlush> flush = choose_flush(
-        std::move(parts).value(), partitions_,
-        {.until_ms = options_.until_ms, .databases = options_.filler.selection.databases});
+    Result<ChosenFlush> flush =
+        choose_flush(std::move(parts).value(), partitions_,
+                     {.until_ms = until_ms, .databases = options_.filler.selection.databases});
     if (!flush && flush.error().code == Errc::not_found) {
       return Error{Errc::not_found, fmt::format("{}. The earliest restorable time is {}",
                                                 flush.error().message, earliest())};
@@ -96,6 +101,11 @@ class Rewinder {
                        flush->missed == 0 ? ""
                                           : ", which the logs don't show in " +
                                                 counted(flush->missed, "partition")));
+    if (!flush->is_certain) {
+      print_(
+          "WARNING: this may have been a SWAPDB of empty databases, because releases before 0.4.0 "
+          "don't log the difference. Check the time");
+    }
     if (const std::optional<int64_t> previous_ms = flush->previous_ms) {
       print_("to undo the flush before that one, add --until " + format_time(*previous_ms));
     }
@@ -192,6 +202,16 @@ class Rewinder {
   }
 
   // --- the proof --------------------------------------------------------------------------------
+
+  // The logs decide first, because the server's clock may be ahead of this machine's.
+  [[nodiscard]] Status check_past() const {
+    if (rewound_.time_ms <= now_ms_ || std::ranges::any_of(directories_, &Directory::passes_moment))
+      return ok();
+    return Error{Errc::invalid_argument,
+                 fmt::format("{} is in the future: it is now {}. Check the time zone, or leave out "
+                             "--until to restore the newest state",
+                             format_time(rewound_.time_ms), format_time(now_ms_))};
+  }
 
   [[nodiscard]] Error too_early() const {
     return {Errc::not_found,
@@ -296,6 +316,7 @@ class Rewinder {
 
   std::span<const std::unique_ptr<Backup>> backups_;
   const Options& options_;
+  int64_t now_ms_;
   const LineSink& print_;
   uint16_t partitions_;
   std::vector<Directory> directories_;
@@ -307,8 +328,8 @@ class Rewinder {
 }  // namespace
 
 Result<Rewound> rewind(std::span<const std::unique_ptr<Backup>> backups, const Options& options,
-                       const LineSink& print) {
-  return Rewinder(backups, options, print).run();
+                       int64_t now_ms, const LineSink& print) {
+  return Rewinder(backups, options, now_ms, print).run();
 }
 
 }  // namespace quoris::tools::restore

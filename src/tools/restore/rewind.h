@@ -24,6 +24,6 @@ struct Rewound {
 // moment. `options.is_partial` turns a failed proof for a cluster into a warning.
 // REQUIRES: `options` names a moment, and all backups are of one cluster.
 [[nodiscard]] Result<Rewound> rewind(std::span<const std::unique_ptr<Backup>> backups,
-                                     const Options& options, const LineSink& print);
+                                     const Options& options, int64_t now_ms, const LineSink& print);
 
 }  // namespace quoris::tools::restore
