@@ -40,6 +40,8 @@ struct Notification {
     // These queries need Feature::client_queries.
     keyspace = 26,       // asks for the key counts of the partitions that the node leads
     client_action = 27,  // unblocks or closes a connection
+    // `text` is the status of the REPLICAOF link. Needs Feature::shared_link.
+    link_status = 36,
   };
 
   Kind kind = Kind::message;

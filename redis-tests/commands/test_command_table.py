@@ -35,8 +35,8 @@ OTHER_ARGUMENTS = {"cluster|failover", "client|kill", "set", "client|list", "geo
 CHANGED_ROWS = {"blpop", "brpop", "blmove", "brpoplpush", "bzpopmin", "bzpopmax", "wait", "zrank",
                 "zrevrank"}
 # These take FORCE, which changes their arity and their arguments.
-CHANGED_ROWS |= {"script|kill", "function|kill"}
-OTHER_ARGUMENTS |= {"script|kill", "function|kill"}
+CHANGED_ROWS |= {"script|kill", "function|kill", "replicaof", "slaveof"}
+OTHER_ARGUMENTS |= {"script|kill", "function|kill", "replicaof", "slaveof"}
 # These take CLUSTER. SLOWLOG GET keeps its arity.
 CHANGED_ROWS |= {"monitor", "slowlog|len", "slowlog|reset"}
 OTHER_ARGUMENTS |= {"monitor", "slowlog|get", "slowlog|len", "slowlog|reset"}

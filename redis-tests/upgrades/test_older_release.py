@@ -15,6 +15,7 @@ from support.datasets.json_data import change_values, create_values, dump_payloa
 from support.datasets.stored_data import fill_with_types
 from support.datasets.stream_data import STREAM_WRITES
 from support.fixtures.counters import Ends
+from support.fixtures.replicaof import PATIENCE_S, MovingTest, info_of
 from support.fixtures.slots_ports import (add_with_slots_ports, check_direct_routing, listed_ports,
                                           wait_listed)
 from support.fixtures.transactions import repeating, run_multi
@@ -55,8 +56,8 @@ class AnyRelease:
         return [("APPEND", f"{number},"), ("RPUSH", number), ("HINCRBY", number, 1),
                 ("SADD", number), ("ZINCRBY", 1, number), ("XADD", number, "field", "value")]
 
-    def older_cluster(self, count):
-        cluster = self.cluster()
+    def older_cluster(self, count, *arguments):
+        cluster = self.cluster(0, *arguments)
         for node in [cluster.add() for _ in range(count)]:
             node.binary = self.older
             node.begin()
@@ -226,6 +227,40 @@ class AnyRelease:
                 self.assertEqual(node.ask("BRPOP", source, target, 1), [target, "1999"])
                 self.assertNotIn("malformed message", node.output())
 
+    def test_a_follower_of_redis_is_upgraded_without_a_full_sync(self):
+        source, cluster = self.source(), self.older_cluster(3, "--partitions", "8")
+        self.follow(cluster.nodes[0], source)
+        keys = [f"key:{number}" for number in range(20)]
+        with source.client() as client:
+            for node in cluster.nodes:
+                client.pipeline([("INCR", key) for key in keys * 100])
+                self.restart_as(cluster, node, QUORIS)
+            client.pipeline([("INCR", key) for key in keys * 100])
+        for node in cluster.nodes:
+            self.wait_in_line(node, source)
+            cluster.wait(lambda: info_of(node)["master_link_status"] == "up", "a link", PATIENCE_S)
+        self.assertEqual(info_of(source, "stats")["sync_full"], "1")
+        self.switch(cluster.nodes[2])
+        with cluster.nodes[2].client() as client:
+            self.assertEqual(client.call("MGET", *keys), [b"400"] * len(keys))
+
+    def test_an_older_log_that_may_show_a_swap_is_not_trusted(self):
+        cluster = self.older_cluster(1, "--partitions", "1")
+        node = cluster.nodes[0]
+        both = [("MULTI",), ("FLUSHDB",), ("SELECT", 1), ("FLUSHDB",), ("EXEC",)]
+        for commands, status, text in (([("FLUSHDB",)], 0, "flush of database 0"),
+                                       (both, 0, "may have been a SWAPDB"),
+                                       ([("SWAPDB", 0, 1)], 1, "flushed or swapped")):
+            with node.client() as client:
+                client.pipeline([("SET", "key", 1), *commands])
+            node.terminate()
+            done = subprocess.run([QUORIS, "restore", node.data, "--before-flush", "--dry-run"],
+                                  capture_output=True, text=True)
+            self.assertIn(text, done.stdout + done.stderr)
+            self.assertEqual(done.returncode, status)
+            node.begin()
+            cluster.wait_takes_transactions()
+
     def test_an_export_has_the_keys_of_older_primaries(self):
         cluster = self.older_cluster(2)
         upgraded = cluster.nodes[0]
@@ -258,7 +293,7 @@ class AnyRelease:
                 self.assertEqual(contents(client), wanted)
 
 
-class From030(AnyRelease, Ends):
+class From030(AnyRelease, MovingTest, Ends):
     VERSION = "0.3.0"
 
     def check_spreading(self, _cluster, first):
@@ -274,7 +309,7 @@ class From030(AnyRelease, Ends):
                 ("BF.ADD", number)]
 
 
-class From020(AnyRelease, Ends):
+class From020(AnyRelease, MovingTest, Ends):
     VERSION = "0.2.0"
 
     def check_spreading(self, cluster, first):

@@ -45,7 +45,7 @@ void copy(uint8_t way, std::string_view bytes) {
     QUORIS_ASSERT(info.find("master_link_problem:\r") == std::string::npos);
   }
   QUORIS_ASSERT(client.ask({"SET", "k", "v"}).starts_with('-'));
-  QUORIS_ASSERT(client.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  QUORIS_ASSERT(client.ask({"REPLICAOF", "NO", "ONE", "FORCE"}) == "+OK\r\n");
   QUORIS_ASSERT(client.ask({"SET", "k", "v"}) == "+OK\r\n");
 }
 

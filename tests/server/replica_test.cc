@@ -38,6 +38,9 @@ struct Copying {
     source.say(node, "+OK\r\n");
     CHECK(source.heard() == request({"REPLCONF", "version", "9.0.0"}));
     source.say(node, "-ERR what?\r\n");
+    std::string next = source.heard();
+    if (next != request({"HELLO"})) return next;
+    source.say(node, hello, 5);
     return source.heard();
   }
 
@@ -55,6 +58,7 @@ struct Copying {
     return all.substr(begin, all.find('\r', begin) - begin);
   }
 
+  std::string hello = "-ERR unknown command\r\n";
   Source source;
   TestNode node;
   TestClient client = node.connect();
@@ -123,6 +127,19 @@ TEST_CASE("replica: after a lost link it asks for what it missed", "[replica]") 
   CHECK(copying.info("master_full_copies") == "1");
 }
 
+TEST_CASE("replica: a partial sync learns the source's version", "[replica]") {
+  const std::string_view server = GENERATE("redis", "valkey");
+  Copying copying;
+  copying.copy(dump({}));
+  copying.source.hang_up();
+  copying.wait_for_connection();
+  copying.hello = request({"server", server, "version", "8.2.1", "availability_zone", ""});
+  CHECK(copying.greet() == request({"PSYNC", kId, "1001"}));
+  copying.source.say(copying.node, "+CONTINUE\r\n" + request({"JSON.SET", "doc", "$", "[1]"}) +
+                                       request({"JSON.DEL", "doc", "$[0]"}));
+  CHECK(copying.client.ask({"EXISTS", "doc"}) == (server == "redis" ? ":0\r\n" : ":1\r\n"));
+}
+
 TEST_CASE("replica: readers get LOADING until a full copy is complete", "[replica]") {
   Copying copying;
   copying.greet();
@@ -132,6 +149,8 @@ TEST_CASE("replica: readers get LOADING until a full copy is complete", "[replic
                                                file.substr(0, part)));
   CHECK(copying.client.ask({"GET", "b"}).starts_with("-LOADING"));
   CHECK(copying.info("slave_priority") == "0");
+  CHECK(copying.client.ask({"REPLICAOF", "NO", "ONE"}).starts_with("-LOADING"));
+  CHECK(copying.client.ask({"REPLICAOF", "NO", "ONE", "NOW"}).starts_with("-ERR wrong number"));
   copying.source.say(copying.node, file.substr(part));
   CHECK(copying.client.ask({"GET", "b"}) == "$1\r\n2\r\n");
 }

@@ -230,7 +230,11 @@ bool Dispatcher::run(const Planned& planned) {
         return false;
       }
       if (routed == Routed::here) {
-        run_batch(session, [&] { call(session, command, planned.arguments, planned.key, reply); });
+        run_batch(session, [&] {
+          call(session, command, planned.arguments, planned.key, reply);
+          if (session.is_source && is_flush(command)) [[unlikely]]
+            mark_node_as_loading(runtime_, storage_);
+        });
       }
       if (Backpressure* const backpressure = connections_.backpressure()) {
         backpressure->after_command(session, planned.arguments);

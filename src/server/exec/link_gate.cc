@@ -20,12 +20,8 @@ namespace quoris::server {
 
 namespace {
 
-// A partition without a marker is at position zero.
 LinkMarker read_link_marker(Storage& storage, DbIndex partition) {
-  store::Keyspace& keyspace = storage.store().db(partition);
-  const store::Entry* const entry = keyspace.find(keyspace.hashed(store::kLinkMarkerKey));
-  if (entry == nullptr || entry->type() != store::Type::string) return {};
-  return decode_fields<LinkMarker>(entry->string().bytes).value_or(LinkMarker());
+  return store::link_marker_in(storage.store().db(partition));
 }
 
 // The mutation refers to `value`, an encoded LinkMarker.
@@ -134,11 +130,6 @@ LinkAnswer::Verdict link_transaction_verdict(uint64_t generation, std::span<cons
                                                                                    : Verdict::gap;
 }
 
-bool is_within_full_copy(Storage& storage, DbIndex partition) {
-  const LinkPosition position = read_link_marker(storage, partition).position;
-  return position != LinkPosition() && !position.is_in_stream;
-}
-
 // What passes by itself for a client that can wait, beside what all of them may try again.
 constexpr auto kPassingToo = std::to_array<std::string_view>({"OOM", "BUSY", "MOVED"});
 
@@ -187,6 +178,30 @@ LinkTransactionAnswer admit_link_transaction(Runtime& runtime, Storage& storage,
     answer.positions.push_back(marker.position);
   }
   return answer;
+}
+
+bool is_within_full_copy(Storage& storage, DbIndex partition) {
+  return read_link_marker(storage, partition).position.is_loading();
+}
+
+void mark_node_as_loading(Runtime& runtime, Storage& storage) {
+  if (runtime.cluster() != nullptr || !runtime.upstream().is_copying) return;
+  write_link_marker(runtime, storage, DbIndex{0}, {.position = {.number = 1}});
+}
+
+void unmark_loaded_node(Runtime& runtime, Storage& storage) {
+  if (runtime.cluster() != nullptr || runtime.upstream().is_copying) return;
+  if (!storage.may_change_data() || storage.durability().refuses()) return;
+  if (!is_within_full_copy(storage, DbIndex{0})) return;
+  const store::Mutation removal{.kind = store::MutationKind::remove,
+                                .version = storage.store().versions().next(runtime.data_time_ms()),
+                                .key = store::kLinkMarkerKey,
+                                .value = {}};
+  storage.outbox().begin();
+  store::apply(storage.store(), removal);
+  storage.outbox().emit(removal);
+  storage.outbox().end();
+  storage.outbox().end_turn();
 }
 
 bool is_partition_incomplete(Runtime& runtime, Storage& storage, const Caller& caller) {

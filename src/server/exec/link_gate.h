@@ -36,6 +36,15 @@ using LinkRequest = std::function<bool(std::string& reply)>;
                                                            const LinkTransactionStamp& stamp,
                                                            const LinkRequest& run);
 
+// A standalone node's marker is in database 0.
+[[nodiscard]] bool is_within_full_copy(Storage& storage, DbIndex partition);
+
+// Writes a standalone node's marker if a full sync has begun. REQUIRES: its flush's batch is open.
+void mark_node_as_loading(Runtime& runtime, Storage& storage);
+
+// Removes that marker if the full sync is over and the log can be written. REQUIRES: no turn runs.
+void unmark_loaded_node(Runtime& runtime, Storage& storage);
+
 // The slow path of hides_partition_from().
 [[nodiscard]] bool is_partition_incomplete(Runtime& runtime, Storage& storage,
                                            const Caller& caller);

@@ -1,61 +1,24 @@
 // What the node that holds a cluster's REPLICAOF link and the primaries tell each other, so that
 // each command of the source takes effect once, in order, and only while that link is current.
 //
-// LinkMarker is persisted and the others are sent: append only. Pure.
+// These are sent between nodes: append only. Pure.
 // Source: docs/protocol.md, "Following a source".
 #pragma once
 
-#include <compare>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/fields.h"
 #include "base/ids.h"
+#include "store/link_marker.h"
 
 namespace quoris::server {
 
-// Identifies a full copy and the stream that follows it. A later one compares greater.
-struct FullCopyId {
-  uint64_t generation = 0;  // of the link that began it
-  uint64_t number = 0;
-
-  auto operator<=>(const FullCopyId&) const = default;
-  static constexpr FieldList<&FullCopyId::generation, &FullCopyId::number> kFields{};
-};
-
-// Orders the commands of a source. Every node gives a command of the stream the same position.
-struct LinkPosition {
-  FullCopyId copy{};
-  bool is_in_stream = false;  // false: in the snapshot
-  uint64_t number = 0;        // the replication offset, or a counter within the snapshot
-
-  auto operator<=>(const LinkPosition&) const = default;
-  static constexpr FieldList<&LinkPosition::copy, &LinkPosition::is_in_stream,
-                             &LinkPosition::number>
-      kFields{};
-};
-
-// A point between two commands of the stream, with all that PSYNC needs to continue there.
-struct LinkCheckpoint {
-  std::string replication_id;
-  uint64_t offset = 0;
-  uint64_t database = 0;  // that the stream has selected
-
-  bool operator==(const LinkCheckpoint&) const = default;
-  static constexpr FieldList<&LinkCheckpoint::replication_id, &LinkCheckpoint::offset,
-                             &LinkCheckpoint::database>
-      kFields{};
-};
-
-// How far one partition is. It has all of its commands up to both members.
-struct LinkMarker {
-  LinkPosition position{};
-  std::optional<LinkCheckpoint> checkpoint{};
-
-  static constexpr FieldList<&LinkMarker::position, &LinkMarker::checkpoint> kFields{};
-};
+using store::FullCopyId;
+using store::LinkCheckpoint;
+using store::LinkMarker;
+using store::LinkPosition;
 
 // Travels with each request of the link.
 struct LinkStamp {

@@ -1,6 +1,7 @@
 // Node: its data: from the start until it is served.
 #include "cluster/member/member.h"
 #include "server/admin/monitoring/keyspace_figures.h"
+#include "server/interop/replicaof/replicaof.h"
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
 
@@ -14,6 +15,7 @@ void Node::prepare(persistence::Recovery::Options& recovery) {
 void Node::data_is_ready() {
   runtime_.refresh_time();
   runtime_.enter(DataPhase::ready);
+  replicaof_->on_recovered();
   if (shared_data_) {
     if (shared_data_->is_wanted()) {
       share_data();

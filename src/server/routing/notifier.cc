@@ -50,6 +50,7 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::monitor_line:
       case Notification::Kind::keyspace:
       case Notification::Kind::client_action:
+      case Notification::Kind::link_status:
         observer.on_cluster_wide(notification);
         break;
       case Notification::Kind::fsync:

@@ -32,6 +32,7 @@
 #include "sim/clients/sim_source.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/upgrade/rolling_upgrade.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::sim {
@@ -98,6 +99,8 @@ class Replicaof final : public Scenario {
   static constexpr uint64_t kLookUs = 50'000;
   static constexpr uint64_t kTakeoverUs = 2'000'000;
   static constexpr int kBurstsMax = 4;
+  static constexpr int kFullSyncPolls = 1'000;
+  static constexpr uint64_t kFullSyncPollUs = 1'000;
   static constexpr int kCatchUpTries = 75;
   static constexpr std::string_view kClientValue = "written after the switch";
 
@@ -227,7 +230,20 @@ class Replicaof final : public Scenario {
   void end_link() {
     if (phase_ != Phase::following || may_follow_again_ || is_finished()) return;
     phase_ = Phase::switching;
-    begin_burst_and_switch(kBurstsMax);
+    if (!context().options.is_search || !world().rng_for("replicaof switch").chance(400)) {
+      return begin_burst_and_switch(kBurstsMax);
+    }
+    source_.drop_replicas(true);
+    switch_during_full_sync(kFullSyncPolls);
+  }
+
+  // The switch is sent as soon as a read gets -LOADING.
+  void switch_during_full_sync(int polls_left) {
+    operator_.send({{"GET", constant_key(0)}}, [this, polls_left](const Replies& replies) {
+      if (polls_left == 0 || is_finished() || !replies[0].is_ok()) return send_no_one(kBurstsMax);
+      operator_.after(kFullSyncPollUs,
+                      [this, polls_left] { switch_during_full_sync(polls_left - 1); });
+    });
   }
 
   void begin_burst_and_switch(int bursts_left) {
@@ -384,9 +400,11 @@ class Replicaof final : public Scenario {
     }
   }
 
-  // REPLICAOF NO ONE in the middle of a full copy leaves only a part of the keys.
+  // Older releases accept REPLICAOF NO ONE in the middle of a full copy.
   void check_constant(const std::string& key, const Reply& reply) {
-    if (!reply.is_ok() || phase_ > Phase::following) return;
+    if (!reply.is_ok()) return;
+    if (phase_ > Phase::following && context().upgrade.may_lack(topology::Feature::shared_link, 0))
+      return;
     if (!reply.is_null()) {
       seen_.insert(key);
     } else if (seen_.contains(key) && !context().losses.excuses(key)) {

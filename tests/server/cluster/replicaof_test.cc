@@ -22,7 +22,8 @@ struct SourcePerNode {
 
 class FollowingMembers : public SourcePerNode, public ThreeMembers {
  public:
-  FollowingMembers() {
+  explicit FollowingMembers(uint16_t partitions = kPartitions)
+      : ThreeMembers(0, partitions, "0.4.0") {
     for (size_t i = 0; i < 3; ++i) machine(i).edge().outgoing = &sources[i];
     REQUIRE(ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
     REQUIRE(await_psync() == psync("?", -1));
@@ -62,6 +63,24 @@ class FollowingMembers : public SourcePerNode, public ThreeMembers {
     say(TestClient::request_of(words));
   }
 
+  // Sends the commands in one piece, so that the link can batch them.
+  void write_all(const std::string& commands, int times = 1) {
+    const size_t begin = stream.size();
+    for (int i = 0; i < times; ++i) stream += commands;
+    say(stream.substr(begin));
+  }
+
+  // Ends the connection, and begins a full sync on the next one.
+  void offer_snapshot(size_t size) {
+    sources[holder].hang_up();
+    await_psync();
+    say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n", kMark, kFirstOffset, size));
+  }
+
+  bool shows(size_t node, const std::string& field) {
+    return has(ask(node, {"INFO", "replication"}), field);
+  }
+
   void await_stream() {
     const std::string offset = fmt::format("slave_repl_offset:{}\r", kFirstOffset + stream.size());
     REQUIRE(run_until([&] {
@@ -83,6 +102,13 @@ class FollowingMembers : public SourcePerNode, public ThreeMembers {
  private:
   std::array<int, 3> accepted_{};
 };
+
+// It takes several blocks of a spill file, and more parcels than the applier holds.
+std::string large_dump() {
+  std::vector<std::pair<std::string, std::string>> keys;
+  for (int i = 0; i < 1500; ++i) keys.emplace_back(fmt::format("{:060}", i), std::string(60, 'x'));
+  return dump(keys);
+}
 
 }  // namespace
 
@@ -253,6 +279,163 @@ TEST_CASE("cluster replicaof: readers never see half of a transaction", "[replic
     return count != ":0\r\n";
   }));
   CHECK(count == ":2\r\n");
+}
+
+TEST_CASE("cluster replicaof: a failed transfer leaves the old data complete", "[replica]") {
+  fails_with("server: a full sync flushes before its snapshot has arrived");
+  FollowingMembers members;
+  members.copy(dump({{"old", "1"}}));
+  std::string file = large_dump();
+  members.offer_snapshot(file.size());
+  std::string problem;
+  SECTION("the source is lost") {
+    members.say(file.substr(0, file.size() - 1));
+    CHECK(members.ask(0, {"GET", "old"}) == "$1\r\n1\r\n");
+    members.sources[kHome].hang_up();
+    problem = "closed";
+  }
+  SECTION("the checksum is wrong") {
+    file[file.size() - 20] = 'y';
+    members.say(file);
+    problem = "can't be read";
+  }
+  SECTION("the disk is short") {
+    members.machine(kHome).disk().set_capacity(uint64_t{15} << 20);
+    members.say(file);
+    problem = "can't be stored";
+  }
+  members.run(200);
+  CHECK(members.shows(0, problem));
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(members.ask(0, {"KEYS", "*"}) == "*1\r\n$3\r\nold\r\n");
+}
+
+TEST_CASE("cluster replicaof: a received snapshot is loaded without its source", "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({{"old", "1"}}));
+  const std::string file = large_dump();
+  members.offer_snapshot(file.size());
+  members.say(file);
+  REQUIRE(members.shows(kHome, "master_sync_in_progress:1"));
+  members.sources[kHome].hang_up();
+  CHECK(members.await_psync() == FollowingMembers::psync(kMark, kFirstOffset + 1));
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(members.ask(0, {"DBSIZE"}) == ":1500\r\n");
+}
+
+TEST_CASE("cluster replicaof: a promotion beside a full sync has all old or all new keys",
+          "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({{"old", "1"}}));
+  const std::string file = large_dump();
+  members.offer_snapshot(file.size());
+  auto& world = members.world;
+  for (const size_t other : {0, 2}) {
+    world.network().set_quality(world.node(kHome).host(), world.node(other).host(),
+                                {.latency_us = 20'000});
+  }
+  members.say(file);
+  members.run(GENERATE(uint64_t{1}, uint64_t{40}, uint64_t{100}));
+  REQUIRE(members.run_until([&] {
+    return members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n";
+  }));
+  members.run(500);
+  const bool is_old = members.ask(0, {"EXISTS", "old"}) == ":1\r\n";
+  CHECK(members.ask(0, {"DBSIZE"}) == (is_old ? ":1\r\n" : ":1500\r\n"));
+}
+
+TEST_CASE("cluster replicaof: incomplete data is promoted only by force", "[replica]") {
+  fails_with("server: a cluster is promoted during a full sync");
+  FollowingMembers members;
+  const std::string file = dump({{"a", "1"}, {"b", "2"}});
+  members.offer_snapshot(file.size());
+  members.say(file.substr(0, file.size() - 12));
+  members.run(200);
+  for (size_t i = 0; i < 3; ++i)
+    REQUIRE(members.ask(i, {"REPLICAOF", "NO", "ONE"}).starts_with("-LOADING"));
+  members.kill(kHome);
+  members.await_psync();
+  members.run(500);
+  CHECK(members.ask(2, {"REPLICAOF", "NO", "ONE"}).starts_with("-LOADING"));
+  CHECK(members.ask(2, {"REPLICAOF", "NO", "ONE", "FORCE"}) == "+OK\r\n");
+  CHECK(members.ask(2, {"INCR", "a"}) == ":2\r\n");
+  CHECK(members.ask(2, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+}
+
+TEST_CASE("cluster replicaof: every node shows the link, unless it is cut off", "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({}));
+  members.write({"NOCOMMAND"});
+  members.run(5'000);
+  const uint64_t offset = kFirstOffset + members.stream.size();
+  for (size_t i = 0; i < 3; ++i) {
+    CHECK(members.shows(i, "master_link_status:up"));
+    CHECK(members.shows(i, "master_not_taken:1\r"));
+    CHECK(members.shows(i, fmt::format("master_replid:{}", kId)));
+    CHECK(members.shows(i, fmt::format("slave_repl_offset:{}\r", offset)));
+    CHECK(members.shows(i, fmt::format("master_repl_offset:{}\r", offset)));
+    CHECK(members.ask(i, {"ROLE"}).ends_with(fmt::format("connected\r\n:{}\r\n", offset)));
+  }
+  members.world.isolate(2);
+  members.run(3'500);
+  CHECK(members.shows(2, "master_link_status:down"));
+  members.sources[kHome].hang_up();
+  members.run(200);
+  CHECK(members.shows(0, "master_link_status:down"));
+}
+
+TEST_CASE("cluster replicaof: the next holder knows that the source is Redis 8", "[replica]") {
+  FollowingMembers members;
+  members.copy(dump({}, "\xFA\011redis-ver\0058.2.1"));
+  members.kill(kHome);
+  members.await_resume();
+  members.say("+CONTINUE\r\n");
+  members.write({"JSON.SET", "doc", "$", "[1]"});
+  members.write({"JSON.DEL", "doc", "$[0]"});
+  members.write({"JSON.SET", "doc", "$", "[2]", "NX"});
+  members.await_stream();
+  CHECK(members.ask(0, {"JSON.GET", "doc"}) == "$3\r\n[2]\r\n");
+}
+
+TEST_CASE("cluster replicaof: writes share changes, and fail one by one", "[replica]") {
+  FollowingMembers members(GENERATE(uint16_t{1}, uint16_t{8}));
+  members.copy(dump({{"text", "x"}}));
+  const store::Outbox& outbox = members.machine(0).node().storage().outbox();
+  const uint64_t changes = outbox.batches();
+  const std::string increments =
+      TestClient::request_of({"INCR", "a"}) + TestClient::request_of({"INCR", "b"});
+  members.write_all(increments + TestClient::request_of({"INCR", "text"}), 300);
+  members.write_all(TestClient::request_of({"SELECT", "1"}) + increments + increments +
+                    TestClient::request_of({"SELECT", "0"}) + increments);
+  members.await_stream();
+  CHECK(outbox.batches() - changes < 50);
+  CHECK(members.ask(0, {"MGET", "a", "b"}) == "*2\r\n$3\r\n301\r\n$3\r\n301\r\n");
+  CHECK(members.shows(kHome, "master_not_taken:300\r"));
+}
+
+TEST_CASE("cluster replicaof: batched writes are applied once", "[replica]") {
+  fails_with("server: replayed writes of the source are batched");
+  FollowingMembers members;
+  members.copy(dump({}));
+  const std::string key = members.key_led_by(2);
+  const std::string increment = TestClient::request_of({"INCR", key});
+  members.write_all(increment, 10);
+  members.await_stream();
+  members.kill(kHome);
+  const uint64_t offset = members.await_resume();
+  REQUIRE(offset < kFirstOffset + members.stream.size());  // some commands come again
+  members.stream += increment + increment;
+  members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
+  members.await_stream();
+
+  DurableMachine& primary = members.machine(2);
+  primary.host().heap_bytes = size_t{1} << 30;
+  primary.set("maxmemory", "10");
+  members.write_all(increment, 300);
+  REQUIRE(members.run_until([&] { return members.shows(0, "master_link_problem:OOM"); }));
+  primary.set("maxmemory", "0");
+  members.await_stream();
+  CHECK(members.ask(0, {"GET", key}) == "$3\r\n312\r\n");
 }
 
 }  // namespace quoris::server::replica_test

@@ -3,6 +3,8 @@
 #include "server/admin/cluster_wide/barrier.h"
 #include "server/admin/cluster_wide/cluster_slowlog.h"
 #include "server/admin/cluster_wide/remote_clients.h"
+#include "server/admin/modules.h"
+#include "server/interop/replicaof/replicaof.h"
 
 namespace quoris::server {
 
@@ -13,6 +15,7 @@ void ClusterAdmin::on_cluster_wide(const member::Notification& notification) {
   if (notification.kind == Kind::monitor) return monitor_.on_subscription(notification);
   if (notification.kind == Kind::keyspace) return keyspace_.answer(notification);
   if (notification.kind == Kind::client_action) return answer_client_action(node_, notification);
+  if (notification.kind == Kind::link_status) return node_.replicaof.on_report(notification.text);
   monitor_.on_line(notification);
 }
 

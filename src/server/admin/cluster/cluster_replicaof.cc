@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/admin/map/map_changes.h"
@@ -37,15 +38,36 @@ void fence_partitions(Modules& node, SessionId client, const ChangeDone& done) {
   });
 }
 
-// The change is proposed even if this node's map names no source: the map may be stale.
-void end_cluster_source(NodeContext& context) {
+// A forced promotion leaves the flag behind.
+std::optional<topology::MapChange> remove_obsolete_loading_flag(const topology::ClusterMap& map) {
+  if (source_in(map) || map.find_setting(kSourceLoadingSetting) == nullptr) return std::nullopt;
+  return while_loading_unchanged(map, std::string(kSourceLoadingSetting), std::nullopt);
+}
+
+// A change is proposed whatever this node's map says, because the map may be stale.
+void end_cluster_source(NodeContext& context, bool is_forced) {
   Modules& node = context.node();
   const std::string none = fmt::format("none {}", node.runtime.env().rng.below(UINT64_MAX));
-  const auto fence = [&node, client = context.session().id()](const ChangeDone& done) {
+  // Shared by the step and the fence, which both outlive this call.
+  const auto is_refused = std::make_shared<bool>(false);
+  const auto step = [none, is_forced, is_refused](
+                        const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
+    const std::string name(kSourceSetting);
+    if (is_forced || !topology::supports(map, topology::Feature::shared_link) ||
+        QUORIS_PLANTED("server: a cluster is promoted during a full sync")) {
+      return topology::SetSetting{.name = name, .value = none};
+    }
+    *is_refused = is_loading_from_source(map);
+    if (!*is_refused) return while_loading_unchanged(map, name, none);
+    const std::string flag(kSourceLoadingSetting);
+    return while_loading_unchanged(map, flag, *map.find_setting(flag));
+  };
+  const auto fence = [&node, is_refused, client = context.session().id()](const ChangeDone& done) {
+    if (*is_refused) return done(std::string(kPromotionWhileLoading));
     if (node.shared_data == nullptr) return done({});
     node.replicaof.at_next_turn([&node, client, done] { fence_partitions(node, client, done); });
   };
-  change_map(context, {set_to(std::string(kSourceSetting), none)}, {}, fence);
+  change_map(context, {step, &remove_obsolete_loading_flag}, {}, fence);
 }
 
 void begin_cluster_source(NodeContext& context, const HostPort& address) {
@@ -75,13 +97,14 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
 
 }  // namespace
 
-void set_cluster_source(NodeContext& context, const std::optional<HostPort>& source) {
+void set_cluster_source(NodeContext& context, const std::optional<HostPort>& source,
+                        bool is_forced) {
   if (!context.node().runtime.cluster()->is_member()) {
     return context.reply().error(command::errors::kNewcomer);
   }
   if (!context.may_block()) return context.reply().error(command::errors::kNotInMulti);
   if (source) return begin_cluster_source(context, *source);
-  end_cluster_source(context);
+  end_cluster_source(context, is_forced);
 }
 
 }  // namespace quoris::server

@@ -10,6 +10,7 @@ namespace quoris::server {
 class NodeContext;
 
 // Makes the cluster replicate from `source` through this node. nullopt means REPLICAOF NO ONE.
-void set_cluster_source(NodeContext& context, const std::optional<HostPort>& source);
+void set_cluster_source(NodeContext& context, const std::optional<HostPort>& source,
+                        bool is_forced);
 
 }  // namespace quoris::server

@@ -33,6 +33,13 @@ void handle_replicaof(NodeContext& context) {
   const SettingRow& row = *find_setting("replicaof");
   const bool ends =
       command::is(context.argument(1), "NO") && command::is(context.argument(2), "ONE");
+  const bool is_forced = ends && context.count() == 4 && command::is(context.argument(3), "FORCE");
+  if (context.count() > 3 && !is_forced) {
+    return context.reply().error(errors::wrong_arity(context.command().full_name));
+  }
+  if (ends && !is_forced && node.runtime.upstream().is_copying) {
+    return context.reply().error(kPromotionWhileLoading);
+  }
   const std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));
   SettingValues wanted;
   const std::vector<std::string> words{std::string(context.argument(1)),
@@ -44,10 +51,12 @@ void handle_replicaof(NodeContext& context) {
   if (is_followed && node.runtime.cluster() == nullptr) {
     return context.reply().raw(kAlreadyConnectedReply);
   }
-  node.runtime.log().write(LogLevel::warning, "REPLICAOF {} requested by client {}",
-                           ends ? "NO ONE" : source, context.session().stream().peer_address());
+  node.runtime.log().write(LogLevel::warning, "REPLICAOF {}{} requested by client {}",
+                           ends ? "NO ONE" : source, is_forced ? " FORCE" : "",
+                           context.session().stream().peer_address());
   if (node.runtime.cluster() != nullptr) {
-    return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof));
+    return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof),
+                              is_forced);
   }
   static_cast<void>(node.runtime.settings().take_over(row, ends ? std::string() : source));
   replica.look();

@@ -324,14 +324,16 @@ void write_stats(Modules& node, InfoWriter& out) {
 void write_replication(Modules& node, InfoWriter& out) {
   const Replicaof& replica = node.replicaof;
   out.add("role", replica.is_active() ? "slave" : "master");
+  const SourceStatus link = replica.status();
   if (replica.is_active()) replica.write_info(out);
   out.add("connected_slaves", 0);
   if (requires_replicas(node.runtime.values()))
     out.add("min_slaves_good_slaves", fewest_good_replicas(node.runtime, node.storage));
   out.add("master_failover_state", "no-failover");
-  out.add("master_replid", node.runtime.run_id());
+  out.add("master_replid",
+          link.replication_id.empty() ? node.runtime.run_id() : link.replication_id);
   out.add("master_replid2", kNoReplicationId);
-  out.add("master_repl_offset", 0);
+  out.add("master_repl_offset", link.applied_offset);
   out.add("second_repl_offset", -1);
   out.add("repl_backlog_active", 0);
   out.add("repl_backlog_size", node.runtime.values().repl_backlog_size);

@@ -42,10 +42,10 @@ void write_node(const Scrape& scrape, MetricWriter& out) {
 // Only the node that holds the link reports it: the others do not know its state.
 void write_source_link(const Scrape& scrape, MetricWriter& out) {
   const Replicaof& replica = scrape.node.replicaof;
-  if (!replica.keeps_link()) return;
+  if (!replica.knows_status()) return;
   const HostPort& source = replica.source_address();
   out.add({{"master_host", source.host}, {"master_port", std::to_string(source.port)}},
-          as_number(replica.is_up()));
+          as_number(replica.status().is_up()));
 }
 
 double connected_replica_nodes(const Scrape& scrape) {
@@ -362,7 +362,7 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
      .help = "Connected nodes that hold replicas of this node's partitions.",
      .value = &connected_replica_nodes},
     {.name = "redis_master_link_up",
-     .help = "Whether the REPLICAOF link that this node holds is up.",
+     .help = "Whether the REPLICAOF link of this node or its cluster is up.",
      .write = &write_source_link},
     {.name = "redis_aof_enabled",
      .help = "Whether the append-only log is on (appendonly).",

@@ -20,6 +20,7 @@ constexpr auto kHostPort = std::to_array<Argument>({
 constexpr auto kNoOne = std::to_array<Argument>({
     word("no", "NO"),
     word("one", "ONE"),
+    optional_word("force", "FORCE"),
 });
 
 constexpr auto kHostPortOrNoOne = std::to_array<Argument>({
@@ -34,7 +35,7 @@ constexpr auto kSource = std::to_array<Argument>({
 constexpr CommandSpec copy_of(std::string_view name, std::string_view since) {
   CommandSpec row;
   row.name = name;
-  row.arity = 3;
+  row.arity = -3;
   row.flags = admin | noscript | stale | no_async_loading;
   row.group = CommandGroup::server;
   row.since = since;

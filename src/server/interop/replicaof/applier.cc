@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "base/fault_point.h"
 #include "command/errors.h"
 #include "resp/refusals.h"
 #include "server/connection/connections.h"
@@ -27,20 +29,56 @@ Applier::Applier(Runtime& runtime, Connections& connections, std::string address
       connections_(connections),
       address_(std::move(address)),
       sequencer_(sequencer),
-      events_(std::move(events)) {}
+      events_(std::move(events)) {
+  if (sequencer != nullptr) batcher_.emplace(runtime.commands(), address_, runtime.partitions());
+}
 
 Applier::~Applier() { runtime_.env().timers.cancel(timer_); }
 
 void Applier::add(Parcel parcel) {
-  bytes_ += parcel.bytes.size();
+  enqueue_batches();
+  if (parcel.spans_slots) unbatched_left_ = LinkSequencer::kJoinsMax;
+  enqueue(std::move(parcel));
+}
+
+void Applier::enqueue(Parcel parcel) {
+  bytes_ += parcel.size();
+  batched_writes_ += parcel.batched_writes;
   parcels_.push_back(std::move(parcel));
 }
 
+bool Applier::gather(DbIndex db, WriteBatcher::Words words) {
+  if (parcels_.empty()) unbatched_left_ = 0;
+  if (unbatched_left_ == 0) return batcher_ && batcher_->add(db, words);
+  --unbatched_left_;
+  return false;
+}
+
+void Applier::end_gathered(const LinkPosition& position) {
+  batcher_->set_position(position);
+  gathered_offset_ = position.number;
+  if (batcher_->is_full()) enqueue_batches();
+}
+
+void Applier::enqueue_batches() {
+  if (!is_gathering()) return;
+  for (Parcel& parcel : batcher_->take()) {
+    if (parcel.batched_writes > 0) QUORIS_REACHED("server: writes of the source are batched");
+    enqueue(std::move(parcel));
+  }
+  parcels_.back().end_offset = gathered_offset_;
+}
+
 void Applier::note_offset(uint64_t offset) {
-  (parcels_.empty() ? offset_ : parcels_.back().end_offset) = offset;
+  if (is_gathering()) {
+    gathered_offset_ = offset;
+  } else {
+    (parcels_.empty() ? offset_ : parcels_.back().end_offset) = offset;
+  }
 }
 
 void Applier::flush() {
+  if (parcels_.empty()) enqueue_batches();
   // Behind one that has failed nothing is sent.
   if (is_pausing_ || answered_ > 0) return;
   if (sent_ < parcels_.size() && !client_) {
@@ -74,30 +112,45 @@ void Applier::on_reply(resp::Value&& reply) {
     const std::string_view error = cause_of_error(resp::error_in(reply));
     if (parcel.error.empty() || is_worth_another_try(error)) parcel.error = error;
   }
-  if (--parcel.awaited == 0) conclude();
+  if (--parcel.awaited > 0) return;
+  if (!parcel.error.empty() && !is_worth_another_try(parcel.error))
+    report_refused_writes(parcel, reply);
+  conclude();
+}
+
+void Applier::report_refused_writes(const Parcel& parcel, const resp::Value& reply) const {
+  if (parcel.batch.empty()) return events_.on_refused(parcel.error, parcel.first_words());
+  for (size_t i = 0; i < parcel.batched_writes; ++i) {
+    const std::string_view error =
+        i < reply.items.size() ? resp::error_in(reply.items[i]) : std::string_view(parcel.error);
+    if (error.empty()) continue;
+    const std::vector<std::string_view> words = write_in_batch(parcel.batch, i);
+    events_.on_refused(error, fmt::format("{} {}", words[0], words[1]));
+  }
 }
 
 // The parcel behind those that were answered is, too.
 void Applier::conclude() {
   const Parcel& parcel = parcels_[answered_];
   const bool has_failed = is_worth_another_try(parcel.error);
-  if (!has_failed && !parcel.error.empty()) events_.on_refused(parcel);
   if (has_failed && answered_ == 0) problem_ = parcel.error;
   if (has_failed || answered_ > 0) {
     ++answered_;
     if (answered_ == sent_) wake(0);
     return;
   }
+  const bool ends_batches = !parcel.batch.empty() && parcel.end_offset != 0;
   drop_front();
   problem_.clear();
   pause_us_ = 0;
-  if (parcels_.empty() || parcels_.size() == kParcelsMax / 2) wake(0);
+  if (ends_batches || parcels_.empty() || parcels_.size() == kParcelsMax / 2) wake(0);
 }
 
 void Applier::drop_front() {
   const Parcel& parcel = parcels_.front();
   if (parcel.end_offset != 0) offset_ = parcel.end_offset;
-  bytes_ -= parcel.bytes.size();
+  bytes_ -= parcel.size();
+  batched_writes_ -= parcel.batched_writes;
   parcels_.pop_front();
   --sent_;
 }
@@ -147,8 +200,11 @@ void Applier::try_again() {
   }
   parcels_.insert(parcels_.begin(), std::make_move_iterator(tried.begin()),
                   std::make_move_iterator(tried.end()));
-  bytes_ = 0;
-  for (const Parcel& parcel : parcels_) bytes_ += parcel.bytes.size();
+  bytes_ = batched_writes_ = 0;
+  for (const Parcel& parcel : parcels_) {
+    bytes_ += parcel.size();
+    batched_writes_ += parcel.batched_writes;
+  }
   flush();
 }
 

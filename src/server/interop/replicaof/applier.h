@@ -14,6 +14,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -21,6 +22,7 @@
 #include "server/interop/replicaof/inner_client.h"
 #include "server/interop/replicaof/link_sequencer.h"
 #include "server/interop/replicaof/parcel.h"
+#include "server/interop/replicaof/write_batcher.h"
 
 namespace quoris::server {
 
@@ -39,7 +41,7 @@ class Applier final : private InnerClient::Owner {
     // Nobody can tell any more what stands here: it has to be copied anew. Outside of turns.
     std::function<void(const std::string& why)> on_lost;
     // The node doesn't take a command, for good.
-    std::function<void(const Parcel& parcel)> on_refused;
+    std::function<void(std::string_view error, std::string_view first_words)> on_refused;
   };
 
   // `sequencer`: of a cluster's fenced link, else null. It outlives this.
@@ -50,17 +52,24 @@ class Applier final : private InnerClient::Owner {
   Applier& operator=(const Applier&) = delete;
 
   [[nodiscard]] bool has_room() const {
-    return parcels_.size() < kParcelsMax && bytes_ < kBytesMax;
+    return parcels_.size() < kParcelsMax && bytes_ < kBytesMax &&
+           (!batcher_ || batched_writes_ < 2 * batcher_->writes_max());
   }
 
-  [[nodiscard]] bool is_through() const { return parcels_.empty(); }
+  [[nodiscard]] bool is_through() const { return parcels_.empty() && !is_gathering(); }
 
   void add(Parcel parcel);
+
+  // Adds a write to its partition's batch, or returns false. end_gathered() must be called next.
+  // REQUIRES: no earlier link has applied the write.
+  [[nodiscard]] bool gather(DbIndex db, WriteBatcher::Words words);
+  void end_gathered(const LinkPosition& position);
 
   // The source's stream is here up to this place, behind which there may be nothing to apply.
   void note_offset(uint64_t offset);
 
-  // Sends what was added. REQUIRES: no turn runs.
+  // Sends what was added. Batches keep growing while earlier parcels are in flight.
+  // REQUIRES: no turn runs.
   void flush();
 
   // All up to here in the source's stream is applied.
@@ -73,6 +82,11 @@ class Applier final : private InnerClient::Owner {
   void on_reply(resp::Value&& reply) override;
   void on_gone() override;
 
+  [[nodiscard]] bool is_gathering() const { return batcher_ && !batcher_->empty(); }
+
+  void enqueue(Parcel parcel);
+  void enqueue_batches();
+  void report_refused_writes(const Parcel& parcel, const resp::Value& reply) const;
   void conclude();
   void drop_front();
   void wake(uint64_t delay_us);
@@ -92,6 +106,10 @@ class Applier final : private InnerClient::Owner {
   size_t answered_ = 0;
   size_t sent_ = 0;  // with those that were answered
   size_t bytes_ = 0;
+  size_t batched_writes_ = 0;            // in parcels_
+  std::optional<WriteBatcher> batcher_;  // of a fenced link; its writes come after parcels_
+  uint64_t gathered_offset_ = 0;
+  unsigned unbatched_left_ = 0;  // so many writes may still follow a transaction to the sequencer
   uint64_t offset_ = 0;
   std::string problem_;
   uint64_t pause_us_ = 0;  // before the next try

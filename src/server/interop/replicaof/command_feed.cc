@@ -65,6 +65,12 @@ bool CommandFeed::takes_producers() const {
   return is_marked && runtime_.idmp_refusal().empty();
 }
 
+bool CommandFeed::is_plain(Words words) const {
+  // Without producers, an XADD that names one is translated. A primary may ask to retry that XADD.
+  return !is_open_ && db_ < runtime_.client_databases() &&
+         !command::translate_source_command(words, false, major_version_);
+}
+
 std::optional<Parcel> CommandFeed::take(Words words) {
   const std::string_view name = words.front();
   if (is(name, "PING") || is(name, "REPLCONF")) return std::nullopt;
@@ -126,7 +132,11 @@ std::optional<Parcel> CommandFeed::take_command(Words words) {
     if (transaction_.bytes.size() < kTransactionMax) return std::nullopt;
     return close();
   }
-  Parcel parcel{.db = db};
+  lies_apart_ = false;
+  slot_.reset();
+  if (command->first_key == 0 || command->first_key != command->last_key)
+    note_slots(*command, words);
+  Parcel parcel{.db = db, .spans_slots = lies_apart_};
   const bool may_wait = command->has(command::blocking);  // nothing does within a transaction
   if (may_wait) add_words(parcel, {"MULTI"});
   parcel.add(words);
@@ -141,20 +151,20 @@ void CommandFeed::select(Words words) {
 }
 
 std::string CommandFeed::reason_against(const command::Command* command, Words words) const {
-  const std::string name = command_name(words.front());
-  if (command == nullptr) return fmt::format("the command {}, which is unknown here", name);
+  const auto name = [words] { return command_name(words.front()); };
+  if (command == nullptr) return fmt::format("the command {}, which is unknown here", name());
   if (!command->arity_fits(words.size())) {
-    return fmt::format("the command {} with this number of arguments", name);
+    return fmt::format("the command {} with this number of arguments", name());
   }
   if (!runtime_.allows_format(command->format)) {
-    return fmt::format("the command {}, which needs all nodes upgraded to 0.3.0", name);
+    return fmt::format("the command {}, which needs all nodes upgraded to 0.3.0", name());
   }
   if (!command->may_change_data()) {
-    return fmt::format("the command {}, which changes no data", name);
+    return fmt::format("the command {}, which changes no data", name());
   }
   const bool needs_two = command->spec->name == "MOVE" || command->spec->name == "SWAPDB";
   if (needs_two && runtime_.cluster() != nullptr && runtime_.client_databases() == 1) {
-    return fmt::format("the command {}, which this cluster doesn't have", name);
+    return fmt::format("the command {}, which this cluster doesn't have", name());
   }
   return {};
 }
@@ -206,6 +216,7 @@ Parcel CommandFeed::close() {
   is_open_ = false;
   Parcel parcel = std::exchange(transaction_, Parcel());
   if (parcel.commands == 0) return parcel;
+  parcel.spans_slots = lies_apart_;
   if (lies_apart_) parcel.exec_at = parcel.bytes.size();
   add_words(parcel, {"EXEC"});
   // A parcel leaves its client where it was.

@@ -33,6 +33,10 @@ class CommandFeed {
   // The next command. Gives a parcel where one is complete; it needs its place in the stream.
   [[nodiscard]] std::optional<Parcel> take(Words words);
 
+  // Returns true if the command is outside MULTI, in a database of this node, and needs no
+  // translation. If it is a write, it need not go through take().
+  [[nodiscard]] bool is_plain(Words words) const;
+
   // MULTI was there, and EXEC not yet.
   [[nodiscard]] bool is_within_transaction() const { return is_open_; }
 
@@ -45,7 +49,7 @@ class CommandFeed {
   // The stream continues with this database selected. REQUIRES: !is_within_transaction().
   void select_database(uint64_t db) { db_ = db; }
 
-  // Only a full sync tells the version of the source.
+  // Some commands mean something else in newer versions of the source. 0: unknown.
   void set_major_version(uint64_t version) { major_version_ = version; }
 
   // Keys of the snapshot, too, may be in databases that there are not.

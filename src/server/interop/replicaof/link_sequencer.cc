@@ -1,6 +1,7 @@
 #include "server/interop/replicaof/link_sequencer.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <string>
@@ -22,11 +23,6 @@ namespace {
 
 // No partition ever gets there.
 constexpr LinkPosition kUnreachablePosition{.copy = {.generation = UINT64_MAX}};
-
-// After a transaction, so many commands on one slot follow it to the sequencer. Each change between
-// the sequencer and the primaries costs some round trips, during which the sequencer could run
-// about this many. More: one node does work that all could share. Fewer: more such changes.
-constexpr unsigned kJoinsMax = 128;
 
 void wrap_request(member::Command& request, RemoteRequestKind kind, std::string_view stamp) {
   const ForwardedCaller nobody("", "");
@@ -75,6 +71,7 @@ void LinkSequencer::expect(const Parcel& parcel) {
     command.marker = parcel.marker;
     command.first = parcel.marker.position;
     command.is_split = parcel.is_split;
+    command.batch = parcel.batch;
     command.marker.position.number -= following;
     command.first.number -= parcel.is_split ? following : parcel.commands - 1;
   }
@@ -107,6 +104,10 @@ member::Ended LinkSequencer::stamp(member::Command& request, member::Ended ended
     return stamp_transaction(request, std::move(ended));
   }
   joins_left_ = 0;
+  if (!expected_.front().batch.empty()) {
+    request.content = std::move(expected_.front().batch);
+    ended = unpack_batch_answer(std::move(ended));
+  }
   const LinkStamp stamp{.generation = generation_,
                         .previous = extend_chain(partition),
                         .marker = expected_.front().marker};
@@ -122,10 +123,25 @@ member::Ended LinkSequencer::stamp(member::Command& request, member::Ended ended
   };
 }
 
+// The placeholder's reply is OK, the refusal of the batch, or all replies if any is an error.
+member::Ended LinkSequencer::unpack_batch_answer(member::Ended ended) const {
+  return [known = known_, ended = std::move(ended)](member::Outcome outcome, std::string&& reply) {
+    auto answer = decode_fields<TransactionAnswer>(reply);
+    if (!answer || answer->replies.empty()) return ended(outcome, std::move(reply));
+    std::vector<std::string>& replies = answer->replies;
+    if (!answer->ran) return ended(outcome, std::move(replies.front()));
+    const auto is_error = [](const std::string& one) { return one.starts_with('-'); };
+    if (std::ranges::none_of(replies, is_error)) return ended(outcome, "+OK\r\n");
+    // The marker has passed such a write, so a retry would skip it.
+    if (std::ranges::any_of(replies, is_passing_refusal)) known->has_lost_writes = true;
+    ended(outcome, fmt::format("*{}\r\n{}", replies.size(), fmt::join(replies, "")));
+  };
+}
+
 bool LinkSequencer::joins_transactions() {
   Expected& command = expected_.front();
   command.has_joined = joins_left_ > 0 && known_->open_transactions > 0 && !command.is_split &&
-                       command.marker.position.is_in_stream;
+                       command.batch.empty() && command.marker.position.is_in_stream;
   return command.has_joined;
 }
 
@@ -190,6 +206,10 @@ void LinkSequencer::end_command(std::optional<std::string_view> error_code) {
   if (error_code && (*error_code == "EXECABORT" || is_worth_another_try(*error_code))) {
     break_chains();
   }
+}
+
+bool LinkSequencer::has_loading_partition() const {
+  return std::ranges::any_of(known_->markers, &LinkPosition::is_loading, &LinkMarker::position);
 }
 
 LinkPosition LinkSequencer::lowest_position() const {

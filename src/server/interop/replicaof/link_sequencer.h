@@ -13,6 +13,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -26,6 +27,11 @@ namespace quoris::server {
 
 class LinkSequencer {
  public:
+  // After a transaction, so many commands on one slot follow it to the sequencer. Each change between
+  // the sequencer and the primaries costs some round trips, during which the sequencer could run
+  // about this many. More: one node does work that all could share. Fewer: more such changes.
+  static constexpr unsigned kJoinsMax = 128;
+
   LinkSequencer(const command::CommandTable& commands, uint64_t generation, size_t partitions);
 
   // --- told by the applier
@@ -64,6 +70,7 @@ class LinkSequencer {
   // A partition no longer has what it acknowledged.
   [[nodiscard]] bool has_lost_writes() const { return known_->has_lost_writes; }
 
+  [[nodiscard]] bool has_loading_partition() const;
   [[nodiscard]] LinkPosition lowest_position() const;
   [[nodiscard]] LinkPosition highest_position() const;
   // Returns the newest checkpoint that all partitions have reached, if all are of one full copy.
@@ -84,11 +91,13 @@ class LinkSequencer {
     LinkPosition first{};  // see LinkTransactionStamp
     bool is_split = false;
     bool has_joined = false;  // joins_transactions() has sent it to the sequencer
+    std::string batch{};      // see Parcel
   };
 
   // Appends the current command to the partition's chain, and returns its predecessor.
   [[nodiscard]] LinkPosition extend_chain(PartitionIndex partition);
   [[nodiscard]] std::vector<PartitionIndex> partitions_of(std::string_view content);
+  [[nodiscard]] member::Ended unpack_batch_answer(member::Ended ended) const;
   [[nodiscard]] member::Ended stamp_transaction(member::Command& request, member::Ended ended);
 
   FootprintFinder footprints_;

@@ -5,7 +5,6 @@
 #include <limits>
 #include <utility>
 
-#include "base/append_format.h"
 #include "resp/request_reader.h"
 
 namespace quoris::server {
@@ -15,9 +14,14 @@ void Parcel::add(std::span<const std::string_view> words) {
   size_t size = 16 + 16 * words.size();
   for (const std::string_view word : words) size += word.size();
   if (bytes.capacity() - bytes.size() < size) bytes.reserve(2 * bytes.size() + size);
-  append_format(bytes, "*{}\r\n", words.size());
+  const auto add_header = [this](char type, size_t count) {
+    const fmt::format_int digits(count);
+    bytes += type;
+    bytes.append(digits.data(), digits.size()).append("\r\n");
+  };
+  add_header('*', words.size());
   for (const std::string_view word : words) {
-    append_format(bytes, "${}\r\n", word.size());
+    add_header('$', word.size());
     bytes.append(word).append("\r\n");
   }
 }

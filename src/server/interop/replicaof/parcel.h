@@ -19,14 +19,19 @@ inline constexpr std::string_view kMultiRequest = "*1\r\n$5\r\nMULTI\r\n";
 
 struct Parcel {
   DbIndex db{0};
-  std::string bytes{};      // as a client sends them
-  uint32_t commands = 0;    // in `bytes`: each gets a reply
-  uint64_t end_offset = 0;  // behind them in the source's stream; 0: they are of the snapshot
-  LinkMarker marker{};      // in a cluster: where a partition is after the last command
-  uint32_t awaited = 0;     // replies that are still to come
-  std::string error{};      // the first one
-  size_t exec_at = 0;       // where EXEC is in `bytes`, if they are a MULTI across slots; else 0
-  bool is_split = false;    // only commands that can't do without the sequencer may go there
+  std::string bytes{};       // as a client sends them
+  uint32_t commands = 0;     // in `bytes`: each gets a reply
+  uint64_t end_offset = 0;   // the stream is applied up to here after this parcel; 0: unchanged
+  LinkMarker marker{};       // in a cluster: where a partition is after the last command
+  uint32_t awaited = 0;      // replies that are still to come
+  std::string error{};       // the first one
+  size_t exec_at = 0;        // where EXEC is in `bytes`, if they are a MULTI across slots; else 0
+  bool is_split = false;     // only commands that can't do without the sequencer may go there
+  bool spans_slots = false;  // so it may go to the sequencer
+  std::string batch{};       // the request for which `bytes` is a placeholder (write_batcher.h)
+  uint32_t batched_writes = 0;
+
+  [[nodiscard]] size_t size() const { return bytes.size() + batch.size(); }
 
   void add(std::span<const std::string_view> words);
 

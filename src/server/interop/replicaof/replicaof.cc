@@ -66,6 +66,7 @@ void Replicaof::look() {
   end();
   source_ = std::move(now);
   is_lost_ = false;
+  copy_ = FullCopyId();
   if (!keeps_link() || source_->is_fenced()) upstream_.is_copying = false;
   if (!source_) {
     runtime_.log().write(LogLevel::notice,
@@ -73,6 +74,17 @@ void Replicaof::look() {
   } else if (source_->is_fenced()) {
     runtime_.cluster()->exclude_first_release("a fenced REPLICAOF link");
   }
+}
+
+void Replicaof::on_recovered() {
+  if (runtime_.cluster() != nullptr || !is_within_full_copy(storage_, DbIndex{0})) return;
+  look();
+  upstream_.is_copying = is_active();
+  runtime_.log().write(LogLevel::warning,
+                       "this node stopped during a REPLICAOF full sync, and holds only a part of "
+                       "the source's keys. {}",
+                       is_active() ? "Reads get -LOADING until the next full sync ends"
+                                   : "Send REPLICAOF again to complete the data");
 }
 
 void Replicaof::begin_turn() {
@@ -93,6 +105,7 @@ void Replicaof::claim_if_due() {
 
 void Replicaof::tick() {
   look();
+  if (runtime_.data_phase() == DataPhase::ready) unmark_loaded_node(runtime_, storage_);
   const bool is_serving = !storage_.is_loading() && !runtime_.is_stopping() &&
                           (generation() == 0 || runtime_.replication() != nullptr);
   if (is_serving) claim_if_due();
@@ -107,13 +120,50 @@ void Replicaof::tick() {
   // Without a lease the map may be stale, and nothing stops the full copy of an unfenced link.
   const bool is_current = runtime_.cluster() == nullptr || runtime_.cluster()->has_lease();
   if (!link_ && now_ns >= retry_ns_ && is_current && !is_resuming_) connect();
+  update_loading_flag();
+  if (sequencer_) reports_.publish(status());
   if (!link_ || now_ns < told_ns_ + kNsPerSecond) return;
   told_ns_ = now_ns;
   if (link_->state() == SourceLink::State::stream && applier_->has_room()) add_checkpoint();
   link_->tick();
 }
 
-// --- what clients may do -------------------------------------------------------------------------
+// --- incomplete data -----------------------------------------------------------------------------
+
+bool Replicaof::is_incomplete() const {
+  if (!sequencer_) return upstream_.is_copying;
+  if (copy_ == FullCopyId()) return sequencer_->has_loading_partition();
+  return sequencer_->lowest_position() < position_at(0);
+}
+
+void Replicaof::update_loading_flag() {
+  if (!sequencer_ || is_resuming_) return;
+  loading_flag_.request((link_ && link_->is_loading()) || is_incomplete());
+}
+
+bool Replicaof::prepare_to_load() {
+  update_loading_flag();
+  return !sequencer_ || loading_flag_.is_committed();
+}
+
+bool Replicaof::has_data_to_keep() {
+  // Pending parcels may complete the data.
+  if (!applier_->is_through()) return true;
+  if (is_incomplete()) return false;
+  const bool is_shared = runtime_.replication() != nullptr;
+  if (is_shared) {
+    const member::Member& cluster = *runtime_.cluster();
+    const auto is_here = [&](const topology::Partition& partition) {
+      return topology::contains(partition.replicas, cluster.number());
+    };
+    if (!std::ranges::all_of(cluster.map().partitions, is_here)) return true;
+    if (sequencer_ && sequencer_->highest_position().is_in_stream) return true;
+  }
+  store::Store& store = storage_.store();
+  return std::ranges::any_of(store.created(), [&](DbIndex db) {
+    return store.db(db).size() > 0 && (!is_shared || runtime_.layout().holds_keys(db));
+  });
+}
 
 // --- the link's session --------------------------------------------------------------------------
 
@@ -150,21 +200,23 @@ void Replicaof::begin(bool may_resume) {
       Applier::Events{.on_progress =
                           [this] {
                             if (link_) link_->go_on();
+                            if (sequencer_ && is_loading_from_source(runtime_.cluster()->map()))
+                              update_loading_flag();
                           },
                       .on_lost = [this](const std::string& why) { copy_anew(why); },
                       .on_refused =
-                          [this](const Parcel& parcel) {
-                            const size_t code = parcel.error.find(' ');
+                          [this](std::string_view error, std::string_view first_words) {
                             leave_out(fmt::format("a command that failed with {}",
-                                                  parcel.error.substr(0, code)),
-                                      parcel.first_words());
+                                                  error.substr(0, error.find(' '))),
+                                      first_words);
                           }});
   feed_ = std::make_unique<CommandFeed>(
       runtime_, [this](const std::string& kind, std::string_view name) { leave_out(kind, name); });
   place_ = StreamPlace();
   left_out_ = LeftOut();
   pause_ns_ = retry_ns_ = down_since_ns_ = 0;
-  is_resuming_ = sequencer_ && may_resume;
+  is_resuming_ = sequencer_ != nullptr;
+  may_resume_ = may_resume;
   if (is_resuming_) add_probe(LinkMarker());
   if (source_->generation != source_->origin) {
     return runtime_.log().write(
@@ -183,12 +235,14 @@ void Replicaof::resume() {
   is_resuming_ = false;
   const std::optional<LinkCheckpoint> checkpoint = sequencer_->common_checkpoint();
   const FullCopyId copy = sequencer_->lowest_position().copy;
-  if (!checkpoint || copy.generation < source_->origin) return;
+  replayed_until_ = sequencer_->highest_position();
+  if (!may_resume_ || !checkpoint || copy.generation < source_->origin) return;
   QUORIS_REACHED("server: a link resumes from a checkpoint");
   copy_ = copy;
   checkpoint_ = *checkpoint;
   place_ = {.id = checkpoint->replication_id, .offset = checkpoint->offset};
   feed_->select_database(checkpoint->database);
+  feed_->set_major_version(copy.major_version());
   applier_->note_offset(checkpoint->offset);
 }
 
@@ -262,14 +316,15 @@ void Replicaof::copy_anew(const std::string& why) {
 
 // --- what comes over it --------------------------------------------------------------------------
 
-void Replicaof::begin_snapshot() {
-  runtime_.log().write(LogLevel::notice, "full sync: receiving a snapshot from {}",
+void Replicaof::begin_snapshot(uint64_t major_version) {
+  runtime_.log().write(LogLevel::notice, "full sync: replacing all data with the snapshot from {}",
                        format_host_port(source_->address));
   ++full_copies_;
   keys_ = 0;
   place_ = StreamPlace();
   feed_->begin(true);
-  copy_ = {.generation = generation(), .number = full_copies_};
+  feed_->set_major_version(major_version);
+  copy_ = FullCopyId::of(generation(), full_copies_, major_version);
   checkpoint_ = LinkCheckpoint();
   upstream_.is_copying = !sequencer_;
   for (const auto& words : {std::array<std::string_view, 2>{"FLUSHALL", "ASYNC"},
@@ -338,8 +393,8 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
                           left_out_.counts()));
     applier_->note_offset(place.offset);
     feed_->select_database(snapshot->stream_database());
-    feed_->set_major_version(snapshot->major_version());
     upstream_.is_copying = false;
+    unmark_loaded_node(runtime_, storage_);
   } else {
     // The source has failed over. It vouches for the old stream up to the requested offset,
     // but an earlier link may have applied more of it.
@@ -359,12 +414,19 @@ void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* sn
 }
 
 void Replicaof::take_command(std::span<const std::string_view> words) {
-  if (!is_lost_) parcel_ = feed_->take(words);
+  if (is_lost_) return;
+  const bool is_new = position_at(place_.offset) >= replayed_until_ ||
+                      QUORIS_PLANTED("server: replayed writes of the source are batched");
+  is_gathered_ = sequencer_ && is_new && feed_->is_plain(words) &&
+                 applier_->gather(static_cast<DbIndex>(feed_->database()), words);
+  if (!is_gathered_) parcel_ = feed_->take(words);
 }
 
 void Replicaof::note_offset(uint64_t offset) {
   if (is_lost_) return;
-  if (parcel_) {
+  if (is_gathered_) {
+    applier_->end_gathered(position_at(offset));
+  } else if (parcel_) {
     parcel_->end_offset = offset;
     parcel_->marker.position = position_at(offset);
     applier_->add(std::move(*parcel_));
@@ -387,72 +449,69 @@ void Replicaof::leave_out(const std::string& kind, std::string_view name) {
 
 // --- what is said of it --------------------------------------------------------------------------
 
-bool Replicaof::is_up() const {
-  if (!link_ || link_->state() != SourceLink::State::stream) return false;
-  return !sequencer_ || sequencer_->lowest_position() >= position_at(0);
+SourceStatus::Phase Replicaof::phase() const {
+  using Phase = SourceStatus::Phase;
+  using State = SourceLink::State;
+  const State state = link_ ? link_->state() : State::ended;
+  if (state == State::ended) return Phase::down;
+  if (state < State::waiting) return Phase::connecting;
+  const bool is_flagged = sequencer_ && is_loading_from_source(runtime_.cluster()->map());
+  return state != State::stream || is_flagged || is_incomplete() ? Phase::syncing : Phase::up;
 }
 
-void Replicaof::write_info(InfoWriter& out) const {
-  using State = SourceLink::State;
+SourceStatus Replicaof::status() const {
+  if (!source_) return {};
+  if (!keeps_link()) return reports_.status();
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   const auto seconds_since = [now_ns](uint64_t then_ns) {
     return static_cast<int64_t>((now_ns - then_ns) / kNsPerSecond);
   };
-  const State state = link_ ? link_->state() : State::ended;
-  const bool is_syncing =
-      state == State::waiting || state == State::snapshot || state == State::settling;
+  const SourceLink::Progress progress = link_ ? link_->progress() : SourceLink::Progress();
+  return {.generation = generation(),
+          .phase = phase(),
+          .replication_id = applier_ ? place_.id : "",
+          .read_offset = place_.offset,
+          .applied_offset = applier_ ? applier_->offset() : 0,
+          .silent_s = link_ ? seconds_since(link_->heard_ns()) : -1,
+          .down_s = down_since_ns_ == 0 ? -1 : seconds_since(down_since_ns_),
+          .snapshot_read = progress.read,
+          .snapshot_total = progress.total,
+          .problem = applier_ && !applier_->problem().empty() ? applier_->problem() : problem_,
+          .full_syncs = full_copies_,
+          .not_taken = left_out_.total(),
+          .not_taken_kinds = left_out_.counts()};
+}
+
+void Replicaof::write_info(InfoWriter& out) const {
   out.add("master_host", source_->address.host);
   out.add("master_port", source_->address.port);
-  out.add("master_link_status", is_up() ? "up" : "down");
-  out.add("master_last_io_seconds_ago", is_up() ? seconds_since(link_->heard_ns()) : -1);
-  out.add("master_sync_in_progress", is_syncing ? 1 : 0);
-  out.add("slave_read_repl_offset", place_.offset);
-  out.add("slave_repl_offset", applier_ ? applier_->offset() : 0);
-  if (is_syncing) {
-    const SourceLink::Progress& progress = link_->progress();
-    const double share = progress.total == 0 ? 0
-                                             : static_cast<double>(progress.read) /
-                                                   static_cast<double>(progress.total);
-    out.add("master_sync_total_bytes", progress.total);
-    out.add("master_sync_read_bytes", progress.read);
-    out.add("master_sync_left_bytes", progress.total == 0 ? 0 : progress.total - progress.read);
-    out.add_decimal("master_sync_perc", share * 100);
-    out.add("master_sync_last_io_seconds_ago", seconds_since(link_->heard_ns()));
-  }
-  if (!is_up()) {
-    out.add("master_link_down_since_seconds",
-            down_since_ns_ == 0 ? -1 : seconds_since(down_since_ns_));
-  }
+  status().write_info(out);
   out.add("slave_priority", 0);  // a Sentinel of the source must never promote this node
   out.add("slave_read_only", runtime_.values().replica_read_only ? 1 : 0);
   out.add("replica_announced", 1);
 }
 
 void Replicaof::write_more_info(InfoWriter& out) const {
-  if (!keeps_link()) {
-    const topology::Member* const keeper = runtime_.cluster()->map().find(source_->holder);
-    return out.add("master_link_node", keeper == nullptr ? "?" : keeper->name);
+  if (runtime_.cluster() != nullptr) {
+    const topology::Member* const holder = runtime_.cluster()->map().find(source_->holder);
+    out.add("master_link_node", holder == nullptr ? "?" : holder->name);
   }
-  out.add("master_link_problem",
-          applier_ && !applier_->problem().empty() ? applier_->problem() : problem_);
-  out.add(Aliased{"master_full_syncs", "master_full_copies"}, full_copies_);
-  out.add("master_not_taken", left_out_.total());
-  out.add("master_not_taken_kinds", left_out_.counts());
+  const SourceStatus link = status();
+  out.add("master_link_problem", link.problem);
+  if (!knows_status()) return;
+  out.add(Aliased{"master_full_syncs", "master_full_copies"}, link.full_syncs);
+  out.add("master_not_taken", link.not_taken);
+  out.add("master_not_taken_kinds", link.not_taken_kinds);
 }
 
 void Replicaof::write_role(resp::ReplyWriter& reply) const {
-  using State = SourceLink::State;
-  const State state = link_ ? link_->state() : State::ended;
-  std::string_view name = "sync";
-  if (state == State::ended) name = "connect";
-  if (state == State::connecting || state == State::greeting) name = "connecting";
-  if (state == State::stream) name = "connected";
+  const SourceStatus link = status();
   reply.array(5);
   reply.bulk("slave");
   reply.bulk(source_->address.host);
   reply.integer(source_->address.port);
-  reply.bulk(name);
-  reply.integer(is_up() ? static_cast<int64_t>(applier_->offset()) : -1);
+  reply.bulk(link.phase_name());
+  reply.integer(link.is_up() ? static_cast<int64_t>(link.applied_offset) : -1);
 }
 
 }  // namespace quoris::server

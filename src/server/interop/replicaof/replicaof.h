@@ -28,7 +28,9 @@
 #include "server/interop/replicaof/applier.h"
 #include "server/interop/replicaof/command_feed.h"
 #include "server/interop/replicaof/link_sequencer.h"
+#include "server/interop/replicaof/loading_flag.h"
 #include "server/interop/replicaof/source_link.h"
+#include "server/interop/replicaof/source_status.h"
 #include "server/runtime/caller.h"
 #include "server/runtime/runtime.h"
 #include "server/runtime/source_setting.h"
@@ -41,6 +43,9 @@ class Storage;
 
 inline constexpr std::string_view kAlreadyConnectedReply =
     "+OK Already connected to specified master\r\n";
+inline constexpr std::string_view kPromotionWhileLoading =
+    "LOADING a full sync has loaded only a part of the source's keys. Wait for "
+    "master_link_status:up, or accept the loss with REPLICAOF NO ONE FORCE";
 
 // The node's cluster can use a fenced link: it replicates its data, and no member is too old.
 [[nodiscard]] bool can_fence_links(Runtime& runtime);
@@ -85,13 +90,21 @@ class Replicaof final : private SourceLink::Taker, private LinkStamper {
   // Makes a change of the map that the session asks for depend on the link being current.
   void fence(topology::MapChange& change) const;
 
+  // Called when the data has been loaded from disk.
+  void on_recovered();
+
   // Some times a second.
   void tick();
 
   // This node holds the link to the source.
   [[nodiscard]] bool keeps_link() const;
-  // The link is connected and streams changes.
-  [[nodiscard]] bool is_up() const;
+
+  // The link's status, whichever node holds it.
+  [[nodiscard]] SourceStatus status() const;
+
+  [[nodiscard]] bool knows_status() const { return keeps_link() || reports_.are_expected(); }
+
+  void on_report(std::string_view report) { reports_.receive(report); }
 
   // REQUIRES: is_active().
   [[nodiscard]] const HostPort& source_address() const { return source_->address; }
@@ -111,7 +124,11 @@ class Replicaof final : private SourceLink::Taker, private LinkStamper {
 
   [[nodiscard]] uint64_t applied_offset() override { return applier_->offset(); }
 
-  void begin_snapshot() override;
+  void note_major_version(uint64_t version) override { feed_->set_major_version(version); }
+
+  [[nodiscard]] bool has_data_to_keep() override;
+  [[nodiscard]] bool prepare_to_load() override;
+  void begin_snapshot(uint64_t major_version) override;
   void take_key(const rdb::FileKey& key) override;
   void begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) override;
   void take_command(std::span<const std::string_view> words) override;
@@ -134,6 +151,10 @@ class Replicaof final : private SourceLink::Taker, private LinkStamper {
   void claim_if_due();
   void begin(bool may_resume);
   void resume();
+  // A full sync has begun to replace the data, and has not finished.
+  [[nodiscard]] bool is_incomplete() const;
+  void update_loading_flag();
+  [[nodiscard]] SourceStatus::Phase phase() const;
   void add_to_snapshot(Parcel parcel);
   void add_probe(const LinkMarker& marker);
   void add_checkpoint();
@@ -151,6 +172,8 @@ class Replicaof final : private SourceLink::Taker, private LinkStamper {
   LogIndex map_version_{0};  // that source_ is from
   std::vector<std::function<void()>> deferred_;
   bool is_claiming_ = false;
+  SourceReports reports_{runtime_};
+  LoadingFlag loading_flag_{runtime_};
 
   // Of the node that keeps the link.
   std::unique_ptr<LinkSequencer> sequencer_;  // null: the link is unfenced
@@ -159,10 +182,13 @@ class Replicaof final : private SourceLink::Taker, private LinkStamper {
   std::unique_ptr<SourceLink> link_;  // null: the next one is made at retry_ns_
   StreamPlace place_;                 // where the next link goes on
   std::optional<Parcel> parcel_;      // of the command at hand
+  bool is_gathered_ = false;          // that command went into a batch instead
+  LinkPosition replayed_until_;       // earlier links may have applied the commands up to here
   FullCopyId copy_;
   uint64_t snapshot_parcels_ = 0;
   LinkCheckpoint checkpoint_;  // the last one that was sent
   bool is_resuming_ = false;   // the partitions are being asked how far they are
+  bool may_resume_ = false;
   LeftOut left_out_;
   uint64_t keys_ = 0;  // of the last snapshot
   uint64_t full_copies_ = 0;

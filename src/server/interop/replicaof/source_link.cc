@@ -5,10 +5,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fault_point.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "command/args.h"
 #include "resp/reply_writer.h"
+#include "server/interop/replicaof/staged_snapshot.h"
 #include "server/runtime/runtime.h"
 #include "server/settings/client_port.h"
 #include "server/storage/storage.h"
@@ -24,6 +27,11 @@ constexpr uint64_t kSilenceNs = 60 * kNsPerSecond;
 
 constexpr size_t kLineMax = 4096;
 constexpr size_t kMarkSize = 40;
+constexpr size_t kHelloBytesMax = size_t{64} << 10;
+
+// Bounds a slice of loading in which the taker doesn't fill up: a large key, or skipped ones.
+constexpr size_t kStagedBlocksPerSlice = 32;
+constexpr uint64_t kLoadPollUs = 5'000;
 
 std::string shown_line(std::string_view line) {
   constexpr size_t kLineShown = 200;
@@ -57,10 +65,14 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
   if (from.id.empty()) {
     greetings_.push_back({"PSYNC", "?", "-1"});
   } else {
+    // No snapshot will tell the version, and the source may have failed over to a newer one.
+    greetings_.push_back({"HELLO"});
     greetings_.push_back({"PSYNC", from.id, std::to_string(from.offset + 1)});
   }
   stream_ = transport.connect(options_.source, *this);
 }
+
+SourceLink::~SourceLink() { runtime_.env().timers.cancel(timer_); }
 
 // --- the connection ------------------------------------------------------------------------------
 
@@ -71,7 +83,22 @@ void SourceLink::fail(const std::string& why) {
   taker_.on_ended(why);
 }
 
+void SourceLink::disconnect(const std::string& why) {
+  if (!is_loading() || !is_all_there()) return fail(why);
+  stream_.reset();
+  disconnected_ = why;
+}
+
+void SourceLink::go_on_after(uint64_t delay_us) {
+  if (timer_ != TimerId{0}) return;
+  timer_ = runtime_.env().timers.schedule(delay_us, [this] {
+    timer_ = TimerId{0};
+    go_on();
+  });
+}
+
 void SourceLink::say(std::span<const std::string_view> words) {
+  if (!stream_) return;
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, resp::Protocol::resp2);
   writer.array(words.size());
@@ -94,6 +121,8 @@ void SourceLink::on_connected() {
 bool SourceLink::wants_more() const {
   if (state_ == State::settling) return false;
   if (state_ == State::snapshot && is_all_there()) return false;
+  if (state_ == State::snapshot && staged_) return true;
+  if (timer_ != TimerId{0}) return false;
   if (state_ != State::snapshot && state_ != State::stream) return true;
   return taker_.has_room();
 }
@@ -117,7 +146,7 @@ void SourceLink::on_read(size_t count) {
     std::string line = std::exchange(line_, {});
     if (line.ends_with('\r')) line.pop_back();
     // While it prepares something it sends empty lines.
-    if (!line.empty()) take_line(line);
+    if (!line.empty() || hello_bytes_ > 0) take_line(line);
   }
   if (state_ == State::snapshot) {
     take_snapshot(bytes);
@@ -127,19 +156,20 @@ void SourceLink::on_read(size_t count) {
 }
 
 void SourceLink::go_on() {
-  if (state_ == State::snapshot) read_keys();
+  if (state_ == State::snapshot && is_loading()) read_keys();
   if (state_ == State::settling && taker_.is_through()) begin_stream();
   if (state_ == State::stream) read_commands();
-  if (state_ == State::ended || !has_stopped_ || !wants_more()) return;
+  if (state_ == State::stream && !stream_) fail(disconnected_);
+  if (!stream_ || !has_stopped_ || !wants_more()) return;
   has_stopped_ = false;
   stream_->resume_reading();
 }
 
 void SourceLink::tick() {
-  if (state_ == State::ended) return;
+  if (!stream_) return;
   // What we don't read can't be heard.
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
-  if (has_stopped_) heard_ns_ = now_ns;
+  if (has_stopped_ || !wants_more()) heard_ns_ = now_ns;
   if (now_ns > heard_ns_ + kSilenceNs) return fail("no data received for a minute");
   if (state_ == State::stream) return acknowledge();
   if (state_ != State::snapshot && state_ != State::settling) return;
@@ -153,6 +183,7 @@ void SourceLink::tick() {
 void SourceLink::take_line(std::string_view line) {
   if (state_ == State::waiting) return take_header(line);
   if (greetings_.front().front() == "PSYNC") return take_psync_answer(line);
+  if (greetings_.front().front() == "HELLO") return take_hello(line);
   take_answer(line);
 }
 
@@ -173,6 +204,26 @@ void SourceLink::take_answer(std::string_view line) {
   if (line.front() != '-' && line.front() != '+') {
     return fail("the server does not use the Redis protocol: " + shown_line(line));
   }
+  greetings_.pop_front();
+  say_next();
+}
+
+// Any user may send HELLO. A source that lacks the command is too old for its version to matter.
+void SourceLink::take_hello(std::string_view line) {
+  hello_bytes_ += line.size() + 2;
+  hello_.feed(line);
+  hello_.feed("\r\n");
+  const Result<std::optional<resp::Value>> reply = hello_.next();
+  if (!reply || hello_bytes_ > kHelloBytesMax)
+    return fail("unexpected reply to HELLO: " + shown_line(line));
+  const std::optional<resp::Value>& hello = *reply;
+  if (!hello) return;
+  const std::vector<resp::Value>& items = hello->items;
+  if (items.size() >= 4 && items[1].text == "redis" && items[2].text == "version") {
+    const std::string_view version = items[3].text;
+    taker_.note_major_version(parse_uint64(version.substr(0, version.find('.'))).value_or(0));
+  }
+  hello_bytes_ = 0;
   greetings_.pop_front();
   say_next();
 }
@@ -206,7 +257,17 @@ void SourceLink::take_header(std::string_view line) {
     if (!size || *size == 0) return fail("unexpected snapshot header: " + shown_line(line));
     progress_.total = *size;
   }
-  file_ = std::make_unique<rdb::FileStream>(runtime_.values().client_query_buffer_limit);
+  runtime_.log().write(LogLevel::notice, "full sync: receiving a snapshot from {}",
+                       format_host_port(options_.source));
+  const uint64_t key_max = runtime_.values().client_query_buffer_limit;
+  file_ = std::make_unique<rdb::FileStream>(key_max);
+  const persistence::DataDirectory* const directory = storage_.durability().directory();
+  if (directory != nullptr && taker_.has_data_to_keep() &&
+      !QUORIS_PLANTED("server: a full sync flushes before its snapshot has arrived")) {
+    QUORIS_REACHED("server: a snapshot of the source is staged");
+    staged_ = std::make_unique<StagedSnapshot>(runtime_.env().disk, directory->path(), key_max,
+                                               mark_.size());
+  }
   state_ = State::snapshot;
 }
 
@@ -220,7 +281,11 @@ void SourceLink::take_snapshot(std::string_view bytes) {
     if (tail_.size() > kMarkSize) tail_.erase(0, tail_.size() - kMarkSize);
   }
   progress_.read += bytes.size();
-  file_->add(bytes);
+  if (!staged_) {
+    file_->add(bytes);
+  } else if (const Status added = staged_->add(bytes, is_all_there()); !added) {
+    return fail(added.error().message);
+  }
   go_on();
 }
 
@@ -228,23 +293,36 @@ bool SourceLink::is_all_there() const {
   return mark_.empty() ? progress_.read == progress_.total : tail_ == mark_;
 }
 
+bool SourceLink::is_loading() const {
+  return state_ == State::settling || (state_ == State::snapshot && (!staged_ || is_all_there()));
+}
+
 void SourceLink::read_keys() {
-  const bool all_there = is_all_there();
-  while (!is_file_read_ && taker_.has_room()) {
+  using Found = rdb::FileStream::Found;
+  if (!has_snapshot_begun_ && !taker_.prepare_to_load()) return go_on_after(kLoadPollUs);
+  for (size_t blocks = 0; !is_file_read_ && taker_.has_room();) {
     rdb::FileKey key;
-    const auto found = file_->next(key, all_there);
+    const auto found = file_->next(key, staged_ ? staged_->is_read() : is_all_there());
     if (!found) return fail("its snapshot can't be read: " + found.error().message);
-    if (*found == rdb::FileStream::Found::nothing) break;
-    if (!std::exchange(has_snapshot_begun_, true)) taker_.begin_snapshot();
-    if (*found == rdb::FileStream::Found::key) taker_.take_key(key);
-    is_file_read_ = *found == rdb::FileStream::Found::end;
+    if (*found != Found::nothing) {
+      if (!std::exchange(has_snapshot_begun_, true)) taker_.begin_snapshot(file_->major_version());
+      if (*found == Found::key) taker_.take_key(key);
+      is_file_read_ = *found == Found::end;
+    } else if (!staged_ || ++blocks > kStagedBlocksPerSlice) {
+      if (staged_) go_on_after(0);
+      break;
+    } else if (const Status read = staged_->read_block(*file_); !read) {
+      return fail("its stored snapshot can't be read: " + read.error().message);
+    }
   }
   taker_.end_share();
-  if (is_file_read_ && all_there) end_snapshot();
+  if (is_file_read_ && is_all_there()) end_snapshot();
 }
 
 void SourceLink::end_snapshot() {
-  if (file_->rest() != mark_) return fail("its snapshot has extra data after the end marker");
+  if (!staged_ && file_->rest() != mark_)
+    return fail("its snapshot has extra data after the end marker");
+  staged_.reset();
   state_ = State::settling;
 }
 

@@ -5,6 +5,9 @@
 // for whatever reason, is told once; a new link goes on where this one stood, if the source still
 // has what was missed.
 //
+// A snapshot that would replace data is staged on disk first. Once it has all arrived it is loaded
+// to its end, even if the connection is lost.
+//
 // Invariants: the taker is called outside of the node's turns. Errors: texts for people.
 // Limits: a snapshot's key and a command each take client-query-buffer-limit at most.
 // Source: replication.c of Redis 7.0 for what either side says.
@@ -23,11 +26,13 @@
 
 #include "base/transport.h"
 #include "rdb/file_stream.h"
+#include "resp/reply_parser.h"
 #include "resp/request_reader.h"
 
 namespace quoris::server {
 
 class Runtime;
+class StagedSnapshot;
 class Storage;
 
 // A place in a source's stream.
@@ -47,8 +52,15 @@ class SourceLink final : private ConnectHandler {
     // All up to this place in the stream is applied.
     [[nodiscard]] virtual uint64_t applied_offset() = 0;
 
-    // A snapshot follows that can be read, as far as its beginning tells: what is here goes.
-    virtual void begin_snapshot() = 0;
+    // The source is a Redis of this version. Called only before a partial sync is requested.
+    virtual void note_major_version(uint64_t version) = 0;
+
+    // There is data that must survive if the transfer of a snapshot fails.
+    [[nodiscard]] virtual bool has_data_to_keep() = 0;
+    // Returns false if begin_snapshot() must wait. It is then asked again soon.
+    [[nodiscard]] virtual bool prepare_to_load() = 0;
+    // The keys of a snapshot follow, and replace all data.
+    virtual void begin_snapshot(uint64_t major_version) = 0;
     virtual void take_key(const rdb::FileKey& key) = 0;
     // Commands follow from `place` on. `snapshot`: if there was one.
     virtual void begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) = 0;
@@ -70,6 +82,7 @@ class SourceLink final : private ConnectHandler {
 
   SourceLink(Runtime& runtime, Storage& storage, Transport& transport, Options options,
              Taker& taker);
+  ~SourceLink() override;
   SourceLink(const SourceLink&) = delete;
   SourceLink& operator=(const SourceLink&) = delete;
 
@@ -82,6 +95,9 @@ class SourceLink final : private ConnectHandler {
   enum class State : uint8_t { connecting, greeting, waiting, snapshot, settling, stream, ended };
 
   [[nodiscard]] State state() const { return state_; }
+
+  // A snapshot is being given to the taker, or is about to be.
+  [[nodiscard]] bool is_loading() const;
 
   [[nodiscard]] uint64_t heard_ns() const { return heard_ns_; }
 
@@ -102,16 +118,19 @@ class SourceLink final : private ConnectHandler {
 
   void on_connected() override;
 
-  void on_failed(const Error& error) override { fail(error.message); }
+  void on_failed(const Error& error) override { disconnect(error.message); }
 
-  void on_closed() override { fail("the connection was closed"); }
+  void on_closed() override { disconnect("the connection was closed"); }
 
   void say(std::span<const std::string_view> words);
   void say_next();
   void fail(const std::string& why);
+  void disconnect(const std::string& why);
+  void go_on_after(uint64_t delay_us);
 
   void take_line(std::string_view line);
   void take_answer(std::string_view line);
+  void take_hello(std::string_view line);
   void take_psync_answer(std::string_view line);
   void take_header(std::string_view line);
   void take_snapshot(std::string_view bytes);
@@ -129,15 +148,20 @@ class SourceLink final : private ConnectHandler {
   Storage& storage_;
   Options options_;
   Taker& taker_;
-  std::unique_ptr<Stream> stream_;
+  std::unique_ptr<Stream> stream_;  // null: the connection is lost
+  std::string disconnected_;        // why it was lost while a staged snapshot loads
+  TimerId timer_{0};
   State state_ = State::connecting;
   bool has_stopped_ = false;  // reading
   uint64_t heard_ns_ = 0;
   std::deque<std::vector<std::string>> greetings_;  // still to be said; the front one is under way
   std::string line_;
+  resp::ReplyParser hello_;
+  size_t hello_bytes_ = 0;
   StreamPlace place_;
 
   // The snapshot.
+  std::unique_ptr<StagedSnapshot> staged_;  // null: it is loaded as it arrives
   std::unique_ptr<rdb::FileStream> file_;
   bool has_snapshot_begun_ = false;  // for the taker
   bool is_file_read_ = false;        // up to its end
