@@ -2,7 +2,7 @@
 // `quoris restore --before-flush` must tell those from the flush that it is to undo.
 //
 // A flush has no expiry, so the cause is stored in that field. Every release logs and replicates
-// the field unchanged, and ignores it in a flush. So the cause needs no data format or feature gate.
+// the field unchanged, and ignores it in a flush. So this needs no data format or feature gate.
 #pragma once
 
 #include <cstdint>

@@ -7,6 +7,7 @@
 
 #include "base/fault_point.h"
 #include "command/errors.h"
+#include "server/interop/replicaof/replicaof.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -69,9 +70,11 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
   if (!is_outage && now_us - reply.awaited_since_us <= kWaitMaxUs) return;
   if (!is_calm || is_disturbed()) return excuse(Excuse::service_not_calm);
   const uint64_t waited_us = now_us - std::max(reply.awaited_since_us, calm_since_us_);
-  const bool has_failed =
-      is_outage && !excuse_if(reply.sent_us < calm_since_us_, Excuse::service_not_calm) &&
-      !excuse_if(reply.error == command::errors::kCopyingSource, Excuse::service_replicaof);
+  const bool is_full_sync = reply.error == command::errors::kCopyingSource ||
+                            reply.error == server::kPromotionWhileLoading;
+  const bool has_failed = is_outage &&
+                          !excuse_if(reply.sent_us < calm_since_us_, Excuse::service_not_calm) &&
+                          !excuse_if(is_full_sync, Excuse::service_replicaof);
   if (!has_failed) {
     if (waited_us <= kWaitMaxUs) return;
     if (may_block(reply.command)) return excuse(Excuse::service_blocking);

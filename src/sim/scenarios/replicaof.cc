@@ -27,6 +27,7 @@
 #include <vector>
 
 #include "cluster/control/control.h"
+#include "command/errors.h"
 #include "server/runtime/source_setting.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/clients/sim_source.h"
@@ -210,6 +211,12 @@ class Replicaof final : public Scenario {
       may_follow_again_ = may_follow_again_ || code == "TIMEOUT" || code == "CLOSED";
       if (!replies[0].is_ok()) return retry([this] { follow(); });
       phase_ = Phase::following;
+      // The first snapshot is loaded as it arrives, which takes much longer than a staged one.
+      if (context().options.is_search && !may_follow_again_ &&
+          world().rng_for("replicaof early switch").chance(100)) {
+        phase_ = Phase::switching;
+        switch_during_full_sync(kFullSyncPolls);
+      }
     });
   }
 
@@ -240,6 +247,7 @@ class Replicaof final : public Scenario {
   // The switch is sent as soon as a read gets -LOADING.
   void switch_during_full_sync(int polls_left) {
     operator_.send({{"GET", constant_key(0)}}, [this, polls_left](const Replies& replies) {
+      has_seen_loading_ = replies[0].value.text == command::errors::kCopyingSource;
       if (polls_left == 0 || is_finished() || !replies[0].is_ok()) return send_no_one(kBurstsMax);
       operator_.after(kFullSyncPollUs,
                       [this, polls_left] { switch_during_full_sync(polls_left - 1); });
@@ -405,9 +413,11 @@ class Replicaof final : public Scenario {
     if (!reply.is_ok()) return;
     if (phase_ > Phase::following && context().upgrade.may_lack(topology::Feature::shared_link, 0))
       return;
+    const bool is_promoted_copy =
+        has_seen_loading_ && !overwritten_us_.empty() && reply.sent_us > overwritten_us_[0];
     if (!reply.is_null()) {
       seen_.insert(key);
-    } else if (seen_.contains(key) && !context().losses.excuses(key)) {
+    } else if ((seen_.contains(key) || is_promoted_copy) && !context().losses.excuses(key)) {
       complain(fmt::format("{} was copied, but is missing at node {}", key, reply.node));
     }
   }
@@ -454,6 +464,7 @@ class Replicaof final : public Scenario {
   std::optional<uint64_t> switch_from_us_;  // nothing: the cluster follows to the end
   bool may_follow_again_ = false;
   bool is_quiet_ = false;
+  bool has_seen_loading_ = false;  // before the switch
   bool is_catching_up_ = false;
   std::vector<std::string> last_values_;  // as read by the last try of await_catch_up()
   uint32_t cross_slot_permille_ = 0;

@@ -27,9 +27,9 @@ namespace quoris::server {
 
 class LinkSequencer {
  public:
-  // After a transaction, so many commands on one slot follow it to the sequencer. Each change between
-  // the sequencer and the primaries costs some round trips, during which the sequencer could run
-  // about this many. More: one node does work that all could share. Fewer: more such changes.
+  // After a transaction, so many commands on one slot follow it to the sequencer. Each change of
+  // route costs some round trips, during which the sequencer could run about this many.
+  // More: one node does work that all could share. Fewer: more such changes.
   static constexpr unsigned kJoinsMax = 128;
 
   LinkSequencer(const command::CommandTable& commands, uint64_t generation, size_t partitions);

@@ -1,7 +1,7 @@
 // LoadingFlag: the entry of the cluster map that says that a full sync is replacing the data.
 //
 // The holder commits the flag before the flush, and removes it when every partition is complete.
-// REPLICAOF NO ONE commits only while there is no flag, and the flag only while the link is current.
+// REPLICAOF NO ONE commits only without the flag, and the flag only while the link is current.
 // So the map's log decides which of the two comes first.
 //
 // A holder of an older release would never remove the flag, so it needs Feature::shared_link.
