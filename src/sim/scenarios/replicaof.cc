@@ -27,11 +27,13 @@
 #include <vector>
 
 #include "cluster/control/control.h"
+#include "command/errors.h"
 #include "server/runtime/source_setting.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/clients/sim_source.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/upgrade/rolling_upgrade.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::sim {
@@ -98,6 +100,8 @@ class Replicaof final : public Scenario {
   static constexpr uint64_t kLookUs = 50'000;
   static constexpr uint64_t kTakeoverUs = 2'000'000;
   static constexpr int kBurstsMax = 4;
+  static constexpr int kFullSyncPolls = 1'000;
+  static constexpr uint64_t kFullSyncPollUs = 1'000;
   static constexpr int kCatchUpTries = 75;
   static constexpr std::string_view kClientValue = "written after the switch";
 
@@ -207,6 +211,12 @@ class Replicaof final : public Scenario {
       may_follow_again_ = may_follow_again_ || code == "TIMEOUT" || code == "CLOSED";
       if (!replies[0].is_ok()) return retry([this] { follow(); });
       phase_ = Phase::following;
+      // The first snapshot is loaded as it arrives, which takes much longer than a staged one.
+      if (context().options.is_search && !may_follow_again_ &&
+          world().rng_for("replicaof early switch").chance(100)) {
+        phase_ = Phase::switching;
+        switch_during_full_sync(kFullSyncPolls);
+      }
     });
   }
 
@@ -227,7 +237,21 @@ class Replicaof final : public Scenario {
   void end_link() {
     if (phase_ != Phase::following || may_follow_again_ || is_finished()) return;
     phase_ = Phase::switching;
-    begin_burst_and_switch(kBurstsMax);
+    if (!context().options.is_search || !world().rng_for("replicaof switch").chance(400)) {
+      return begin_burst_and_switch(kBurstsMax);
+    }
+    source_.drop_replicas(true);
+    switch_during_full_sync(kFullSyncPolls);
+  }
+
+  // The switch is sent as soon as a read gets -LOADING.
+  void switch_during_full_sync(int polls_left) {
+    operator_.send({{"GET", constant_key(0)}}, [this, polls_left](const Replies& replies) {
+      has_seen_loading_ = replies[0].value.text == command::errors::kCopyingSource;
+      if (polls_left == 0 || is_finished() || !replies[0].is_ok()) return send_no_one(kBurstsMax);
+      operator_.after(kFullSyncPollUs,
+                      [this, polls_left] { switch_during_full_sync(polls_left - 1); });
+    });
   }
 
   void begin_burst_and_switch(int bursts_left) {
@@ -384,12 +408,16 @@ class Replicaof final : public Scenario {
     }
   }
 
-  // REPLICAOF NO ONE in the middle of a full copy leaves only a part of the keys.
+  // Older releases accept REPLICAOF NO ONE in the middle of a full copy.
   void check_constant(const std::string& key, const Reply& reply) {
-    if (!reply.is_ok() || phase_ > Phase::following) return;
+    if (!reply.is_ok()) return;
+    if (phase_ > Phase::following && context().upgrade.may_lack(topology::Feature::shared_link, 0))
+      return;
+    const bool is_promoted_copy =
+        has_seen_loading_ && !overwritten_us_.empty() && reply.sent_us > overwritten_us_[0];
     if (!reply.is_null()) {
       seen_.insert(key);
-    } else if (seen_.contains(key) && !context().losses.excuses(key)) {
+    } else if ((seen_.contains(key) || is_promoted_copy) && !context().losses.excuses(key)) {
       complain(fmt::format("{} was copied, but is missing at node {}", key, reply.node));
     }
   }
@@ -436,6 +464,7 @@ class Replicaof final : public Scenario {
   std::optional<uint64_t> switch_from_us_;  // nothing: the cluster follows to the end
   bool may_follow_again_ = false;
   bool is_quiet_ = false;
+  bool has_seen_loading_ = false;  // before the switch
   bool is_catching_up_ = false;
   std::vector<std::string> last_values_;  // as read by the last try of await_catch_up()
   uint32_t cross_slot_permille_ = 0;

@@ -44,12 +44,9 @@ Result<Options> parse_options(const Arguments& arguments) {
                   .restores_settings = arguments.has("settings"),
                   .is_before_flush = arguments.has("before-flush")};
   for (const std::string& value : arguments.all("until")) {
-    if (options.until_ms) return arguments.error("--until is given twice");
-    options.until_ms = parse_time(value);
-    if (options.until_ms) continue;
-    return arguments.error(
-        "--until needs Unix seconds, or a time with a zone, such as "
-        "2026-03-01T12:30:05Z or 2026-03-01T13:30:05.250+01:00");
+    if (options.until) return arguments.error("--until is given twice");
+    options.until = value;
+    if (!is_time(value)) return arguments.error("--until needs " + std::string(kTimeForms));
   }
   if (options.takes_newest && options.has_moment()) {
     return arguments.error("--newest can't be combined with --until or --before-flush");
