@@ -14,7 +14,7 @@ pkg_check_modules(libssl REQUIRED IMPORTED_TARGET libssl)
 pkg_check_modules(zlib REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
-pkg_check_modules(simdjson REQUIRED IMPORTED_TARGET simdjson)
+pkg_check_modules(simdjson REQUIRED IMPORTED_TARGET simdjson>=3.0)
 
 # Not through pkg-config, which takes half a minute to walk the dependencies of a newer RE2.
 find_library(RE2_LIBRARY re2 REQUIRED)

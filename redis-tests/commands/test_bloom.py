@@ -312,13 +312,32 @@ class OneNode(Commands, ServerTest):
             self.assertLessEqual(wrong / 50_000, words[0], words)
 
     def test_a_large_filter_takes_memory_as_it_fills_and_is_dumped_in_chunks(self):
+        resident = self.server.rss_bytes()
         self.client.call("BF.INSERT", "k", "CAPACITY", 13_000_000, "ITEMS", "a")
-        self.assertLess(self.client.call("MEMORY", "USAGE", "k"), 100_000)
+        self.assertLess(self.server.rss_bytes() - resident, 2**22)
+        self.assertGreater(self.client.call("MEMORY", "USAGE", "k"), 2**24)
         model = Filter(capacity=13_000_000)
         model.add(b"a")
         header, (end, data) = model.chunks()
         self.assertTrue(scandump(self.client, "k") == [
             header, (2**24 + 1, data[:2**24]), (end, data[2**24:])])
+
+    def test_settings_give_the_defaults_of_a_new_filter(self):
+        defaults = self.client.call("CONFIG", "GET", "bf-*")
+        self.addCleanup(self.client.call, "CONFIG", "SET", *defaults)
+        self.client.call("CONFIG", "SET", "bf-initial-size", 5000, "bf-error-rate", "0.000001",
+                         "bf-expansion-factor", 4)
+        model = Filter(error=0.000001, capacity=5000, expansion=4)
+        model.add(b"a")
+        for name, *words in (("BF.ADD",), ("BF.MADD",), ("BF.INSERT", "ITEMS")):
+            self.client.call(name, name, *words, "a")
+            self.assertTrue(scandump(self.client, name) == list(model.chunks()), name)
+        self.client.call("CONFIG", "SET", "bf-expansion-factor", 0)
+        for key, words, expansion in (("fixed", (), None), ("scaling", ("EXPANSION", 3), 3)):
+            self.client.call("BF.RESERVE", key, 0.1, 10, *words)
+            self.assertEqual(self.client.call("BF.INFO", key, "EXPANSION"), [expansion])
+        for rate in (0, 1, "nan", ""):
+            self.assertTrue(self.client.ask("CONFIG", "SET", "bf-error-rate", rate).is_error)
 
     def test_the_payload_of_a_sparse_filter_is_small(self):
         self.client.call("BF.INSERT", "k", "CAPACITY", 13_000_000, "ITEMS", "a", "b")

@@ -7,6 +7,7 @@ A bulk string is in backticks, an array in parentheses, and `...` stands for any
 
 import json
 import os
+import random
 import re
 import unittest
 
@@ -159,13 +160,33 @@ class OneNode(Anywhere, ServerTest):
         self.client.call("JSON.SET", "k", "$", json.dumps(["a" * 10_000 + "!"]))
         self.assertEqual(self.client.call("JSON.GET", "k", '$[?(@ =~ "^(a+)+$")]'), b"[]")
 
+    def test_regular_expressions_agree_with_python(self):
+        rng = random.Random(1)
+        atoms = r"a b é É . \w \W \d \s [a-é] [^b\d] [\Wa] \n".split()
+
+        def pattern(depth):
+            if rng.random() < 0.15:
+                return rng.choice(("^", "$", r"\b", r"\B", r"\A"))
+            atom = rng.choice(atoms)
+            if depth and rng.random() < 0.6:
+                parts = rng.choice(("", "", "|")).join(pattern(depth - 1) for _ in range(3))
+                atom = f"({rng.choice(('', '?i:', '?s:'))}{parts})"
+            return atom + rng.choice(("", "", "", "*", "+", "?", "{2}", "{0,2}", "{2,}"))
+
+        texts = ["".join(rng.choices("aabAéÉ٣ -\n", k=rng.randint(1, 5))) for _ in range(60)]
+        self.client.call("JSON.SET", "k", "$", json.dumps(texts))
+        for regex in ("(?m)" + pattern(2) + pattern(1) for _ in range(500)):
+            self.assertEqual(json.loads(self.client.call("JSON.GET", "k", f"$[?(@=~'{regex}')]")),
+                             [text for text in texts if re.search(regex, text)], regex)
+
     def test_acl_categories_and_key_patterns(self):
         self.addCleanup(self.client.call, "ACL", "DELUSER", "ann")
         commands = ("JSON.GET k", "JSON.MGET k k $", "JSON.SET k $.a 1", "GET text",
                     "JSON.MSET k $.a 1 other $ 1", "JSON.MGET k other $", "JSON.DEBUG MEMORY other")
         for rules, permitted in (("~* +@json", "yyynyyy"), ("~* +@read", "yynynyy"),
                                  ("~* +@all -@json", "nnnynnn"), ("~k +@all", "yyynnnn"),
-                                 ("%R~* +@json", "yynnnyy"), ("~* +json.get", "ynnnnnn")):
+                                 ("%R~* +@json", "yynnnyy"), ("~* +json.get", "ynnnnnn"),
+                                 ("%W~* +@json", "nnnnnnn")):
             self.client.call("ACL", "SETUSER", "ann", "reset", "on", "nopass", *rules.split())
             ann = self.connect()
             ann.call("AUTH", "ann", "")

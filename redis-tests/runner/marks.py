@@ -43,6 +43,7 @@ MARKS = {
         "test_scripts.*",
     ),
     "slow": (
+        "test_command_memory.CommandTable.*",
         "test_cases_cluster.*AtSequencer.*",
         "test_clients_json_bloom.WhileANodeIsKilled.*",
         "test_cluster_bootstrap.SameSeeds.test_wiped_seeds*",

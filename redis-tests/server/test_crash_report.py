@@ -52,7 +52,8 @@ class CrashReport(unittest.TestCase):
         self.assertNotIn("private", server.output())
 
     def test_a_script_cannot_catch_a_failed_allocation_in_a_command(self):
-        """The limit rises until the command fits. It must never stay half done."""
+        """The limit rises until the command fits. It must never stay half done. The node does not
+        refuse the command, because it cannot know a limit that is set after its start."""
         server = self.start("--appendonly", "yes", "--appendfsync", "always")
         with server.client() as client:
             client.pipeline([("RPUSH", "list", "x" * 2**20)] * 40)

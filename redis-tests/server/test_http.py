@@ -45,6 +45,7 @@ class OneNode(ServerTest):
         self.assertEqual([ask("GET", "$")[0], ask("PUT", "$.a", "1")[0]], [404, 404])
         text = '{"big":18446744073709551615,"list":[3.0,"é"],"value":{}}'.encode()
         self.assertEqual(ask("PUT", "$", text, JSON), (204, b""))
+        self.assertEqual(ask("PUT", "$", b"\xef\xbb\xbf" + text, JSON), (204, b""))
         self.assertEqual(ask("GET", "."), (200, text))
         self.assertEqual(web.response.headers["Content-Type"], "application/json")
         self.client.call("EXPIRE", "doc", 1000)

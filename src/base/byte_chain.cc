@@ -93,7 +93,9 @@ void ByteChain::link(Chunk* chunk) {
 
 void ByteChain::add_block(size_t room_wanted) {
   constexpr size_t kHeaders = sizeof(Block) + sizeof(Chunk);
-  if (ChainCap::refuses(*this, 0) && tail_ != nullptr && held(tail_) + room() >= room_wanted) {
+  const ChainCap* const cap = ChainCap::refusing(*this, 0);
+  if (cap != nullptr && tail_ != nullptr && size_ - held(tail_) >= cap->size_before() &&
+      held(tail_) + room() >= room_wanted) {
     // The tail is overwritten. It lies behind every gap.
     size_ -= held(tail_);
     write_ = tail_->begin;
@@ -113,7 +115,7 @@ void ByteChain::add_reserved(size_t count) {
 }
 
 void ByteChain::append_slow(std::string_view bytes) {
-  if (ChainCap::refuses(*this, bytes.size())) return;
+  if (ChainCap::refusing(*this, bytes.size()) != nullptr) return;
   const size_t first = std::min(room(), bytes.size());
   if (first > 0) copy_in(bytes.substr(0, first));
   bytes.remove_prefix(first);
@@ -185,9 +187,12 @@ ByteChain ByteChain::take_behind(size_t size) {
   Chunk* last = head_;
   size_t kept = size;
   for (; kept > held(last); last = last->next) kept -= held(last);
-  taken.append({last->begin + kept, held(last) - kept});
-  for (const Chunk* chunk = last->next; chunk != nullptr; chunk = chunk->next) {
-    taken.append({chunk->begin, held(chunk)});
+  // What lies beyond a cap is not worth a copy.
+  if (ChainCap::refusing(*this, 0) == nullptr) {
+    taken.append({last->begin + kept, held(last) - kept});
+    for (const Chunk* chunk = last->next; chunk != nullptr; chunk = chunk->next) {
+      taken.append({chunk->begin, held(chunk)});
+    }
   }
   // What follows in the same block is written over.
   for (const Chunk* chunk = std::exchange(last->next, nullptr); chunk != nullptr;) {

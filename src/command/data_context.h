@@ -16,6 +16,7 @@
 
 #include "base/breath.h"
 #include "base/env.h"
+#include "base/memory_guard.h"
 #include "resp/reply_writer.h"
 #include "store/collections/idmp_config.h"
 #include "store/write/writer.h"
@@ -41,9 +42,9 @@ struct DataSettings {
   bool always_shows_idmp = false;                       // stream-idmp-always-show
   std::function<std::string_view()> idmp_refusal = {};  // unset: never refused
   std::function<bool(store::DataFormat)> allows_format = {};  // unset: all are allowed
-  // Returns false if `maxmemory` has no room for so many more bytes. A command asks if a few
-  // arguments can make it reserve much memory. Unset: there is no limit.
-  std::function<bool(uint64_t bytes)> has_room_for = {};
+  int64_t bf_initial_size = 100;
+  double bf_error_rate = 0.01;
+  int64_t bf_expansion_factor = 2;
 };
 
 // What a command that found nothing waits for (BLPOP and its like).
@@ -109,6 +110,7 @@ class DataContext {
     // For a fast read that covers several partitions at once: the database of each key, or, for a
     // command without keys, all databases that it is about.
     std::span<const DbIndex> databases = {};
+    MemoryGuard* memory = nullptr;
   };
 
   DataContext(const Parts& parts, std::span<const std::string_view> arguments)
@@ -161,6 +163,23 @@ class DataContext {
   // Returns false while a member of the cluster may be unable to read a type of this format.
   [[nodiscard]] bool allows_format(store::DataFormat format) const {
     return !settings().allows_format || settings().allows_format(format);
+  }
+
+  // A followed server has run the command already, and a refusal here would lose its data.
+  [[nodiscard]] MemoryGuard* memory() const { return is_replayed() ? nullptr : parts_.memory; }
+
+  // A handler calls this before it allocates much more than its request, and before it changes
+  // anything. Returns false after an error reply.
+  [[nodiscard]] bool require_memory(const MemoryNeed& need) {
+    if (make_room(memory(), need)) [[likely]]
+      return true;
+    reply().error(kNoMemoryForCommand);
+    return false;
+  }
+
+  // If this is true, the handler must not remove the data that it has replied with.
+  [[nodiscard]] bool has_dropped_reply() const {
+    return parts_.memory != nullptr && parts_.memory->has_dropped_reply();
   }
 
   // No command may say that something has happened later.

@@ -35,7 +35,9 @@ Parsed<RandomOptions> parse_random_options(std::span<const std::string_view> wor
 
 bool check_draws(DataContext& context, const store::Entry& entry, size_t size, uint64_t count) {
   const uint64_t mean_size = entry.memory() / size + kReplyOverhead;
-  if (count <= context.settings().proto_max_bulk_len / mean_size) return true;
+  if (count <= context.settings().proto_max_bulk_len / mean_size) {
+    return context.require_memory({.replied = count * kReplyOverhead});
+  }
   context.reply().error(errors::kReplyTooLarge);
   return false;
 }

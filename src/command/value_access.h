@@ -4,6 +4,7 @@
 #include "command/data_context.h"
 #include "command/errors.h"
 #include "store/entry.h"
+#include "store/keyspace/size_class.h"
 
 namespace quoris::command {
 
@@ -25,11 +26,53 @@ inline bool delete_key(DataContext& context, const store::HashedKey& key) {
   return false;
 }
 
-// Stores the result of a command such as ZUNIONSTORE. An empty result deletes the key as DEL does.
-inline void store_sorted_set(DataContext& context, const store::HashedKey& key,
+// Returns the memory that is freed if a value replaces the key.
+[[nodiscard]] inline uint64_t memory_at(store::Keyspace& keyspace, const store::HashedKey& key) {
+  const store::Entry* const entry = keyspace.find(key);
+  return entry == nullptr ? 0 : entry->memory();
+}
+
+// The sizes of a value that a command is about to build from elements.
+struct ResultSize {
+  store::Type type = store::Type::string;
+  uint64_t memory = 0;
+  uint64_t logged = 0;
+
+  void add(uint64_t element_bytes) {
+    constexpr uint64_t kHeaderBytes = 4;
+    constexpr uint64_t kIndexBytes = 16;  // in a hash table, or in a tree
+    const bool is_sorted = type == store::Type::zset;
+    const uint64_t bytes = kHeaderBytes + element_bytes + (is_sorted ? sizeof(double) : 0);
+    logged += bytes;
+    memory += type == store::Type::list
+                  ? bytes + bytes / 4
+                  : store::allocator_size_class(bytes) + (is_sorted ? 3 : 1) * kIndexBytes;
+  }
+};
+
+// Returns false after an error reply if the node has no memory to put such a value at the key.
+[[nodiscard]] inline bool require_memory_at(DataContext& context, const store::HashedKey& key,
+                                            const ResultSize& size, uint64_t temporary_bytes = 0) {
+  return context.require_memory(
+      {.kept = net_growth(size.memory, memory_at(context.keyspace(), key)),
+       .allocated = size.memory + temporary_bytes,
+       .logged = size.logged});
+}
+
+// Stores the result of a command such as ZUNIONSTORE, and replies with its size. An empty result
+// deletes the key as DEL does. Returns false after an error reply.
+inline bool store_sorted_set(DataContext& context, const store::HashedKey& key,
                              std::span<store::ScoredMember> members, std::string_view event) {
-  if (!members.empty()) return context.writer().zset_store(key, members, event);
-  if (delete_key(context, key)) context.notify(store::EventClass::generic, "del", key.bytes);
+  ResultSize size{.type = store::Type::zset};
+  for (const store::ScoredMember& member : members) size.add(member.member.size());
+  if (!require_memory_at(context, key, size)) return false;
+  if (!members.empty()) {
+    context.writer().zset_store(key, members, event);
+  } else if (delete_key(context, key)) {
+    context.notify(store::EventClass::generic, "del", key.bytes);
+  }
+  context.reply().integer(static_cast<int64_t>(members.size()));
+  return true;
 }
 
 // Repeats a find_for_read() of this command without counting it. The keyspace itself may still hold

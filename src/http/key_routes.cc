@@ -306,6 +306,13 @@ Outcome write_path(Call& call, const std::string& path) {
   ask.commands.word("JSON.SET");
   ask.commands.word(call.rest);
   ask.commands.word(path);
+  // Some editors begin a file with a byte order mark, which JSON.SET refuses.
+  constexpr std::string_view kMark = "\xEF\xBB\xBF";
+  std::vector<std::string_view> pieces;
+  call.request.body.pieces(pieces, kMark.size());
+  std::string start;
+  for (const std::string_view piece : pieces) start += piece.substr(0, kMark.size());
+  if (start.starts_with(kMark)) call.request.body.consume(kMark.size());
   ask.commands.word(std::move(call.request.body));
   if (!condition->empty()) ask.commands.word(*condition);
   ask.then = [has_condition = !condition->empty()](Replies& replies) -> Outcome {

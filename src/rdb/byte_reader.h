@@ -9,11 +9,30 @@
 #include <string_view>
 #include <type_traits>
 
+#include "base/memory_guard.h"
+
 namespace quoris::rdb {
 
 class ByteReader {
  public:
-  explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
+  explicit ByteReader(std::string_view bytes, MemoryClaim* claim = nullptr)
+      : rest_(bytes), claim_(claim) {}
+
+  // Loaders call these before they expand what they have read: see MemoryClaim::add() and keep().
+  // A refusal fails the reader. Both return is_good().
+  bool claim(uint64_t bytes) {
+    if (claim_ != nullptr && !claim_->add(bytes)) fail();
+    return is_good_;
+  }
+
+  bool claim_kept(uint64_t bytes, uint64_t allocated) {
+    if (claim_ != nullptr && !claim_->keep(bytes, allocated)) fail();
+    return is_good_;
+  }
+
+  [[nodiscard]] MemoryGuard* memory() const {
+    return claim_ != nullptr ? claim_->guard() : nullptr;
+  }
 
   [[nodiscard]] bool is_good() const { return is_good_; }
 
@@ -73,6 +92,7 @@ class ByteReader {
 
  private:
   std::string_view rest_;
+  MemoryClaim* claim_;
   uint64_t missing_ = 0;
   bool is_good_ = true;
 };

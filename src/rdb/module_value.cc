@@ -39,6 +39,11 @@ std::string_view ModuleReader::read_string() {
   return rdb::read_string(reader_, decompressed_);
 }
 
+StoredString ModuleReader::read_stored_string() {
+  expect(ModuleItem::string);
+  return rdb::read_stored_string(reader_, decompressed_);
+}
+
 bool ModuleReader::read_end() {
   expect(ModuleItem::end);
   return is_good();

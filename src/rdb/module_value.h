@@ -10,6 +10,7 @@
 
 #include "base/byte_arena.h"
 #include "rdb/byte_reader.h"
+#include "rdb/stored_string.h"
 
 namespace quoris::rdb {
 
@@ -26,10 +27,15 @@ class ModuleReader {
   [[nodiscard]] double read_double();
   // The view is valid as long as this reader.
   [[nodiscard]] std::string_view read_string();
+  // The same without decompressing.
+  [[nodiscard]] StoredString read_stored_string();
   // Reads the end mark. Returns false if another item or nothing is there.
   [[nodiscard]] bool read_end();
 
   [[nodiscard]] bool is_good() const { return reader_.is_good(); }
+
+  // For the claims of a loader.
+  [[nodiscard]] ByteReader& source() { return reader_; }
 
  private:
   void expect(ModuleItem item);

@@ -33,19 +33,21 @@ std::optional<std::string_view> value_of(std::string_view payload) {
 }
 
 // Each text stands behind the code that dump.rdb has for it.
-std::optional<std::vector<std::string>> libraries_in(std::string_view payload) {
+std::optional<std::vector<std::string>> libraries_in(std::string_view payload, MemoryClaim* claim) {
   std::vector<std::string> texts;
   std::string none;
   append_footer(none);
   if (payload == none) return texts;
   const std::optional<std::string_view> content = value_of(payload);
   if (!content) return std::nullopt;
-  ByteReader reader(*content);
+  ByteReader reader(*content, claim);
   while (!reader.at_end()) {
     ByteArena bytes;
     if (reader.byte() != function) return std::nullopt;
-    texts.emplace_back(read_string(reader, bytes));
-    if (!reader.is_good()) return std::nullopt;
+    const std::string_view text = read_string(reader, bytes);
+    // A library's text is compiled, kept and saved.
+    if (!reader.claim(sizeof(std::string) + 4 * text.size())) return std::nullopt;
+    texts.emplace_back(text);
   }
   return texts;
 }

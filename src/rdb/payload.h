@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/memory_guard.h"
+
 namespace quoris::rdb {
 
 // Versions of the format: the one that is written here, which Redis 7.0 has too, and the newest
@@ -22,6 +24,7 @@ void append_footer(std::string& value);
 [[nodiscard]] std::optional<std::string_view> value_of(std::string_view payload);
 
 // The texts of the libraries in what FUNCTION DUMP answers. Nothing: it is something else.
-[[nodiscard]] std::optional<std::vector<std::string>> libraries_in(std::string_view payload);
+[[nodiscard]] std::optional<std::vector<std::string>> libraries_in(std::string_view payload,
+                                                                   MemoryClaim* claim = nullptr);
 
 }  // namespace quoris::rdb

@@ -24,41 +24,28 @@ constexpr uint8_t kInt16 = 1;
 constexpr uint8_t kInt32 = 2;
 constexpr uint8_t kCompressed = 3;
 
-// LZF: runs of plain bytes, and of bytes that stood there before. False: it doesn't fit.
-bool expand(std::string_view packed, std::string& out, size_t size) {
-  constexpr uint8_t kPlainMax = 32;
-  ByteReader reader(packed);
-  out.reserve(size);
-  while (!reader.at_end()) {
-    const uint8_t control = reader.byte();
-    if (control < kPlainMax) {
-      out += reader.take(control + uint64_t{1});
-      continue;
-    }
-    size_t length = control >> 5;
-    if (length == 7) length += reader.byte();
-    length += 2;
-    const size_t back = ((control & 0x1FU) << 8 | reader.byte()) + size_t{1};
-    if (!reader.is_good() || back > out.size() || out.size() + length > size) return false;
-    // One by one: the run may reach into itself.
-    for (size_t from = out.size() - back; length > 0; --length) out += out[from++];
-  }
-  return reader.is_good() && out.size() == size;
-}
-
 std::string_view copy_integer(int64_t number, ByteArena& bytes) {
   char digits[kInt64TextMax];
   return bytes.copy({digits, format_int64(number, digits)});
 }
 
-std::string_view read_compressed(ByteReader& reader, ByteArena& bytes) {
+StoredString read_compressed(ByteReader& reader) {
   // No run of a compressed string makes more than so many bytes of one.
   constexpr uint64_t kGrowthMax = 264;
   const uint64_t packed_size = read_length(reader);
   const uint64_t size = read_length(reader);
   const std::string_view packed = reader.take(packed_size);
+  if (size / kGrowthMax > packed.size()) reader.fail();
+  if (!reader.is_good()) return {};
+  return {.bytes = packed, .size = size, .is_compressed = true};
+}
+
+std::string_view read_expanded(ByteReader& reader, ByteArena& bytes) {
+  const StoredString stored = read_compressed(reader);
+  if (!reader.claim_kept(stored.size, 2 * stored.size)) return {};
   std::string expanded;
-  if (!reader.is_good() || size / kGrowthMax > packed.size() || !expand(packed, expanded, size)) {
+  expanded.reserve(stored.size);
+  if (!stored.for_each_piece([&expanded](std::string_view piece) { expanded += piece; })) {
     reader.fail();
     return {};
   }
@@ -166,6 +153,9 @@ class CollectionReader {
   }
 
  private:
+  // The view of an element, and its share of the table that finds duplicates.
+  static constexpr uint64_t kBytesPerElement = 24;
+
   // So many strings may follow: each takes a byte at least.
   bool has(uint64_t count) {
     if (count > reader_.rest().size()) reader_.take(count);
@@ -179,11 +169,13 @@ class CollectionReader {
 
   void add_string() {
     breath_.work();
+    if (!reader_.claim(kBytesPerElement)) return;
     value_.elements.push_back(read_string(reader_, value_.bytes));
   }
 
   void add(const store::StringView& element) {
     breath_.work();
+    if (!reader_.claim(kBytesPerElement)) return;
     value_.elements.push_back(element.is_integer ? copy_integer(element.integer, value_.bytes)
                                                  : element.bytes);
   }
@@ -353,11 +345,20 @@ std::string_view read_string(ByteReader& reader, ByteArena& bytes) {
     case kInt32:
       return copy_integer(reader.little<int32_t>(), bytes);
     case kCompressed:
-      return read_compressed(reader, bytes);
+      return read_expanded(reader, bytes);
     default:
       reader.fail();
       return {};
   }
+}
+
+StoredString read_stored_string(ByteReader& reader, ByteArena& bytes) {
+  if (reader.rest().starts_with(static_cast<char>(kSpecial | kCompressed))) {
+    reader.byte();
+    return read_compressed(reader);
+  }
+  const std::string_view plain = read_string(reader, bytes);
+  return {.bytes = plain, .size = plain.size()};
 }
 
 Verdict read_value(uint8_t type, ByteReader& reader, Value& value, Breath& breath) {

@@ -10,6 +10,7 @@
 #include "base/byte_arena.h"
 #include "base/hash.h"
 #include "rdb/byte_reader.h"
+#include "rdb/stored_string.h"
 #include "store/entry.h"
 #include "store/record_value.h"
 
@@ -41,6 +42,9 @@ struct Value {
 
 // A string; `bytes` holds it if it didn't stand there as it is.
 [[nodiscard]] std::string_view read_string(ByteReader& reader, ByteArena& bytes);
+
+// The same, but a compressed string stays compressed.
+[[nodiscard]] StoredString read_stored_string(ByteReader& reader, ByteArena& bytes);
 
 enum class Verdict : uint8_t {
   good,

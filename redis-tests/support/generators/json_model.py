@@ -18,7 +18,6 @@ TYPE_NAMES = {type(None): "null", bool: "boolean", int: "integer", float: "numbe
 NUMBERS = (int, float)
 NO_KEY = "ERR could not perform this operation on a key that doesn't exist"
 NO_PATH = "ERR Path '.*' does not exist"
-NOTHING = object()  # the value of a filter's term that has no single match
 
 
 class Error(Exception):
@@ -123,27 +122,29 @@ def sliced(*bounds):
 
 
 def filtered(holds):
-    """A filter tests the children of a container, and a scalar itself."""
+    """A filter tests the children of a container."""
     def step(value, root):
-        places = children(value, root) if isinstance(value, (list, dict)) else [()]
-        return [place for place in places if holds(at(value, place), root)]
+        return [place for place in children(value, root) if holds(at(value, place), root)]
     return step
 
 
-def single_match(steps, value, root):
-    found = select(steps, value, root)
-    return at(value, found[0]) if len(found) == 1 else NOTHING
+def matched_values(steps, value, root):
+    return [at(value, place) for place in select(steps, value, root)]
+
+
+def compare_any(values, operator, right):
+    if operator == "!=":
+        return not compare_any(values, "==", right)
+    return any(compare(left, operator, right) for left in values)
 
 
 def compare(left, operator, right):
     """Values of different types are unequal, and have no order."""
-    if operator == "!=":
-        return not compare(left, "==", right)
     if operator == "=~":
         return isinstance(left, str) and re.search(right, left) is not None
     if {type(left), type(right)} == set(NUMBERS):
         left, right = float(left), float(right)
-    if type(left) is not type(right) or left is NOTHING:
+    if type(left) is not type(right):
         return False
     if operator == "==":
         return left == right

@@ -87,14 +87,16 @@ class RandomJson:
         return self.rng.randint(-length - 1, length + 1)
 
     def term(self, sample):
-        """The text and the function of `@`, `@.name` or `$.name`."""
+        """The text and the function of `@`, `@.*`, `@.name` or `$.name`."""
+        if self.chance(0.15):
+            return "@.*", lambda *at: model.matched_values([model.children], *at)
         if not isinstance(sample, dict) and self.chance(0.8):
-            return "@", lambda value, _root: value
+            return "@", lambda value, _root: [value]
         name = self.name_in(sample)
         text, steps = self.member_text(name), [model.members(name)]
         if self.chance(0.1):
-            return "$" + text, lambda _value, root: model.single_match(steps, root, root)
-        return "@" + text, lambda value, root: model.single_match(steps, value, root)
+            return "$" + text, lambda _value, root: model.matched_values(steps, root, root)
+        return "@" + text, lambda value, root: model.matched_values(steps, value, root)
 
     def condition(self, sample, depth=2):
         if depth and self.chance(0.25):
@@ -103,13 +105,13 @@ class RandomJson:
             return f"({one} {word} {other})", lambda *at: combine((first(*at), second(*at)))
         text, term = self.term(sample)
         if text != "@" and self.chance(0.15):
-            return text, lambda *at: term(*at) is not model.NOTHING
+            return text, lambda *at: bool(term(*at))
         operator = self.rng.choice(("==", "!=", "<", "<=", ">", ">=", "=~"))
         literals = LITERALS if operator in ("==", "!=") else LITERALS[:-3]
         literal = self.rng.choice(PATTERNS if operator == "=~" else literals)
         space = self.rng.choice(("", " "))
         return (space.join((text, operator, text_of(literal))),
-                lambda *at: model.compare(term(*at), operator, literal))
+                lambda *at: model.compare_any(term(*at), operator, literal))
 
     def single_step(self, value):
         """Text, steps, and the name or index."""

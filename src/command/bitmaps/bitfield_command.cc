@@ -130,16 +130,22 @@ class Fields {
       : context_(context), key_(key), entry_(entry) {}
 
   // Makes room for the field that ends last, as Redis does before the first operation.
-  void grow(const std::vector<FieldOperation>& operations) {
+  // Returns false after an error reply.
+  [[nodiscard]] bool grow(const std::vector<FieldOperation>& operations) {
     uint64_t needed = 0;
+    uint64_t logged = 0;  // each change repeats the key
     for (const FieldOperation& operation : operations) {
       if (operation.action == FieldAction::get) continue;
       needed = std::max(needed, (operation.offset + operation.type.width - 1) / 8 + 1);
+      logged += key_.bytes.size();
     }
-    if (needed <= bytes().size()) return;
+    if (!context_.require_memory({.logged = logged})) return false;
+    if (needed <= bytes().size()) return true;
+    if (!require_string_memory(context_, entry_, needed)) return false;
     has_grown_ = true;
     ++written_;
     entry_ = &write_range(context_, key_, entry_, needed - 1, std::string_view("\0", 1));
+    return true;
   }
 
   void run(const FieldOperation& operation) {
@@ -190,7 +196,7 @@ void run_fields(DataContext& context, bool may_write) {
   store::Entry* entry = writes ? context.find_for_write(key) : context.find_for_read(key);
   if (!check_type(context, entry, store::Type::string)) return;
   Fields fields(context, key, entry);
-  fields.grow(*operations);
+  if (!fields.grow(*operations)) return;
   context.reply().array(operations->size());
   for (const FieldOperation& operation : *operations) fields.run(operation);
   if (fields.finish()) context.notify(store::EventClass::string, "setbit", key.bytes);

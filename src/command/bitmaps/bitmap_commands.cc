@@ -77,6 +77,7 @@ void handle_setbit(DataContext& context) {
   const std::string_view bytes = entry == nullptr ? "" : entry->string().text(scratch);
   const auto before = static_cast<int64_t>(read_bits(bytes, *offset, 1));
   if (before != *bit || *offset / 8 >= bytes.size()) {
+    if (!require_string_memory(context, entry, *offset / 8 + 1)) return;
     const std::string changed = bytes_with_bits(bytes, *offset, 1, static_cast<uint64_t>(*bit));
     write_range(context, key, entry, *offset / 8, changed);
     context.notify(store::EventClass::string, "setbit", key.bytes);
@@ -166,8 +167,12 @@ void handle_bitop(DataContext& context) {
     if (!check_type(context, entry, store::Type::string)) return;
     if (entry != nullptr) sources[i] = entry->string().text(digits[i].bytes);
   }
-  const std::string result = combine_bits(*operation, sources);
   const store::HashedKey key = context.key(2);
+  ResultSize size;
+  size.add(std::ranges::max(sources, {}, &std::string_view::size).size());
+  // The result is built outside the store, by some operations from two strings.
+  if (!require_memory_at(context, key, size, 2 * size.logged)) return;
+  const std::string result = combine_bits(*operation, sources);
   if (!result.empty()) {
     context.writer().put_string(key, {.bytes = result}, store::kNoExpiry);
     context.notify(store::EventClass::string, "set", key.bytes);

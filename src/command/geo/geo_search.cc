@@ -241,7 +241,7 @@ class SearchReader {
 };
 
 std::vector<Found> find_places(DataContext& context, const store::Entry& entry,
-                               const GeoSearch& search) {
+                               const GeoSearch& search, MemoryClaim& claim) {
   const size_t enough = search.any ? search.count : std::numeric_limits<size_t>::max();
   const store::ZsetView view(entry);
   std::vector<Found> found;
@@ -259,6 +259,7 @@ std::vector<Found> find_places(DataContext& context, const store::Entry& entry,
       const double distance = polygon != nullptr ? polygon->distance_within(place)
                                                  : search.shape.distance_within(place);
       if (distance < 0) return true;
+      if (!claim.add(sizeof(Found) + member.size())) return false;
       char digits[21];
       found.push_back({std::string(member.text(digits)), score, distance, place});
       return found.size() < enough;
@@ -296,9 +297,8 @@ void store_found(DataContext& context, const std::vector<Found>& found, const Ge
     const double score = search.stores_distance ? each.distance / search.unit : each.score;
     members.push_back({.score = score, .member = each.member});
   }
-  store_sorted_set(context, context.key(search.target), members, event);
+  if (!store_sorted_set(context, context.key(search.target), members, event)) return;
   for (size_t i = 1; i < members.size(); ++i) context.writer().count_change();
-  context.reply().integer(static_cast<int64_t>(members.size()));
 }
 
 // `read_shape(reader)` reads what stands in front of the options.
@@ -310,7 +310,9 @@ void run_search(DataContext& context, const SearchForm& form, const ReadShape& r
   if (!read_shape(reader) || !reader.read_options()) return context.reply().error(reader.error());
   const GeoSearch& search = reader.search();
   std::vector<Found> found;
-  if (entry != nullptr) found = find_places(context, *entry, search);
+  MemoryClaim claim(context.memory());
+  if (entry != nullptr) found = find_places(context, *entry, search, claim);
+  if (claim.is_refused()) return context.reply().error(kNoMemoryForCommand);
   sort_found(found, search);
   if (search.count > 0 && found.size() > search.count) found.resize(search.count);
   if (search.target == 0) return reply_found(context, found, search);

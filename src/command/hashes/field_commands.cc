@@ -90,6 +90,16 @@ void reply_value(DataContext& context, const Timed* found) {
   reply_element(context, found->value);
 }
 
+// For a command that removes fields while it replies. Returns false after an error reply.
+bool require_memory_for_values(DataContext& context, const store::Entry& entry, Words fields) {
+  if (context.memory() == nullptr || context.memory()->has_room(4 * entry.memory())) return true;
+  uint64_t bytes = 0;
+  for (const std::string_view field : fields) {
+    if (const auto value = context.hash(entry).find(field)) bytes += value->size();
+  }
+  return context.require_memory({.allocated = bytes, .replied = bytes});
+}
+
 // FNX, FXX.
 bool do_fit(DataContext& context, const store::Entry* entry, const TimedFields& request) {
   if (entry == nullptr ? request.only_present_key : request.only_new_key) return false;
@@ -185,6 +195,7 @@ void handle_hgetdel(DataContext& context) {
   if (!check_type(context, entry, store::Type::hash)) return;
   const auto fields = parse_fields(context.arguments().subspan(2));
   if (!fields) return context.reply().error(fields.error());
+  if (entry != nullptr && !require_memory_for_values(context, *entry, *fields)) return;
   treat(context, key, entry, *fields, {.is_removal = true, .event = "hdel"},
         [&](const Timed* found) {
           reply_value(context, found);

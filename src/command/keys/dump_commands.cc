@@ -6,7 +6,9 @@
 #include "command/args.h"
 #include "command/data_context.h"
 #include "command/keys/key_commands.h"
+#include "command/keys/value_size.h"
 #include "command/upgrade_errors.h"
+#include "command/value_access.h"
 #include "rdb/payload.h"
 #include "rdb/store_value.h"
 #include "rdb/value_reader.h"
@@ -67,12 +69,35 @@ void set_access(DataContext& context, const store::HashedKey& key, const Restore
   }
 }
 
+// As with SET, the bytes of the request itself may take the node beyond `maxmemory`.
+MemoryNeed need_to_restore(DataContext& context, const store::HashedKey& key,
+                           const rdb::Value& value) {
+  const uint64_t allowance = memory_at(context.keyspace(), key) + context.argument(3).size();
+  if (const store::RecordValue* const large = value.content.large.get()) {
+    return {.kept = net_growth(large->memory(), allowance),
+            .logged = serialized_size(context, *large)};
+  }
+  ResultSize size{.type = value.type};
+  for (const std::string_view element : value.elements) size.add(element.size());
+  // The elements of a collection are encoded in a growing buffer first.
+  const uint64_t temporary = value.type == store::Type::string ? 0 : 3 * size.logged;
+  return {.kept = net_growth(size.memory, allowance),
+          .allocated = size.memory + temporary,
+          .logged = size.logged};
+}
+
 }  // namespace
 
 void handle_dump(DataContext& context) {
   const store::Entry* entry = context.find_for_read(context.key(1));
   if (entry == nullptr) return context.reply().null();
+  const uint64_t size = serialized_size(context, *entry);
+  // Only a string's payload has a known size. The others grow by doubling.
+  const bool is_string = entry->type() == store::Type::string;
+  if (!context.require_memory({.allocated = is_string ? size : 3 * size, .replied = size})) return;
+  constexpr size_t kFramingBytes = 32;
   std::string payload;
+  if (is_string) payload.reserve(size + kFramingBytes);
   rdb::append_value(payload, *entry, [&context](size_t count) { context.steps(count); });
   rdb::append_footer(payload);
   context.reply().bulk(payload);
@@ -89,12 +114,14 @@ void handle_restore(DataContext& context) {
   if (*ttl < 0) return context.reply().error(errors::kBadRestoreTtl);
   const auto bytes = rdb::value_of(context.argument(3));
   if (!bytes) return context.reply().error(errors::kBadPayload);
-  rdb::ByteReader reader(*bytes);
+  MemoryClaim claim(context.memory(), memory_at(context.keyspace(), key));
+  rdb::ByteReader reader(*bytes, &claim);
   rdb::Value value;
   value.secret = context.keyspace().secret();
   if (rdb::read_value(reader.byte(), reader, value, context.breath()) != rdb::Verdict::good) {
-    return context.reply().error(errors::kBadFormat);
+    return context.reply().error(claim.is_refused() ? kNoMemoryForCommand : errors::kBadFormat);
   }
+  if (!context.require_memory(need_to_restore(context, key, value))) return;
   // While a member may run release 0.1.0, RESTORE does what that release does.
   if (value.has_producers() && !context.idmp_refusal().empty()) value.content.large->downgrade();
   const store::TypeInfo* const info = store::find_type_info(value.type);

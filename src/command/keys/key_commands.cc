@@ -5,7 +5,9 @@
 #include "command/args.h"
 #include "command/keys/databases.h"
 #include "command/keys/key_batch.h"
+#include "command/keys/value_size.h"
 #include "command/value_access.h"
+#include "store/write/renames.h"
 
 namespace quoris::command {
 namespace {
@@ -29,6 +31,14 @@ Parsed<CopyOptions> parse_copy_options(DataContext& context) {
     }
   }
   return options;
+}
+
+// A string lies in its key's entry, so a new name copies it. Returns false after an error reply.
+bool require_memory_to_move(DataContext& context, const store::Entry& entry, bool changes_db) {
+  const bool logs_value =
+      changes_db || !store::emits_rename(context.store(), context.writer().db(), entry);
+  return context.require_memory({.allocated = entry.own_memory(),
+                                 .logged = logs_value ? serialized_size(context, entry) : 0});
 }
 
 void remove_keys(DataContext& context) {
@@ -89,9 +99,9 @@ void handle_type(DataContext& context) {
 void handle_rename(DataContext& context) {
   const store::HashedKey from = context.key(1);
   const store::HashedKey to = context.key(2);
-  if (context.find_for_write(from) == nullptr) {
-    return context.reply().error(errors::kNoSuchKey);
-  }
+  const store::Entry* const entry = context.find_for_write(from);
+  if (entry == nullptr) return context.reply().error(errors::kNoSuchKey);
+  if (!require_memory_to_move(context, *entry, false)) return;
   if (from.bytes != to.bytes) rename(context, from, to, false);
   context.reply().ok();
 }
@@ -99,9 +109,9 @@ void handle_rename(DataContext& context) {
 void handle_renamenx(DataContext& context) {
   const store::HashedKey from = context.key(1);
   const store::HashedKey to = context.key(2);
-  if (context.find_for_write(from) == nullptr) {
-    return context.reply().error(errors::kNoSuchKey);
-  }
+  const store::Entry* const entry = context.find_for_write(from);
+  if (entry == nullptr) return context.reply().error(errors::kNoSuchKey);
+  if (!require_memory_to_move(context, *entry, false)) return;
   const bool done = from.bytes != to.bytes && rename(context, from, to, true);
   context.reply().integer(done ? 1 : 0);
 }
@@ -121,6 +131,10 @@ void handle_copy(DataContext& context) {
   // Looked up again: the lookup of the target may have removed an expired entry.
   store::Entry* entry = context.keyspace().find(from);
   QUORIS_ASSERT(entry != nullptr);
+  const MemoryNeed need{.kept = net_growth(entry->memory(), memory_at(target.keyspace(), to)),
+                        .allocated = entry->memory(),
+                        .logged = serialized_size(context, *entry)};
+  if (!context.require_memory(need)) return;
   target.copy(*entry, to);
   target.notify(store::EventClass::generic, "copy_to", to.bytes);
   context.reply().integer(1);
@@ -139,6 +153,7 @@ void handle_move(DataContext& context) {
   if (entry == nullptr || target.find_for_write(key) != nullptr) {
     return context.reply().integer(0);
   }
+  if (!require_memory_to_move(context, *entry, true)) return;
   context.writer().move(key, *entry, target, key);
   context.notify(store::EventClass::generic, "move_from", key.bytes);
   target.notify(store::EventClass::generic, "move_to", key.bytes);

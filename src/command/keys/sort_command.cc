@@ -72,10 +72,12 @@ Parsed<SortOptions> parse_sort_options(DataContext& context, bool may_store) {
   return options;
 }
 
-// The string that a pattern leads to from `element`; none if there is none.
-std::optional<std::string> look_up(DataContext& context, std::string_view pattern,
-                                   std::string_view element) {
-  if (pattern == "#") return std::string(element);
+// The string that a pattern leads to from `element`; none if there is none. The view is valid
+// until the next lookup.
+std::optional<std::string_view> look_up(DataContext& context, std::string_view pattern,
+                                        std::string_view element,
+                                        char (&digits)[kInt64TextMax + 1]) {
+  if (pattern == "#") return element;
   const size_t star = pattern.find('*');
   if (star == std::string_view::npos) return std::nullopt;
   std::string_view behind = pattern.substr(star + 1);
@@ -91,11 +93,10 @@ std::optional<std::string> look_up(DataContext& context, std::string_view patter
   const Entry* entry = context.find_for_read(context.keyspace().hashed(key));
   const Type wanted = field.empty() ? Type::string : Type::hash;
   if (entry == nullptr || entry->type() != wanted) return std::nullopt;
-  char digits[kInt64TextMax + 1];
-  if (field.empty()) return std::string(entry->string().text(digits));
+  if (field.empty()) return entry->string().text(digits);
   const auto value = context.hash(*entry).find(field);
   if (!value) return std::nullopt;
-  return std::string(value->text(digits));
+  return value->text(digits);
 }
 
 // A number as strtod() reads it: spaces in front are fine, nothing at all is zero, and the text
@@ -118,7 +119,11 @@ struct Sorted {
 
 class Sorter {
  public:
-  Sorter(DataContext& context, const SortOptions& options) : context_(context), options_(options) {}
+  Sorter(DataContext& context, const SortOptions& options)
+      : context_(context), options_(options), claim_(context.memory()) {}
+
+  // If this is true, the result is incomplete.
+  [[nodiscard]] bool lacks_memory() const { return claim_.is_refused(); }
 
   // REQUIRES: a list, a set or a sorted set. `is_stored`: the result is to be the same for all.
   void load(const Entry& entry, bool is_stored) {
@@ -147,7 +152,7 @@ class Sorter {
       end = begin + std::min(static_cast<size_t>(options_.count), size - begin);
     }
     if (is_sorted_) {
-      if (!weigh()) return nullptr;
+      if (lacks_memory() || !weigh()) return nullptr;
       std::partial_sort(elements_.begin(), elements_.begin() + static_cast<std::ptrdiff_t>(end),
                         elements_.end(), [this](const Sorted& a, const Sorted& b) {
                           context_.step();
@@ -162,6 +167,7 @@ class Sorter {
  private:
   void add(const StringView& element) {
     context_.step();
+    if (!claim_.add(sizeof(Sorted))) return;
     std::string_view text = element.bytes;
     if (element.is_integer) {
       char digits[kInt64TextMax + 1];
@@ -170,7 +176,10 @@ class Sorter {
     elements_.push_back({.element = text, .index = elements_.size(), .text = {}});
   }
 
-  std::string_view own(std::string_view text) { return owned_.emplace_back(text); }
+  std::string_view own(std::string_view text) {
+    if (!claim_.add(sizeof(std::string) + text.size())) return {};
+    return owned_.emplace_back(text);
+  }
 
   void read(const Entry& entry) {
     if (entry.type() == Type::list) {
@@ -207,13 +216,15 @@ class Sorter {
     bool all_numbers = true;
     for (Sorted& sorted : elements_) {
       context_.step();
-      std::optional<std::string> by;
+      char digits[kInt64TextMax + 1];
+      std::optional<std::string_view> by;
       if (!by_.empty()) {
-        by = look_up(context_, by_, sorted.element);
+        by = look_up(context_, by_, sorted.element, digits);
         if (!by) continue;
       }
       if (as_text_) {
-        sorted.text = std::move(by);
+        if (by && !claim_.add(by->size())) return false;
+        sorted.text = by;
         continue;
       }
       const auto number = number_of(by ? *by : sorted.element);
@@ -232,6 +243,7 @@ class Sorter {
 
   DataContext& context_;
   const SortOptions& options_;
+  MemoryClaim claim_;
   std::deque<std::string> owned_;  // elements that are no bytes in the collection
   std::vector<Sorted> elements_;
   std::string_view by_;
@@ -239,16 +251,18 @@ class Sorter {
   bool is_sorted_ = false;
 };
 
-// Calls `tell(std::optional<std::string_view>)` for what each of the result stands for.
+// Calls `tell(std::optional<std::string_view>)` for what each of the result stands for, until
+// it returns false.
 template <class Tell>
 void for_each_reply(DataContext& context, const SortOptions& options,
                     const std::vector<Sorted>& result, Tell&& tell) {
+  char digits[kInt64TextMax + 1];
   for (const Sorted& sorted : result) {
     context.step();
-    if (options.gets.empty()) tell(std::optional(sorted.element));
+    if (options.gets.empty() && !tell(std::optional(sorted.element))) return;
     for (const std::string_view pattern : options.gets) {
-      const auto value = look_up(context, pattern, sorted.element);
-      tell(value ? std::optional(std::string_view(*value)) : std::nullopt);
+      context.step();
+      if (!tell(look_up(context, pattern, sorted.element, digits))) return;
     }
   }
 }
@@ -256,10 +270,18 @@ void for_each_reply(DataContext& context, const SortOptions& options,
 void store_result(DataContext& context, const SortOptions& options,
                   const std::vector<Sorted>& result) {
   std::vector<std::string> items;
-  for_each_reply(context, options, result, [&items](std::optional<std::string_view> item) {
-    items.emplace_back(item.value_or(""));
+  MemoryClaim claim(context.memory());
+  ResultSize size{.type = Type::list};
+  for_each_reply(context, options, result, [&](std::optional<std::string_view> item) {
+    if (!claim.add(sizeof(std::string) + item.value_or("").size())) return false;
+    size.add(items.emplace_back(item.value_or("")).size());
+    return true;
   });
+  if (claim.is_refused()) return context.reply().error(kNoMemoryForCommand);
   const store::HashedKey target = context.key(*options.target);
+  // The items are encoded in a growing buffer first.
+  const uint64_t temporary = 3 * size.logged + items.size() * sizeof(std::string_view);
+  if (!require_memory_at(context, target, size, temporary)) return;
   const bool was_there = delete_key(context, target);
   context.reply().integer(static_cast<int64_t>(items.size()));
   if (items.empty()) {
@@ -275,6 +297,7 @@ void reply_result(DataContext& context, const SortOptions& options,
   context.reply().array(result.size() * std::max<size_t>(1, options.gets.size()));
   for_each_reply(context, options, result, [&context](std::optional<std::string_view> item) {
     item ? context.reply().bulk(*item) : context.reply().null();
+    return !context.has_dropped_reply();
   });
 }
 
@@ -289,6 +312,7 @@ void sort(DataContext& context, bool may_store) {
   Sorter sorter(context, *options);
   if (entry != nullptr) sorter.load(*entry, options->target.has_value());
   const std::vector<Sorted>* result = sorter.result();
+  if (sorter.lacks_memory()) return context.reply().error(kNoMemoryForCommand);
   if (result == nullptr) return context.reply().error(errors::kSortNotNumbers);
   options->target ? store_result(context, *options, *result)
                   : reply_result(context, *options, *result);

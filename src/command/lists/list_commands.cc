@@ -110,6 +110,7 @@ void pop_item(DataContext& context, const store::HashedKey& key, store::Entry& e
   const store::ListView list(entry);
   const size_t index = end == ListEnd::head ? 0 : list.size() - 1;
   reply_element(context, list.at(index));
+  if (context.has_dropped_reply()) return;
   context.writer().list_erase(key, entry, index, 1, pop_event(end));
 }
 
@@ -132,6 +133,7 @@ void pop_items(DataContext& context, const store::HashedKey& key, store::Entry& 
     list.backward(size - 1, reply_one);
   }
   const size_t index = end == ListEnd::head ? 0 : size - count;
+  if (context.has_dropped_reply()) return;
   context.writer().list_erase(key, entry, index, count, pop_event(end));
 }
 

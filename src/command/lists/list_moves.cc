@@ -19,6 +19,10 @@ bool move_item(DataContext& context, ListEnd from, ListEnd to) {
   entry = context.keyspace().find(source);
   const store::ListView list(*entry);
   const store::StringView item = list.at(from == ListEnd::head ? 0 : list.size() - 1);
+  const uint64_t bytes = item.size();
+  if (!context.require_memory({.allocated = 3 * bytes, .logged = bytes, .replied = bytes})) {
+    return true;
+  }
   reply_element(context, item);
   char digits[kInt64TextMax + 1];
   const std::string copy(item.text(digits));

@@ -51,12 +51,17 @@ std::optional<Sets> find_sets(DataContext& context, size_t first, size_t last) {
 class Gathered {
  public:
   explicit Gathered(DataContext& context)
-      : table_(std::make_unique<SetTable>(context.keyspace().secret())) {}
+      : table_(std::make_unique<SetTable>(context.keyspace().secret())), claim_(context.memory()) {}
 
-  void add(const StringView& member) {
+  // Returns false if the node has no memory for it.
+  bool add(const StringView& member) {
     const std::string_view text = member.text(digits_);
     const uint64_t hash = table_->hash_of(text);
-    if (table_->find(text, hash) == nullptr) table_->insert(text, hash);
+    if (table_->find(text, hash) != nullptr) return true;
+    // A table does not double as a vector does.
+    if (!claim_.grow_to(table_->memory() / 3 + text.size())) return false;
+    table_->insert(text, hash);
+    return true;
   }
 
   void remove(const StringView& member) {
@@ -68,8 +73,7 @@ class Gathered {
   void add_all(DataContext& context, const SetView& set) {
     set.for_each([&](const StringView& member) {
       context.step();
-      add(member);
-      return true;
+      return add(member);
     });
   }
 
@@ -81,10 +85,11 @@ class Gathered {
     });
   }
 
-  std::unique_ptr<SetTable> take() { return std::move(table_); }
+  std::unique_ptr<SetTable> take() { return claim_.is_refused() ? nullptr : std::move(table_); }
 
  private:
   std::unique_ptr<SetTable> table_;
+  MemoryClaim claim_;
   char digits_[kInt64TextMax + 1] = {};
 };
 
@@ -137,13 +142,10 @@ void subtract_by_copy(DataContext& context, const Sets& sets, Gathered& result) 
   }
 }
 
-// The result as a table of its own.
+// The result as a table of its own, or null if the node has no memory for it.
 std::unique_ptr<SetTable> gather(DataContext& context, Operation operation, Sets& sets) {
   Gathered result(context);
-  const auto add = [&result](const StringView& member) {
-    result.add(member);
-    return true;
-  };
+  const auto add = [&result](const StringView& member) { return result.add(member); };
   if (operation == Operation::intersection) {
     intersect(context, sets, add);
   } else if (operation == Operation::all) {
@@ -185,6 +187,7 @@ void reply_result(DataContext& context, Operation operation) {
   auto sets = find_sets(context, 1, context.count() - 1);
   if (!sets || reply_as_found(context, operation, *sets)) return;
   const auto result = gather(context, operation, *sets);
+  if (!result) return context.reply().error(kNoMemoryForCommand);
   context.reply().set(result->size());
   result->for_each([&context](const SetTable::Item& item) {
     context.step();
@@ -197,8 +200,14 @@ void store_result(DataContext& context, Operation operation, std::string_view ev
   auto sets = find_sets(context, 2, context.count() - 1);
   if (!sets) return;
   auto result = gather(context, operation, *sets);
+  if (!result) return context.reply().error(kNoMemoryForCommand);
   const size_t size = result->size();
   const store::HashedKey target = context.key(1);
+  const uint64_t kept = net_growth(result->memory(), memory_at(context.keyspace(), target));
+  // The table's overhead is not logged.
+  constexpr uint64_t kOverheadPerMember = 12;
+  const uint64_t logged = net_growth(result->memory(), size * kOverheadPerMember);
+  if (!context.require_memory({.kept = kept, .logged = logged})) return;
   if (size > 0) {
     context.writer().set_put(target, std::move(result), event);
   } else if (delete_key(context, target)) {

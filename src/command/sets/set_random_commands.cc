@@ -29,6 +29,9 @@ void pop_many(DataContext& context) {
   if (!check_type(context, entry, store::Type::set)) return;
   if (entry == nullptr || *count == 0) return context.reply().set(0);
   const size_t popped = std::min(static_cast<size_t>(*count), store::SetView(*entry).size());
+  // The members are gone before their reply is complete.
+  const uint64_t bytes = entry->memory() / store::SetView(*entry).size() * popped;
+  if (!context.require_memory({.allocated = 2 * bytes, .logged = bytes, .replied = bytes})) return;
   context.reply().set(popped);
   pop(context, key, *entry, popped);
 }

@@ -213,22 +213,35 @@ std::vector<Input> inputs_of(DataContext& context, const Request& request, Sourc
 
 // --- the operations -----------------------------------------------------------------------------
 
-void put(ScoreTable& result, std::string_view member, double score) {
-  result.insert(member, result.hash_of(member)).set_score(score);
-}
+// The members of a result, as long as the node has memory for them.
+struct CombinedScores {
+  explicit CombinedScores(DataContext& context)
+      : table(context.keyspace().secret()), claim(context.memory()) {}
+
+  // The claim also covers members_of(). REQUIRES: the member is new.
+  bool put(std::string_view member, uint64_t hash, double score) {
+    if (!claim.grow_to(table.memory() / 2 + member.size())) return false;
+    table.insert(member, hash).set_score(score);
+    return true;
+  }
+
+  bool put(std::string_view member, double score) {
+    return put(member, table.hash_of(member), score);
+  }
+
+  ScoreTable table;
+  MemoryClaim claim;
+};
 
 void unite(DataContext& context, const std::vector<Input>& inputs, Aggregate aggregate,
-           ScoreTable& result) {
+           CombinedScores& result) {
   for (const Input& input : inputs) {
     input.for_each([&](std::string_view member, double score) {
       context.step();
-      const uint64_t hash = result.hash_of(member);
-      ScoreTable::Item* item = result.find(member, hash);
-      if (item == nullptr) {
-        result.insert(member, hash).set_score(score);
-      } else {
-        item->set_score(aggregated(aggregate, item->score(), score));
-      }
+      const uint64_t hash = result.table.hash_of(member);
+      ScoreTable::Item* item = result.table.find(member, hash);
+      if (item == nullptr) return result.put(member, hash, score);
+      item->set_score(aggregated(aggregate, item->score(), score));
       return true;
     });
   }
@@ -250,18 +263,18 @@ void intersect(DataContext& context, const std::vector<Input>& inputs, Aggregate
   });
 }
 
-void subtract(DataContext& context, const std::vector<Input>& inputs, ScoreTable& result) {
+void subtract(DataContext& context, const std::vector<Input>& inputs, CombinedScores& result) {
   inputs[0].for_each([&](std::string_view member, double score) {
     for (size_t i = 1; i < inputs.size(); ++i) {
       context.step();
       if (inputs[i].score(member)) return true;
     }
-    put(result, member, score);
-    return true;
+    return result.put(member, score);
   });
 }
 
-void run(DataContext& context, Combination operation, const Request& request, ScoreTable& result) {
+void run(DataContext& context, Combination operation, const Request& request,
+         CombinedScores& result) {
   const SourceOrder order =
       operation == Combination::subtract ? SourceOrder::as_given : SourceOrder::by_size;
   const std::vector<Input> inputs = inputs_of(context, request, order);
@@ -269,11 +282,9 @@ void run(DataContext& context, Combination operation, const Request& request, Sc
     case Combination::unite:
       return unite(context, inputs, request.aggregate, result);
     case Combination::intersect:
-      return intersect(context, inputs, request.aggregate,
-                       [&result](std::string_view member, double score) {
-                         put(result, member, score);
-                         return true;
-                       });
+      return intersect(
+          context, inputs, request.aggregate,
+          [&result](std::string_view member, double score) { return result.put(member, score); });
     case Combination::subtract:
       return subtract(context, inputs, result);
   }
@@ -292,9 +303,10 @@ std::vector<ScoredMember> members_of(const ScoreTable& table) {
 void reply_result(DataContext& context, Combination operation, const Syntax& syntax) {
   const auto request = read_request(context, syntax);
   if (!request) return;
-  ScoreTable result(context.keyspace().secret());
+  CombinedScores result(context);
   run(context, operation, *request, result);
-  std::vector<ScoredMember> members = members_of(result);
+  if (result.claim.is_refused()) return context.reply().error(kNoMemoryForCommand);
+  std::vector<ScoredMember> members = members_of(result.table);
   std::sort(members.begin(), members.end());
   const MemberForm form = request->with_scores ? MemberForm::pairs_if_resp3 : MemberForm::alone;
   reply_member_count(context, members.size(), form);
@@ -307,11 +319,11 @@ void reply_result(DataContext& context, Combination operation, const Syntax& syn
 void store_result(DataContext& context, Combination operation, const Syntax& syntax) {
   const auto request = read_request(context, syntax);
   if (!request) return;
-  ScoreTable result(context.keyspace().secret());
+  CombinedScores result(context);
   run(context, operation, *request, result);
-  std::vector<ScoredMember> members = members_of(result);
+  if (result.claim.is_refused()) return context.reply().error(kNoMemoryForCommand);
+  std::vector<ScoredMember> members = members_of(result.table);
   store_sorted_set(context, context.key(1), members, syntax.name);
-  context.reply().integer(static_cast<int64_t>(members.size()));
 }
 
 }  // namespace

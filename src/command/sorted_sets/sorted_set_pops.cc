@@ -46,7 +46,7 @@ void pop(DataContext& context, const Source& source, End end, uint64_t count_max
     reply_scored(context, member, score, form);
     return true;
   });
-  if (count == 0) return;
+  if (count == 0 || context.has_dropped_reply()) return;
   context.writer().zset_remove_range(context.key(source.key_index), *source.entry, rank, count,
                                      descending ? "zpopmax" : "zpopmin");
 }

@@ -189,14 +189,17 @@ void store_range(DataContext& context, const store::Entry* entry, const Span& sp
   if (entry != nullptr) {
     const ZsetView view(*entry);
     std::vector<size_t> ends;
+    MemoryClaim claim(context.memory());
     char digits[kInt64TextMax + 1];
     view.for_each(span.rank, span.count, false, [&](const store::StringView& member, double score) {
       context.step();
+      if (!claim.add(member.size() + sizeof(store::ScoredMember) + sizeof(size_t))) return false;
       texts += member.text(digits);
       ends.push_back(texts.size());
       members.push_back({.score = score});
       return true;
     });
+    if (claim.is_refused()) return context.reply().error(kNoMemoryForCommand);
     size_t begin = 0;
     for (size_t i = 0; i < members.size(); ++i) {
       members[i].member = std::string_view(texts).substr(begin, ends[i] - begin);
@@ -204,7 +207,6 @@ void store_range(DataContext& context, const store::Entry* entry, const Span& sp
     }
   }
   store_sorted_set(context, context.key(1), members, "zrangestore");
-  context.reply().integer(static_cast<int64_t>(members.size()));
 }
 
 // `source`: the index of the key that is read.

@@ -176,6 +176,8 @@ void handle_lcs(DataContext& context) {
   if (cells > context.settings().proto_max_bulk_len / sizeof(uint32_t)) {
     return reply.error(errors::kLcsTooLarge);
   }
+  const uint64_t row_bytes = sizeof(uint32_t) * b.size();
+  if (!context.require_memory({.allocated = row_bytes + (options->length ? 0 : cells / 8)})) return;
   if (options->length) return reply.integer(fill_table(context, a, b, nullptr));
   UpBits up(a.size() * b.size());
   const uint32_t length = fill_table(context, a, b, &up);

@@ -186,6 +186,7 @@ void set_with_options(DataContext& context) {
     holds = *found;
   }
   if (options->reply_old && !reply_string_or_null(context, context.find_for_read(key))) return;
+  if (options->reply_old && context.has_dropped_reply()) return;
   const bool assigned = holds && assign(context, key,
                                         {.value = context.argument(2),
                                          .condition = options->condition,
@@ -246,6 +247,7 @@ void handle_delex(DataContext& context) {
 void handle_getset(DataContext& context) {
   const store::HashedKey key = context.key(1);
   if (!reply_string_or_null(context, context.find_for_read(key))) return;
+  if (context.has_dropped_reply()) return;
   assign(context, key, {.value = context.argument(2)});
 }
 
@@ -253,7 +255,7 @@ void handle_getdel(DataContext& context) {
   const store::HashedKey key = context.key(1);
   const store::Entry* entry = context.find_for_read(key);
   if (!reply_string_or_null(context, entry)) return;
-  if (entry == nullptr) return;
+  if (entry == nullptr || context.has_dropped_reply()) return;
   context.writer().remove(key);
   context.notify(store::EventClass::generic, "del", key.bytes);
 }

@@ -57,6 +57,7 @@ void handle_append(DataContext& context) {
   }
   const size_t size = entry->string().size();
   if (!check_length(context, size, bytes.size())) return;
+  if (!require_string_memory(context, entry, size + bytes.size())) return;
   context.writer().append(key, *entry, bytes);
   context.notify(store::EventClass::string, "append", key.bytes);
   context.reply().integer(static_cast<int64_t>(size + bytes.size()));
@@ -94,6 +95,7 @@ void handle_setrange(DataContext& context) {
   const size_t size = entry == nullptr ? 0 : entry->string().size();
   if (bytes.empty()) return context.reply().integer(static_cast<int64_t>(size));
   if (!check_length(context, offset, bytes.size())) return;
+  if (!require_string_memory(context, entry, offset + bytes.size())) return;
   write_range(context, key, entry, offset, bytes);
   context.notify(store::EventClass::string, "setrange", key.bytes);
   context.reply().integer(static_cast<int64_t>(std::max<uint64_t>(size, offset + bytes.size())));

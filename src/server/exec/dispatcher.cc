@@ -13,6 +13,7 @@
 #include "server/connection/backpressure.h"
 #include "server/connection/connections.h"
 #include "server/exec/access_level.h"
+#include "server/exec/command_memory.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/flush_log.h"
@@ -653,6 +654,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
     remove_expired_fields(writer, command, arguments, caller.databases);
   }
   ScriptStarter scripts(exec_.scripts(), caller);
+  CommandMemory memory({runtime_, storage_, exec_, caller, command, arguments, reply});
   command::DataContext context({.writer = writer,
                                 .reply = reply,
                                 .rng = storage_.rng(),
@@ -663,7 +665,8 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .scripts = &scripts,
                                 .is_source = caller.is_source,
                                 .may_read_all = may_read_all(caller, command, arguments),
-                                .databases = caller.databases},
+                                .databases = caller.databases,
+                                .memory = &memory},
                                arguments);
   context.know_hash(key.argument, key.hash);
   run_handler(command, context);

@@ -140,6 +140,7 @@ struct SettingRow {
 [[nodiscard]] std::span<const SettingRow> encryption_rows();
 [[nodiscard]] std::span<const SettingRow> http_rows();
 [[nodiscard]] std::span<const SettingRow> set_encoding_rows();
+[[nodiscard]] std::span<const SettingRow> bloom_setting_rows();
 [[nodiscard]] std::span<const SettingRow> command_log_rows();
 [[nodiscard]] std::span<const SettingRow> sequencer_rows();
 [[nodiscard]] std::span<const SettingRow> retention_rows();

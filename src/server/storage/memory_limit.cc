@@ -88,12 +88,7 @@ bool MemoryLimit::make_room() {
   return outcome != Outcome::stuck;
 }
 
-bool MemoryLimit::has_room_for(uint64_t bytes) const {
-  const uint64_t limit = runtime_.values().maxmemory;
-  if (limit == 0) return true;
-  const uint64_t kept = rule_of(runtime_) ? storage_.startup_memory() : storage_.counted_memory();
-  return bytes <= limit - std::min(limit, kept);
-}
+std::optional<store::EvictionRule> MemoryLimit::eviction_rule() const { return rule_of(runtime_); }
 
 MemoryLimit::Outcome MemoryLimit::evict() {
   const uint64_t limit_us = time_limit_us(runtime_.values().maxmemory_eviction_tenacity);

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/ids.h"
 #include "store/keyspace/eviction.h"
@@ -40,8 +41,10 @@ class MemoryLimit {
   // evicted, so it may not grow.
   [[nodiscard]] bool replicas_have_room(DbIndex db) const;
 
-  // Returns true if so many more bytes fit below the limit, after eviction if the policy allows it.
-  [[nodiscard]] bool has_room_for(uint64_t bytes) const;
+  // For a command that evicts before it allocates (exec/command_memory.h). There is no rule if no
+  // key may be evicted.
+  [[nodiscard]] std::optional<store::EvictionRule> eviction_rule() const;
+  void evict(const store::Victim& victim);
 
   // The policy or the limit has changed.
   void settings_changed();
@@ -60,7 +63,6 @@ class MemoryLimit {
   // Picks a key that no transaction has locked.
   [[nodiscard]] std::optional<store::Victim> pick(store::Evictor& evictor,
                                                   store::EvictionRule& rule);
-  void evict(const store::Victim& victim);
   void evict_for_copies();
   [[nodiscard]] bool may_evict_now() const;
   void go_on_later();

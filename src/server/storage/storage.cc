@@ -97,9 +97,6 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
   data_settings_.allows_format = [&runtime](store::DataFormat format) {
     return runtime.allows_format(format);
   };
-  data_settings_.has_room_for = [this](uint64_t bytes) {
-    return memory_limit_.has_room_for(bytes);
-  };
 }
 
 void Storage::join_cluster() {
@@ -120,6 +117,9 @@ void Storage::settings_changed() {
   data_settings_.idmp = {.duration_s = static_cast<uint64_t>(now.stream_idmp_duration_s),
                          .max_size = static_cast<uint64_t>(now.stream_idmp_maxsize)};
   data_settings_.always_shows_idmp = now.stream_idmp_always_show;
+  data_settings_.bf_initial_size = now.bf_initial_size;
+  data_settings_.bf_error_rate = now.bf_error_rate;
+  data_settings_.bf_expansion_factor = now.bf_expansion_factor;
   data_settings_.lfu = is_lfu(now.maxmemory_policy);
   // Redis shares its small integers unless entries need an access clock of their own.
   data_settings_.shared_integers =
@@ -154,14 +154,16 @@ bool Storage::is_locked(DbIndex db, std::string_view key) const {
 
 uint64_t Storage::used_memory() const {
   const uint64_t heap = runtime_.host().thread_heap_bytes();
-  return heap != 0 ? heap : store_.memory();
+  // The store also counts what Bloom filters have reserved and not yet allocated.
+  return std::max<uint64_t>(heap, store_.memory());
 }
 
 uint64_t Storage::counted_memory() const {
   const uint64_t heap = runtime_.host().thread_heap_bytes();
   if (heap == 0) return store_.memory();
   // Evicting writes more to the log: it would go on until no key is left.
-  const uint64_t without_log = heap - std::min<uint64_t>(heap, durability_.memory());
+  const uint64_t without_log =
+      std::max<uint64_t>(heap - std::min<uint64_t>(heap, durability_.memory()), store_.memory());
   // During an export a single node counts like a member, so that the export costs no keys.
   const bool is_alone = runtime_.replication() == nullptr;
   if (is_alone && store_.change_observer() == nullptr) return without_log;

@@ -43,9 +43,16 @@ constexpr int64_t kExpansionMax = std::numeric_limits<uint32_t>::max();
 
 // The parameters of a filter that a command may create.
 struct Creation {
-  double error = 0.01;
-  int64_t capacity = 100;
-  int64_t expansion = 2;
+  explicit Creation(const command::DataSettings& settings)
+      : error(settings.bf_error_rate),
+        capacity(settings.bf_initial_size),
+        expansion(std::max<int64_t>(settings.bf_expansion_factor, 1)),
+        has_expansion(settings.bf_expansion_factor != 0) {}
+
+  double error;
+  int64_t capacity;
+  int64_t expansion;
+  bool has_expansion;  // from the setting or from the command
   bool scales = true;
 
   // Redis 8 takes EXPANSION 0 for NONSCALING, and forwards such commands to its replicas.
@@ -58,26 +65,22 @@ struct Creation {
 };
 
 struct InsertRequest {
-  Creation creation = {};
+  Creation creation;
   bool may_create = true;
   Words items = {};
 };
 
 const Filter& filter_in(const store::Entry& entry) { return store::record_value<Filter>(entry); }
 
-// Small sizes are left to the check of `maxmemory` that precedes every write. A followed server
-// has allocated the memory already, and a refusal here would lose its data.
 bool has_room_for(const DataContext& context, uint64_t bytes) {
-  constexpr uint64_t kUncheckedBytesMax = 64 << 10;
-  const auto& has_room = context.settings().has_room_for;
-  return bytes <= kUncheckedBytesMax || context.is_replayed() || !has_room || has_room(bytes);
+  return make_room(context.memory(), {.kept = bytes, .allocated = bytes});
 }
 
 // Returns null after an error reply.
 store::Entry* create_filter(DataContext& context, const store::HashedKey& key,
                             const Creation& creation, std::string_view event) {
   FilterOptions options{.expansion = static_cast<uint32_t>(creation.expansion)};
-  if (!creation.scales) options.flags |= FilterOptions::non_scaling;
+  if (!creation.scales || !creation.has_expansion) options.flags |= FilterOptions::non_scaling;
   const auto shape = first_layer(options, static_cast<uint64_t>(creation.capacity), creation.error);
   if (!shape || !has_room_for(context, shape->bytes)) {
     context.reply().error(kNoMemory);
@@ -148,6 +151,7 @@ void insert_items(DataContext& context, const InsertRequest& request) {
   if (key.bytes.size() * request.items.size() > kRepeatedKeyBytesMax && !context.is_replayed()) {
     return context.reply().error(kTooManyItems);
   }
+  if (!context.require_memory({.logged = key.bytes.size() * request.items.size()})) return;
   store::Entry* const entry = find_or_create(context, key, request);
   if (entry == nullptr) return;
   const resp::ReplyWriter::Deferred array = context.reply().open();
@@ -191,8 +195,10 @@ Parsed<Creation> parse_reserve(const DataContext& context) {
   const auto find = [options](std::string_view word) {
     return std::ranges::find_if(options, [word](std::string_view one) { return is(one, word); });
   };
-  Creation creation{
-      .error = *error, .capacity = *capacity, .scales = find("NONSCALING") == options.end()};
+  Creation creation(context.settings());
+  creation.error = *error;
+  creation.capacity = *capacity;
+  creation.scales = find("NONSCALING") == options.end();
   const auto word = find("EXPANSION");
   if (word == options.end()) return creation;
   if (word + 1 == options.end()) return std::string("ERR no expansion");
@@ -202,6 +208,7 @@ Parsed<Creation> parse_reserve(const DataContext& context) {
   const std::optional<int64_t> expansion = parse_int64(word[1]);
   if (!expansion || *expansion > kExpansionMax) return std::string("ERR bad expansion");
   creation.expansion = *expansion;
+  creation.has_expansion = true;
   creation.accept_zero_expansion(context);
   if (creation.expansion < 1) return std::string("ERR expansion should be greater or equal to 1");
   return creation;
@@ -221,11 +228,12 @@ std::string_view parse_insert_value(std::string_view option, std::string_view te
     return number ? "" : "Bad capacity";
   }
   creation.expansion = number.value_or(0);
+  creation.has_expansion = true;
   return number && creation.expansion <= kExpansionMax ? "" : "Bad expansion";
 }
 
 Parsed<InsertRequest> parse_insert(const DataContext& context) {
-  InsertRequest request;
+  InsertRequest request{.creation = Creation(context.settings())};
   Creation& creation = request.creation;
   size_t at = 2;
   for (; at < context.count() && !is(context.argument(at), "ITEMS"); ++at) {
@@ -293,13 +301,15 @@ void handle_reserve(DataContext& context) {
 
 void handle_add(DataContext& context) {
   const store::HashedKey key = context.key(1);
-  store::Entry* const entry = find_or_create(context, key, {});
+  store::Entry* const entry =
+      find_or_create(context, key, {.creation = Creation(context.settings())});
   if (entry == nullptr) return;
   if (add_item(context, key, *entry, context.argument(2)) == Added::yes) notify_add(context, key);
 }
 
 void handle_madd(DataContext& context) {
-  insert_items(context, {.items = context.arguments().subspan(2)});
+  insert_items(context,
+               {.creation = Creation(context.settings()), .items = context.arguments().subspan(2)});
 }
 
 void handle_insert(DataContext& context) {
@@ -377,6 +387,7 @@ void handle_scandump(DataContext& context) {
     next = kHeaderIterator;
   } else if (const std::optional<ChunkStart> start = find_chunk(*filter, *iterator)) {
     const size_t size = std::min(start->bytes_left, kChunkBytesMax);
+    if (!context.require_memory({.allocated = size, .replied = size})) return;
     chunk.reserve(size);
     filter->layers()[start->layer].bits.read(start->offset, size, chunk);
     context.breath().copied(size);

@@ -26,15 +26,22 @@ rdb::Verdict load_rdb_layer(rdb::ModuleReader& in, Breath& breath, Filter& filte
   shape.bits_per_item = in.read_double();
   const uint64_t bits = in.read_unsigned();
   shape.rounded_log2 = read_narrow<uint8_t>(in);
-  const std::string_view bytes = in.read_string();
-  shape.bytes = bytes.size();
+  const rdb::StoredString bytes = in.read_stored_string();
+  shape.bytes = bytes.size;
   header.items = in.read_unsigned();
   if (!in.is_good() || bits != shape.bits()) return rdb::Verdict::damaged;
   if (!filter.accepts(shape)) return rdb::Verdict::unsupported;
   if (!header.is_valid()) return rdb::Verdict::damaged;
+  // The blank pages of the earlier layers do not show in the heap, so they are claimed again.
+  if (!in.source().claim_kept(shape.bytes, filter.bytes() + shape.bytes))
+    return rdb::Verdict::damaged;
   filter.add_layer(header);
-  filter.write_bytes(filter.layers().size() - 1, 0, bytes, breath);
-  return rdb::Verdict::good;
+  uint64_t offset = 0;
+  const bool is_sound = bytes.for_each_piece([&](std::string_view piece) {
+    filter.write_bytes(filter.layers().size() - 1, offset, piece, breath);
+    offset += piece.size();
+  });
+  return is_sound ? rdb::Verdict::good : rdb::Verdict::damaged;
 }
 
 // Returns a page in LZF form. Only a blank page gets shorter: it is a zero and references to that.

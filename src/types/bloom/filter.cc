@@ -128,10 +128,7 @@ void Filter::add_layer(const LayerHeader& header) {
 }
 
 void Filter::write_bytes(size_t layer, uint64_t offset, std::string_view bytes, Breath& breath) {
-  PagedBits& bits = layers_[layer].bits;
-  bits_memory_ -= bits.memory();
-  bits.write(offset, bytes, breath);
-  bits_memory_ += bits.memory();
+  layers_[layer].bits.write(offset, bytes, breath);
 }
 
 void Filter::truncate(size_t layers) {
@@ -190,12 +187,10 @@ void Filter::apply_bits(const Record& record) {
   if (record.layer >= layers_.size()) return;
   Layer& layer = layers_[record.layer];
   layer.header.items = record.number;
-  bits_memory_ -= layer.bits.memory();
   for_each_position(record.bytes, [&layer, &record](uint64_t position) {
     if (position >= layer.header.shape.bits()) return;
     layer.bits.assign(position, record.kind == Kind::set_bits);
   });
-  bits_memory_ += layer.bits.memory();
 }
 
 // --- undo ----------------------------------------------------------------------------------------

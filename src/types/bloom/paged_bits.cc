@@ -23,7 +23,8 @@ bool are_zeros(std::string_view bytes) {
 PagedBits::PagedBits(uint64_t bytes)
     : pages_((bytes + kPageBytes - 1) / kPageBytes),
       bytes_(bytes),
-      memory_(store::size_class(pages_.size() * sizeof(char*))) {}
+      memory_(store::size_class(pages_.size() * sizeof(char*)) + bytes / kPageBytes * kPageBytes +
+              store::size_class(bytes % kPageBytes)) {}
 
 PagedBits::~PagedBits() { free_some(pages_.size()); }
 
@@ -35,7 +36,6 @@ void PagedBits::allocate(size_t index) {
   size_t size = page_size(index);
   pages_[index] = static_cast<char*>(store::allocate_class(size));
   std::memset(pages_[index], 0, size);
-  memory_ += size;
 }
 
 std::string_view PagedBits::page(size_t index) const {
@@ -70,11 +70,9 @@ void PagedBits::write(uint64_t offset, std::string_view bytes, Breath& breath) {
 size_t PagedBits::free_some(size_t count_max) {
   const size_t count = std::min(count_max, pages_.size());
   for (size_t left = count; left > 0; --left) {
-    if (pages_.back() != nullptr) {
-      const size_t size = store::size_class(page_size(pages_.size() - 1));
-      store::free_class(pages_.back(), size);
-      memory_ -= size;
-    }
+    const size_t size = store::size_class(page_size(pages_.size() - 1));
+    if (pages_.back() != nullptr) store::free_class(pages_.back(), size);
+    memory_ -= size;
     pages_.pop_back();
   }
   return count;

@@ -54,7 +54,7 @@ class PagedBits {
   // Returns true if no bit of the page is set.
   [[nodiscard]] bool is_blank(size_t index) const;
 
-  // The bytes that are allocated, without this object.
+  // The bytes without this object. All pages count, because a few adds can allocate them.
   [[nodiscard]] size_t memory() const { return memory_; }
 
   // Frees up to `count_max` pages from the end, and returns how many. Only this method,

@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/breath.h"
+#include "base/memory_guard.h"
 
 namespace quoris::types::json {
 
@@ -26,15 +27,16 @@ inline constexpr size_t kBytesPerStep = 64;
 
 inline constexpr size_t kPathPartsMax = 512;  // segments and comparisons
 inline constexpr size_t kFilterDepthMax = 32;
-inline constexpr int64_t kRegexBytesMax = int64_t{1} << 20;
+inline constexpr size_t kRegexPartsMax = 50'000;  // instructions, and items of classes
+inline constexpr size_t kRegexDepthMax = 250;
 
 // Counts the steps of one command. The count depends on the content of a document, and never on
 // its layout in memory.
 class Budget {
  public:
   // A command that another server has already run is not limited: refusing it would lose data.
-  explicit Budget(Breath& breath, bool is_limited = true)
-      : breath_(breath), is_limited_(is_limited) {}
+  explicit Budget(Breath& breath, bool is_limited = true, MemoryGuard* memory = nullptr)
+      : breath_(breath), memory_(memory), is_limited_(is_limited) {}
 
   // Returns false once the limit is exceeded.
   bool spend(uint64_t steps) {
@@ -53,8 +55,11 @@ class Budget {
 
   [[nodiscard]] Breath& breath() const { return breath_; }
 
+  [[nodiscard]] MemoryGuard* memory() const { return memory_; }
+
  private:
   Breath& breath_;
+  MemoryGuard* memory_;
   uint64_t steps_ = 0;
   bool is_limited_;
 };

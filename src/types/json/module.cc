@@ -16,13 +16,14 @@ constexpr uint32_t kCborVersion = 4;
 
 bool is_block(std::string_view bytes) { return packed::is_valid_value(bytes, kDepthMax); }
 
-rdb::Verdict parse_stored(std::string_view bytes, uint32_t version, Builder& out, Breath& breath) {
+rdb::Verdict parse_stored(std::string_view bytes, uint32_t version, Builder& out, Breath& breath,
+                          MemoryGuard* memory) {
   if (version == kCborVersion) {
     const CborResult result = parse_cbor(bytes, out, breath);
     if (result == CborResult::beyond_limits) return rdb::Verdict::unsupported;
     return result == CborResult::parsed ? rdb::Verdict::good : rdb::Verdict::damaged;
   }
-  const std::optional<std::string> error = parse_json(bytes, out, breath);
+  const std::optional<std::string> error = parse_json(bytes, out, breath, memory);
   if (!error) return rdb::Verdict::good;
   const bool is_beyond_limits = *error == errors::kTooLarge || error->starts_with(errors::kTooDeep);
   return is_beyond_limits ? rdb::Verdict::unsupported : rdb::Verdict::damaged;
@@ -32,9 +33,10 @@ rdb::Verdict load(rdb::ModuleReader& in, uint32_t version, Breath& breath,
                   store::RecordContent& out) {
   if (version != kTextVersion && version != kCborVersion) return rdb::Verdict::unsupported;
   const std::string_view bytes = in.read_string();
-  if (!in.is_good()) return rdb::Verdict::damaged;
+  // Parsing and the document take several times the text.
+  if (!in.source().claim_kept(0, 6 * bytes.size())) return rdb::Verdict::damaged;
   Builder builder;
-  const rdb::Verdict verdict = parse_stored(bytes, version, builder, breath);
+  const rdb::Verdict verdict = parse_stored(bytes, version, builder, breath, in.source().memory());
   if (verdict != rdb::Verdict::good) return verdict;
   if (builder.value().size() <= kSmallBytesMax) {
     out.block = builder.value();

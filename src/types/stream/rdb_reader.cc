@@ -23,8 +23,12 @@ using store::StringView;
 // then on.
 class NodeParts {
  public:
-  explicit NodeParts(std::string_view listpack) {
-    is_good_ = visit_listpack(listpack, [this](const StringView& part) {
+  NodeParts(std::string_view listpack, ByteReader& reader) {
+    constexpr size_t kPartsPerClaim = 4096;
+    is_good_ = visit_listpack(listpack, [this, &reader](const StringView& part) {
+      // Only a node of an unusual size counts, because the parts are freed with each node.
+      const bool claims = (parts_.size() + 1) % kPartsPerClaim == 0;
+      if (claims && !reader.claim(kPartsPerClaim * sizeof(StringView))) return;
       parts_.push_back(part.is_integer ? part : store::packed::best_element(part.bytes));
     });
   }
@@ -92,14 +96,16 @@ class StreamReader {
     if (key.size() != kStreamIdBytes) return reader_.fail();
     ByteReader key_reader(key);
     const StreamId base = id(key_reader);
-    NodeParts parts(string());
+    NodeParts parts(string(), reader_);
     parts.number();  // entries
     parts.number();  // and erased ones
     std::vector<StringView> names(parts.count(1));
     for (StringView& name : names) name = parts.next();
     parts.number();  // the end of the names for who comes from behind
     block_bytes_ = kBlockBytesMax;
-    while (parts.is_good() && parts.left() > 0) read_entry(base, names, parts);
+    while (reader_.is_good() && parts.is_good() && parts.left() > 0) {
+      read_entry(base, names, parts);
+    }
     if (!parts.is_good()) return reader_.fail();
     strings_.clear();
   }
@@ -121,6 +127,10 @@ class StreamReader {
     if ((flags & kErasedEntry) != 0) return;
     if (id <= stream_->last_entry_id()) return reader_.fail();
     const bool is_new = block_bytes_ >= kBlockBytesMax;
+    // Each block repeats the names of the node.
+    uint64_t bytes = 0;
+    for (const StringView& field : fields_) bytes += field.size();
+    if (is_new && !reader_.claim_kept(0, kBlockBytesMax + 2 * bytes)) return;
     stream_->put(id, fields_, {.bytes = 0, .entries = is_new ? uint64_t{1} : 0});
     block_bytes_ = (is_new ? 0 : block_bytes_) + entry_bytes_;
   }

@@ -151,10 +151,10 @@ TEST_CASE("bloom filter: pieces under writes and the writes give an equal filter
 TEST_CASE("bloom filter: the largest one is read, copied and freed in small steps", "[bloom]") {
   Filter filter;
   apply_run(filter, layer_run(0, 3'100'000'000));
-  const size_t table = filter.memory();
+  const size_t reserved = filter.memory();
   apply_run(filter, add_run(filter, 1));
-  CHECK(table < (size_t{9} << 20));
-  CHECK(filter.memory() - table == 8 * PagedBits::kPageBytes);
+  CHECK(reserved - filter.bytes() < (size_t{9} << 20));
+  CHECK(filter.memory() == reserved);
   CHECK_FALSE(filter.accepts(shape_for(100'000'000)));
 
   size_t pieces = 1;

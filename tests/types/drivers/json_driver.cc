@@ -31,7 +31,7 @@ CommandLine change(const std::string& key, Rng& rng) {
   const std::vector<CommandLine> choices = {
       {"JSON.SET", key, "$.map.m" + index, below(100)},
       {"JSON.SET", key, "$.map.new" + index, "[1.5,null]"},
-      {"JSON.MSET", key, "$.pair", "{}", key, "$.pair.x", below(100)},
+      {"JSON.MSET", key, "$.pair", R"({"x":0})", key, "$.pair.x", below(100)},
       {"JSON.MERGE", key, "$.map", "{\"m" + index + R"(":null,"m1":{"k":)" + below(9) + "}}"},
       {"JSON.DEL", key, "$.map.m" + index},
       {"JSON.DEL", key, "$.deep.list[" + index + "::300]"},

@@ -171,7 +171,9 @@ TEST_CASE("json commands: scans and searches that would take seconds are refused
   node.run({"JSON.SET", "key", "$", "[[" + zeros(4000) + "]]"});
   CHECK((node.run({"JSON.ARRLEN", "key", "$" + zeros(300) + zeros(300)}) == refusal));
 
-  node.run({"JSON.SET", "key", "$", "[\"" + std::string(100'000, 'c') + "\"]"});
+  std::string text;
+  while (text.size() < 20'000) text += node.rng.below(2) == 0 ? 'a' : 'b';
+  node.run({"JSON.SET", "key", "$", "[\"" + text + "\"]"});
   CHECK(get(node, "$[?(@=~'a[ab]{900}c')]") == refusal);
   CHECK(get(node, "$[?(@=~'a[ab]{90}c')]") == "[]");
 }

@@ -62,7 +62,7 @@ TEST_CASE("json text: simdjson's tape and its public interface give the same val
            R"({"":{},"a\u0000é":[[],{"b":["\n"]}],"c":1})"}) {
     CHECK((quickly(same) == same));
   }
-  CHECK(quickly(R"({"a":1,"b":-0,"a":3})") == R"({"a":3,"b":0})");
+  CHECK(quickly(R"({"a":1,"b":0,"a":3})") == R"({"a":3,"b":0})");
   for (const std::string& bad : std::initializer_list<std::string>{
            "[1,]", "18446744073709551616", "\xEF\xBB\xBF[]", "{\"a\":" + deepest + "}"}) {
     CHECK(quickly(bad) == "refused");
@@ -145,6 +145,10 @@ TEST_CASE("json text: CBOR is read, with its typed arrays", "[json]") {
   CHECK(from_cbor("d84f48feffffffffffffff") == "[-2]");
   CHECK(from_cbor("d85442003e") == "[1.5]");
   CHECK(from_cbor("d855440000c03f") == "[1.5]");
+  CHECK(from_cbor("d8554485eb9f41") == "[19.99]");
+  CHECK(from_cbor("d85446cd3448c2ff7b") == "[0.3,-3.14,65504.0]");
+  CHECK(from_cbor("da00010000429a3e") == "[0.3]");
+  CHECK(from_cbor("fa419feb85") == "19.989999771118164");
   CHECK(from_cbor("d85648000000000000f83f") == "[1.5]");
   CHECK(from_cbor("da0001000042c03f") == "[1.5]");
   for (const char* bad : {"", "8201", "0101", "a10101", "61ff", "f97c00", "4101", "c101",

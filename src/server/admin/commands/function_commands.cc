@@ -9,10 +9,12 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
+#include "rdb/payload.h"
 #include "script/shebang.h"
 #include "server/admin/cluster/remote_kill.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
+#include "server/exec/command_memory.h"
 #include "server/exec/node_context.h"
 
 namespace quoris::server {
@@ -163,7 +165,14 @@ void handle_function_restore(NodeContext& context) {
   if (!flushes && !replaces && !is(policy, "APPEND")) {
     return context.reply().error(errors::kBadRestorePolicy);
   }
-  Functions& functions = context.node().exec.functions();
+  Modules& node = context.node();
+  CommandMemory memory({node.runtime, node.storage, node.exec, context.session(), context.command(),
+                        context.arguments(), context.reply()});
+  MemoryClaim claim(context.session().is_source ? nullptr : &memory);
+  if (!rdb::libraries_in(context.argument(2), &claim) && claim.is_refused()) {
+    return context.reply().error(kNoMemoryForCommand);
+  }
+  Functions& functions = node.exec.functions();
   LibrarySet more;
   std::string error = functions.read(context.argument(2), more);
   LibrarySet next;

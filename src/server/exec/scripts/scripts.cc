@@ -10,6 +10,7 @@
 #include "script/shebang.h"
 #include "server/connection/connections.h"
 #include "server/connection/session.h"
+#include "server/exec/command_memory.h"
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/scripts/script_run.h"
@@ -173,7 +174,7 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
   running_keys_ = arguments.first(keys);
   run({.keys = running_keys_,
        .arguments = arguments.subspan(keys),
-       .memory_max = runtime_.values().script_memory_limit,
+       .memory_max = script_memory_max(runtime_, storage_),
        .debugger = debugging_.debugger()},
       host);
   running_ = nullptr;

@@ -36,7 +36,8 @@ std::optional<Path> Call::parse_path(std::string_view text) {
 }
 
 bool Call::parse_value(size_t argument, Builder& out) {
-  const auto error = parse_json(context_.argument(argument), out, context_.breath());
+  const auto error =
+      parse_json(context_.argument(argument), out, context_.breath(), context_.memory());
   return !error || fail(*error);
 }
 
@@ -53,6 +54,7 @@ std::optional<Matches> Call::find(Wanted wanted) {
 
 bool Call::commit(Draft& draft, std::string_view event) {
   if (!draft.finish()) return fail(draft.error().value_or(""));
+  if (!context_.require_memory(draft.memory_need())) return false;
   draft.commit(context_.writer(), key_, event);
   return true;
 }

@@ -21,7 +21,7 @@ namespace quoris::types::json {
 class Call {
  public:
   explicit Call(command::DataContext& context)
-      : context_(context), budget_(context.breath(), !context.is_replayed()) {}
+      : context_(context), budget_(context.breath(), !context.is_replayed(), context.memory()) {}
 
   // Both look up a key and parse a path, which is the root if there are too few arguments. They
   // fail if the key has another type. The key may be missing.

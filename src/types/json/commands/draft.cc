@@ -60,6 +60,7 @@ void Draft::add(const Edit& edit) {
   if (error_) return;
   // Records can be larger than their result, because they hold positions.
   if (records_.size() + edit.bytes.size() > 2 * kDocumentBytesMax) return fail(errors::kTooLarge);
+  if (!claim_.grow_to(records_.size() + edit.bytes.size())) return fail(kNoMemoryForCommand);
   if (is_too_deep(edit)) return fail(errors::kTooDeep);
   breath_.work(1 + edit.bytes.size() / kBytesPerStep);
   append_record(records_, edit);
@@ -78,6 +79,16 @@ bool Draft::finish() {
     fail(errors::kTooLarge);
   }
   return !error_;
+}
+
+// Finding the growth applies the edits to a copy, so it is left out for short ones.
+MemoryNeed Draft::memory_need() {
+  constexpr size_t kShortRecordsMax = 1 << 20;
+  MemoryNeed need{.allocated = records_.size(), .logged = records_.size()};
+  if (records_.size() > kShortRecordsMax) {
+    need.kept = net_growth(root().packed_size(), exists() ? original().packed_size() : 0);
+  }
+  return need;
 }
 
 void Draft::commit(store::Writer& writer, const store::HashedKey& key, std::string_view event) {

@@ -16,12 +16,19 @@ namespace quoris::types::json {
 class Draft {
  public:
   // `entry` holds JSON, or is null. It must stay as it is until commit().
-  Draft(store::Entry* entry, Breath& breath) : entry_(entry), breath_(breath) {}
+  Draft(store::Entry* entry, const Budget& budget)
+      : entry_(entry), breath_(budget.breath()), claim_(budget.memory()) {}
 
   [[nodiscard]] bool has_edits() const { return !records_.empty(); }
 
-  // Returns true if the key has a document, or the edits give it one.
-  [[nodiscard]] bool exists() const { return entry_ != nullptr || has_edits(); }
+  // Returns true if the key had a document before the edits.
+  [[nodiscard]] bool exists() const { return entry_ != nullptr; }
+
+  // Returns that document. REQUIRES: exists().
+  [[nodiscard]] Value original() const { return root_of(*entry_); }
+
+  // Returns what commit() will allocate and log. REQUIRES: finish() returned true.
+  [[nodiscard]] MemoryNeed memory_need();
 
   // Returns the document with all edits so far. Views from before the first edit stay valid until
   // commit(); later ones are valid until the next call that follows an edit.
@@ -48,6 +55,7 @@ class Draft {
 
   store::Entry* entry_;
   Breath& breath_;
+  MemoryClaim claim_;
   std::string records_;
   std::unique_ptr<Document> copy_;  // made only if it is needed
   size_t applied_ = 0;              // bytes of the records that the copy has

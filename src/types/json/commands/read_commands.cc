@@ -41,7 +41,7 @@ Printed print_matches(Call& call, Value root, const Path& path, bool is_bare, Pr
     printer.close(Kind::array);
   }
   if (may_fit && !printer.is_too_large()) return Printed::text;
-  call.fail(errors::kReplyTooLarge);
+  call.fail(printer.error());
   return Printed::error;
 }
 
@@ -181,7 +181,7 @@ void handle_get(DataContext& context) {
   const store::Entry* const entry = context.find_for_read(context.key(1));
   if (!call.check_type(entry)) return;
   if (entry == nullptr) return context.reply().null();
-  Printer printer(context.breath(), options.layout);
+  Printer printer(context.breath(), options.layout, context.memory());
   const Value root = root_of(*entry);
   if (options.paths.empty()) {
     printer.value(root);
@@ -193,7 +193,7 @@ void handle_get(DataContext& context) {
   } else if (!print_by_path(call, root, options.paths, printer)) {
     return;
   }
-  if (printer.is_too_large()) return context.reply().error(errors::kReplyTooLarge);
+  if (printer.is_too_large()) return context.reply().error(printer.error());
   context.reply().bulk(printer.text());
 }
 
@@ -201,7 +201,7 @@ void handle_mget(DataContext& context) {
   Call call(context);
   const std::optional<Path> path = call.parse_path(context.arguments().back());
   if (!path) return;
-  Printer printer(context.breath());
+  Printer printer(context.breath(), {}, context.memory());
   std::vector<size_t> ends;  // of each key's text, which is empty if the reply is null
   for (size_t i = 1; i + 1 < context.count(); ++i) {
     const auto print = [&] {

@@ -63,8 +63,9 @@ constexpr auto kArrpop = std::array{
 
 constexpr auto kMgetKeys =
     std::array{command::keys_at(1, command::key_ro | command::key_access, -2)};
-constexpr auto kMsetKeys =
-    std::array{command::keys_at(1, command::key_rw | command::key_update, -1, 3)};
+// Its reply depends on the stored values, so it needs read permission as the other writes do.
+constexpr auto kMsetKeys = std::array{
+    command::keys_at(1, command::key_rw | command::key_access | command::key_update, -1, 3)};
 constexpr auto kSecondKeyRead =
     std::array{command::keys_at(2, command::key_ro | command::key_access)};
 

@@ -1,6 +1,7 @@
 // The JSON commands that set or remove values of any kind.
 #include <map>
 
+#include "base/text.h"
 #include "command/args.h"
 #include "command/source_commands.h"
 #include "types/json/commands/call.h"
@@ -16,12 +17,17 @@ enum class Condition : uint8_t { always, if_absent, if_present };
 
 std::optional<Condition> parse_condition(Call& call, bool allows_conditions) {
   Condition condition = Condition::always;
-  for (const std::string_view word : call.context().arguments().subspan(4)) {
+  const auto words = call.context().arguments();
+  for (size_t i = 4; i < words.size(); ++i) {
+    const std::string_view word = words[i];
+    const std::string_view next = i + 1 < words.size() ? words[i + 1] : "";
     const bool may_follow = allows_conditions && condition == Condition::always;
     if (may_follow && command::is(word, "NX")) {
       condition = Condition::if_absent;
     } else if (may_follow && command::is(word, "XX")) {
       condition = Condition::if_present;
+    } else if (command::is(word, "FORMAT") && (next == "JSON" || next == "STRING")) {
+      ++i;  // both name the default
     } else {
       const bool is_known = command::is(word, "FORMAT") || command::is(word, "FPHA");
       call.fail(is_known ? errors::kFormat : command::errors::kSyntax);
@@ -31,12 +37,56 @@ std::optional<Condition> parse_condition(Call& call, bool allows_conditions) {
   return condition;
 }
 
+// Searches the document as it was before the command, also in the later parts of JSON.MSET.
 // A search that exceeds a limit fails the draft, and finds nothing.
 Matches find_in_draft(Draft& draft, std::span<const Segment> segments, Budget& budget) {
-  Checked<Matches> matches = find_matches(draft.root(), segments, Wanted::positions, budget);
+  Checked<Matches> matches = find_matches(draft.original(), segments, Wanted::positions, budget);
   if (matches) return std::move(*matches);
   draft.fail(matches.error());
   return {};
+}
+
+// Follows the names and indexes of a position of the original document in the edited one. Returns
+// nothing if an edit has removed it. As in RedisJSON, the index 0 and the name "0" are the same.
+std::optional<Value> find_after_edits(Value original, Value edited, Position position,
+                                      std::vector<uint32_t>& found, Budget& budget) {
+  constexpr uint64_t kStepsPerLevel = 16;
+  found.clear();
+  for (const uint32_t index : position) {
+    const Item old = original.at(index).value_or(Item());
+    const std::string name =
+        original.kind() == Kind::object ? std::string(old.name) : std::to_string(index);
+    if (!budget.spend(kStepsPerLevel + name.size() / kBytesPerStep)) return std::nullopt;
+    std::optional<Item> item;
+    if (edited.kind() == Kind::object) {
+      item = edited.find(name);
+    } else if (const int64_t at = parse_int64(name).value_or(-1); edited.has_items() && at >= 0) {
+      item = edited.at(static_cast<size_t>(at));
+    }
+    if (!item) return std::nullopt;
+    found.push_back(item->index);
+    original = old.value;
+    edited = item->value;
+  }
+  return edited;
+}
+
+// Calls visit(value, position) for those matches that the draft's earlier edits have left.
+template <class Visit>
+void for_each_remaining(Draft& draft, const Matches& matches, std::span<const Match> chosen,
+                        Budget& budget, const Visit& visit) {
+  if (!draft.has_edits()) {
+    for (const Match& match : chosen) visit(match.value, matches.position(match));
+    return;
+  }
+  const Value edited = draft.root();
+  std::vector<uint32_t> position;
+  for (const Match& match : chosen) {
+    const auto value =
+        find_after_edits(draft.original(), edited, matches.position(match), position, budget);
+    if (budget.is_exceeded()) return draft.fail(errors::kTooManySteps);
+    if (value) visit(*value, position);
+  }
 }
 
 // This function and the two that call it return true if they have planned an edit.
@@ -50,11 +100,13 @@ bool add_member(Draft& draft, const Path& path, std::string_view value, Budget& 
   const Matches parents =
       find_in_draft(draft, std::span(path.segments).first(path.segments.size() - 1), budget);
   if (parents.all.empty() || parents.all.front().value.kind() != Kind::object) return false;
-  const Match& parent = parents.all.front();
-  std::string member;
-  packed::append_string(member, path.segments.back().name);
-  draft.splice(parents.position(parent), Kind::object, parent.value.size(), 0,
-               member.append(value));
+  const std::string& name = path.segments.back().name;
+  for_each_remaining(draft, parents, parents.all, budget, [&](Value parent, Position position) {
+    if (draft.has_edits() && (parent.kind() != Kind::object || parent.find(name))) return;
+    std::string member;
+    packed::append_string(member, name);
+    draft.splice(position, Kind::object, parent.size(), 0, member.append(value));
+  });
   return true;
 }
 
@@ -75,9 +127,8 @@ bool set_value(Draft& draft, const Path& path, std::string_view value, Condition
     return condition != Condition::if_present && add_member(draft, path, value, budget);
   }
   if (condition == Condition::if_absent) return false;
-  for (const Match& match : outermost(matches, budget.breath())) {
-    draft.replace(matches.position(match), value);
-  }
+  for_each_remaining(draft, matches, outermost(matches, budget.breath()), budget,
+                     [&](Value, Position position) { draft.replace(position, value); });
   return true;
 }
 
@@ -179,7 +230,7 @@ void handle_set(DataContext& context) {
   Builder value;
   if (!condition || !call.parse_value(3, value) || !call.open_for_write()) return;
   if (!call.path().segments.empty()) {
-    Draft draft(call.entry(), context.breath());
+    Draft draft(call.entry(), call.budget());
     const bool is_set = set_value(draft, call.path(), value.value(), *condition, call.budget());
     return reply_whether_set(call, draft, is_set, kEvent);
   }
@@ -204,7 +255,7 @@ void handle_mset(DataContext& context) {
     if (found == drafts.end()) {
       store::Entry* const entry = context.find_for_write(key);
       if (!call.check_type(entry)) return;
-      found = drafts.try_emplace(key.bytes, entry, context.breath()).first;
+      found = drafts.try_emplace(key.bytes, entry, call.budget()).first;
     }
     Draft& draft = found->second;
     const std::optional<Path> path = call.parse_path(context.argument(i + 1));
@@ -213,6 +264,14 @@ void handle_mset(DataContext& context) {
     set_value(draft, *path, value.value(), Condition::always, call.budget());
     if (!draft.finish()) return context.reply().error(draft.error().value_or(""));
     if (!had_edits && draft.has_edits()) changed.emplace_back(key, &draft);
+  }
+  MemoryNeed all;
+  for (const auto& [key, draft] : changed) {
+    const MemoryNeed need = draft->memory_need();
+    all = {.kept = all.kept + need.kept,
+           .allocated = all.allocated + need.allocated,
+           .logged = all.logged + need.logged};
+    if (!context.require_memory(all)) return;
   }
   for (const auto& [key, draft] : changed) draft->commit(context.writer(), key, "json.mset");
   context.reply().ok();
@@ -223,7 +282,7 @@ void handle_merge(DataContext& context) {
   Builder patch;
   if (!parse_condition(call, false) || !call.parse_value(3, patch) || !call.open_for_write())
     return;
-  Draft draft(call.entry(), context.breath());
+  Draft draft(call.entry(), call.budget());
   const bool is_set = merge_value(draft, call.path(), patch.value(), call.budget());
   reply_whether_set(call, draft, is_set, "json.merge");
 }
@@ -240,7 +299,7 @@ void handle_del(DataContext& context) {
     context.writer().remove(call.key());
     context.notify(store::EventClass::module, kEvent, call.key().bytes);
   } else {
-    Draft draft(call.entry(), context.breath());
+    Draft draft(call.entry(), call.budget());
     remove_all(draft, *matches, doomed);
     if (!call.commit(draft, kEvent)) return;
   }
@@ -251,7 +310,7 @@ void handle_clear(DataContext& context) {
   Call call(context);
   const auto matches = call.open_for_update() ? call.find(Wanted::positions) : std::nullopt;
   if (!matches) return;
-  Draft draft(call.entry(), context.breath());
+  Draft draft(call.entry(), call.budget());
   int64_t cleared = 0;
   for (const Match& match : outermost(*matches, context.breath())) {
     std::string empty;

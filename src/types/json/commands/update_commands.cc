@@ -28,7 +28,7 @@ template <class T, class Plan>
 std::optional<Answers<T>> update_matches(Call& call, const Update& update, const Plan& plan) {
   const auto matches = call.find(Wanted::positions);
   if (!matches) return std::nullopt;
-  Draft draft(call.entry(), call.context().breath());
+  Draft draft(call.entry(), call.budget());
   Answers<T> answers(matches->all.size());
   edit_each(*matches, draft, call.budget(), [&](uint32_t number, Value value, Position position) {
     answers[number] = plan(draft, value, position);
@@ -252,7 +252,7 @@ void handle_arrpop(DataContext& context) {
   const std::optional<int64_t> parsed = call.parse_integer(3, -1);
   if (!parsed || !call.open_for_update()) return;
   const int64_t index = *parsed;
-  Printer printer(context.breath());
+  Printer printer(context.breath(), {}, context.memory());
   // The place of an element's text in the printer, which is empty for an empty array.
   using Text = std::pair<size_t, size_t>;
   const auto plan = [&](Draft& draft, Value value, Position position) -> std::optional<Text> {
@@ -262,7 +262,7 @@ void handle_arrpop(DataContext& context) {
     const size_t start = printer.text().size();
     const Item item = value.at(clamp_index(index, size)).value_or(Item());
     printer.value(item.value);
-    if (printer.is_too_large()) draft.fail(errors::kReplyTooLarge);
+    if (printer.is_too_large()) draft.fail(printer.error());
     draft.splice(position, Kind::array, item.index, 1, {});
     return Text(start, printer.text().size() - start);
   };

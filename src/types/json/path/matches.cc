@@ -39,12 +39,28 @@ std::partial_ordering compare(Value a, Value b, Budget& budget) {
   return a.string() <=> b.string();
 }
 
+// Takes the matches of a search. Returns false to stop it.
+class MatchSink {
+ public:
+  // `take(value, depth)` must outlive this object. Unlike std::function, this never allocates.
+  template <class Take>
+  explicit MatchSink(const Take* take)
+      : take_(take), call_([](const void* erased, Value value, uint32_t depth) {
+          return (*static_cast<const Take*>(erased))(value, depth);
+        }) {}
+
+  bool operator()(Value value, uint32_t depth) const { return call_(take_, value, depth); }
+
+ private:
+  const void* take_;
+  bool (*call_)(const void*, Value, uint32_t);
+};
+
 // The methods that search return false if the search is to stop.
 class Search {
  public:
-  // Stops at `matches_max` matches. `out` is null in the search for the value of a filter's term.
-  Search(Value root, Budget& budget, size_t matches_max, Matches* out, uint32_t* position)
-      : root_(root), budget_(budget), matches_max_(matches_max), out_(out), position_(position) {}
+  Search(Value root, Budget& budget, MatchSink sink, uint32_t* position)
+      : root_(root), budget_(budget), sink_(sink), position_(position) {}
 
   bool walk(Value value, Segments rest) {
     if (rest.empty()) return add(value);
@@ -55,15 +71,7 @@ class Search {
 
  private:
   bool add(Value value) {
-    last_ = value;
-    if (out_ != nullptr) {
-      budget_.spend(steps_of_count(value));
-      out_->all.push_back(
-          {.value = value, .offset = static_cast<uint32_t>(out_->indexes.size()), .depth = depth_});
-    }
-    if (out_ != nullptr && position_ != nullptr)
-      out_->indexes.insert(out_->indexes.end(), position_, position_ + depth_);
-    return budget_.spend(position_ != nullptr ? depth_ : 1) && ++count_ < matches_max_;
+    return budget_.spend(position_ != nullptr ? depth_ : 1) && sink_(value, depth_);
   }
 
   bool enter(const Item& item, Segments rest) {
@@ -101,10 +109,7 @@ class Search {
       case Segment::Type::filter:
         break;
     }
-    if (!value.has_items()) {
-      return holds(*segment.filter, value) ? walk(value, rest) : budget_.spend(1);
-    }
-    return for_each_item(value, [&](const Item& item) {
+    return !value.has_items() || for_each_item(value, [&](const Item& item) {
       return !holds(*segment.filter, item.value) || enter(item, rest);
     });
   }
@@ -142,13 +147,18 @@ class Search {
     return true;
   }
 
-  // A path has a value only if it matches exactly once.
-  std::optional<Value> evaluate(const Term& term, Value current) {
-    if (term.type == Term::Type::literal) return Value(term.literal.data());
-    Search search(root_, budget_, 2, nullptr, nullptr);
-    search.walk(term.type == Term::Type::root ? root_ : current, term.segments);
-    if (search.count_ != 1) return std::nullopt;
-    return search.last_;
+  // Returns true if one of the term's values passes the test.
+  template <class Test>
+  bool has_value(const Term& term, Value current, const Test& test) {
+    if (term.type == Term::Type::literal) return test(Value(term.literal.data()));
+    bool is_found = false;
+    const auto take = [&](Value value, uint32_t) {
+      is_found = test(value);
+      return !is_found;
+    };
+    Search(root_, budget_, MatchSink(&take), nullptr)
+        .walk(term.type == Term::Type::root ? root_ : current, term.segments);
+    return is_found;
   }
 
   bool holds(const Filter& filter, Value current) {
@@ -157,11 +167,13 @@ class Search {
     const auto operand_holds = [&](const Filter& operand) { return holds(operand, current); };
     if (filter.type == any) return std::ranges::any_of(filter.operands, operand_holds);
     if (filter.type == all) return std::ranges::all_of(filter.operands, operand_holds);
-    const std::optional<Value> left = evaluate(filter.left, current);
-    if (filter.type == exists) return left.has_value();
-    const std::optional<Value> right = evaluate(filter.right, current);
-    if (!left || !right) return filter.type == not_equal;
-    return relates(filter, *left, *right);
+    // A comparison holds if it holds for any pair of values, but != means that no pair is equal.
+    const bool has_pair = has_value(filter.left, current, [&](Value left) {
+      return filter.type == exists || has_value(filter.right, current, [&](Value right) {
+               return relates(filter, left, right);
+             });
+    });
+    return has_pair != (filter.type == not_equal);
   }
 
   bool relates(const Filter& filter, Value left, Value right) {
@@ -176,18 +188,14 @@ class Search {
     if (filter.type == less_or_equal) return std::is_lteq(order);
     if (filter.type == greater) return std::is_gt(order);
     if (filter.type == greater_or_equal) return std::is_gteq(order);
-    const bool is_equal = left.has_items() ? are_equal(left, right, budget_) : std::is_eq(order);
-    return is_equal == (filter.type == equal);
+    return left.has_items() ? are_equal(left, right, budget_) : std::is_eq(order);
   }
 
   Value root_;
   Budget& budget_;
-  size_t matches_max_;
-  Matches* out_;
+  MatchSink sink_;
   uint32_t* position_;  // of the present value; null unless positions are wanted
   uint32_t depth_ = 0;
-  size_t count_ = 0;
-  Value last_;
 };
 
 }  // namespace
@@ -198,8 +206,20 @@ Checked<Matches> find_matches(Value root, Segments segments, Wanted wanted, Budg
   const bool wants_all = wanted != Wanted::first_value;
   // The search stops at the first match beyond the limit.
   const size_t stop = wants_all ? budget.matches_max() + 1 : 1;
-  Search(root, budget, stop, &matches, wanted == Wanted::positions ? position : nullptr)
+  // An update keeps about as much again for each match.
+  const size_t match_bytes = (wanted == Wanted::positions ? 2 : 1) * sizeof(Match);
+  MemoryClaim claim(budget.memory());
+  const auto take = [&](Value value, uint32_t depth) {
+    const size_t indexes = wanted == Wanted::positions ? depth : 0;
+    if (!claim.add(match_bytes + indexes * sizeof(uint32_t))) return false;
+    matches.all.push_back(
+        {.value = value, .offset = static_cast<uint32_t>(matches.indexes.size()), .depth = depth});
+    if (indexes > 0) matches.indexes.insert(matches.indexes.end(), position, position + indexes);
+    return budget.spend(steps_of_count(value)) && matches.all.size() < stop;
+  };
+  Search(root, budget, MatchSink(&take), wanted == Wanted::positions ? position : nullptr)
       .walk(root, segments);
+  if (claim.is_refused()) return std::string(kNoMemoryForCommand);
   if (budget.is_exceeded()) return std::string(errors::kTooManySteps);
   if (matches.all.size() > budget.matches_max()) return std::string(errors::kTooManyMatches);
   return matches;

@@ -17,7 +17,7 @@ bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) ||
          static_cast<uint8_t>(c) >= 0x80 ||
-         std::string_view("_-:/$#%").find(c) != std::string_view::npos;
+         std::string_view("_-:/$#%+~^`").find(c) != std::string_view::npos;
 }
 
 // Each method returns false after it has recorded an error.
@@ -233,8 +233,7 @@ class PathParser {
       return true;
     }
     size_t end = at_;
-    while (end < text_.size() &&
-           (is_name_character(text_[end]) || text_[end] == '.' || text_[end] == '+')) {
+    while (end < text_.size() && (is_name_character(text_[end]) || text_[end] == '.')) {
       ++end;
     }
     Builder builder;

@@ -1,14 +1,13 @@
-// Regex: the pattern of a filter's =~, in RE2's syntax. A search takes linear time.
+// Regex: the pattern of a filter's =~. A search takes linear time.
+//
+// Compiling and searching spend steps as they go, so they stop at the limit and serve heartbeats.
+// RE2 can do neither, and its \w, \d, \s and \b know only ASCII.
 #pragma once
 
 #include <memory>
 #include <string_view>
 
 #include "types/json/limits.h"
-
-namespace re2 {
-class RE2;
-}
 
 namespace quoris::types::json {
 
@@ -26,7 +25,9 @@ class Regex {
   [[nodiscard]] bool search(std::string_view text, Budget& budget) const;
 
  private:
-  std::unique_ptr<re2::RE2> program_;  // null unless valid
+  class Automaton;
+
+  std::unique_ptr<Automaton> automaton_;  // null unless valid
 };
 
 }  // namespace quoris::types::json

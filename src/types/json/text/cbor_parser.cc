@@ -1,6 +1,8 @@
 // Sources: RFC 8949 (CBOR) and RFC 8746 (typed arrays).
+#include <charconv>
 #include <cmath>
 
+#include "base/text.h"
 #include "types/json/text/parser.h"
 
 namespace quoris::types::json {
@@ -32,6 +34,34 @@ double single_of(uint64_t bits) { return std::bit_cast<float>(static_cast<uint32
 double float_of(uint64_t bits, size_t width) {
   if (width == 2) return half_of(bits);
   return width == 4 ? single_of(bits) : std::bit_cast<double>(bits);
+}
+
+double bfloat_of(uint64_t bits) { return single_of(bits << 16); }
+
+// Returns the decimal with the fewest digits that is nearer to this 16-bit float than to the next.
+double shortest_half(uint64_t bits, double (*decode)(uint64_t)) {
+  const double exact = decode(bits);
+  if (!std::isfinite(exact) || exact == std::trunc(exact)) return exact;
+  for (int places = -static_cast<int>(std::floor(std::log10(std::abs(exact))));; ++places) {
+    const auto digits = std::llround(exact * std::pow(10.0, places));
+    const double decimal =
+        parse_double(std::to_string(digits) + "e" + std::to_string(-places)).value_or(exact);
+    const double neighbour = decode(std::abs(decimal) < std::abs(exact) ? bits - 1 : bits + 1);
+    if (std::abs(decimal - exact) < std::abs(decimal - neighbour)) return decimal;
+  }
+}
+
+// RedisJSON prints the elements of a typed array with the digits that their own width needs.
+double printed_float_of(uint64_t bits, size_t width) {
+  if (width == 2) return shortest_half(bits, &half_of);
+  double number = float_of(bits, width);
+  if (width == 4) {
+    char text[32];
+    const auto printed = std::to_chars(text, text + sizeof text, static_cast<float>(number),
+                                       std::chars_format::scientific);
+    std::from_chars(text, printed.ptr, number);
+  }
+  return number;
 }
 
 class CborParser {
@@ -150,7 +180,9 @@ class CborParser {
       uint64_t bits = packed::load(bytes.data(), width);
       if (!is_bfloat && (tag & 4) == 0) bits = __builtin_bswap64(bits) >> unused_bits;
       if (is_float) {
-        if (!real(is_bfloat ? single_of(bits << 16) : float_of(bits, width))) return false;
+        const double number =
+            is_bfloat ? shortest_half(bits, &bfloat_of) : printed_float_of(bits, width);
+        if (!real(number)) return false;
       } else if ((tag & 8) != 0) {
         out_.number(static_cast<int64_t>(bits << unused_bits) >> unused_bits);
       } else {

@@ -106,7 +106,10 @@ class Events {
 
   bool boolean(bool value) { return out_.boolean(value), check_size(); }
 
-  bool number_integer(int64_t value) { return out_.number(value), check_size(); }
+  // nlohmann calls this only for a number with a minus sign.
+  bool number_integer(int64_t value) {
+    return out_.number(value == 0 ? Number(-0.0) : Number(value)), check_size();
+  }
 
   bool number_unsigned(uint64_t value) { return out_.unsigned_number(value), check_size(); }
 
@@ -160,13 +163,33 @@ class Events {
   std::string error_;
 };
 
+// RedisJSON reads -0 as a double, but simdjson drops the sign. This may also find it in a string.
+bool may_have_minus_zero(std::string_view text) {
+  const auto is_separator = [text](size_t at) {
+    return at >= text.size() ||
+           std::string_view("[]},: \t\r\n").find(text[at]) != std::string_view::npos;
+  };
+  for (size_t at = text.find("-0"); at != std::string_view::npos; at = text.find("-0", at + 2)) {
+    if ((at == 0 || is_separator(at - 1)) && is_separator(at + 2)) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
-std::optional<std::string> parse_json(std::string_view text, Builder& out, Breath& breath) {
+std::optional<std::string> parse_json(std::string_view text, Builder& out, Breath& breath,
+                                      MemoryGuard* memory) {
+  // The working memory of each parser with its builder, as a multiple of the text.
+  constexpr uint64_t kQuickGrowth = 18;
+  constexpr uint64_t kSlowGrowth = 5;
   constexpr size_t kQuickBytesOfUnit = 64;
   out.clear();
   breath.work(text.size() / kQuickBytesOfUnit);
-  if (parse_json_quickly(text, out)) return std::nullopt;
+  const bool may_be_quick = !may_have_minus_zero(text) &&
+                            (memory == nullptr || text.size() <= MemoryNeed::kUncheckedMax ||
+                             memory->has_room(kQuickGrowth * text.size()));
+  if (may_be_quick && parse_json_quickly(text, out)) return std::nullopt;
+  if (!make_room(memory, {.allocated = kSlowGrowth * text.size()})) return kNoMemoryForCommand;
   out.clear();
   // nlohmann would skip a byte order mark.
   if (text.starts_with('\xEF')) return with_position("ERR expected value", text.substr(0, 1));

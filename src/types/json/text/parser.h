@@ -6,13 +6,14 @@
 #include <string_view>
 
 #include "base/breath.h"
+#include "base/memory_guard.h"
 #include "types/json/text/builder.h"
 
 namespace quoris::types::json {
 
 // Returns the error to reply with, which names line and column, or nothing if the text is sound.
 [[nodiscard]] std::optional<std::string> parse_json(std::string_view text, Builder& out,
-                                                    Breath& breath);
+                                                    Breath& breath, MemoryGuard* memory = nullptr);
 
 // How simdjson's result is read. Both give the same value.
 enum class SimdjsonAccess : uint8_t { fastest, public_interface };

@@ -159,7 +159,7 @@ size_t space_for(std::string_view bytes) { return kEscapeMax * bytes.size() + kN
 void Printer::string(std::string_view text) {
   const char* const end = text.data() + text.size();
   out_.append('"');
-  while (!text.empty()) {
+  while (!text.empty() && !is_too_large()) {
     const std::string_view piece = text.substr(0, kPieceBytes);
     out_.commit(put_escaped(out_.reserve(space_for(piece)), piece, end));
     text.remove_prefix(piece.size());
@@ -184,6 +184,7 @@ void Printer::items(Items all, Kind container) {
 
 void Printer::slots(const Container& container) {
   for (const Container::Slot& slot : container.slots()) {
+    if (is_too_large()) return;
     if (slot.child) {
       container.kind() == Kind::object ? member(slot.child_name()) : element();
       value(Value(*slot.child));

@@ -6,6 +6,7 @@
 
 #include "base/breath.h"
 #include "types/json/document/value.h"
+#include "types/json/errors.h"
 #include "types/json/limits.h"
 #include "types/json/text/output.h"
 
@@ -20,9 +21,10 @@ struct Layout {
 
 class Printer {
  public:
-  explicit Printer(Breath& breath, const Layout& layout = {})
+  explicit Printer(Breath& breath, const Layout& layout = {}, MemoryGuard* memory = nullptr)
       : breath_(breath),
         layout_(layout),
+        claim_(memory),
         is_minified_(layout.indent.empty() && layout.newline.empty() && layout.space.empty()) {}
 
   void value(Value value);
@@ -35,7 +37,14 @@ class Printer {
   void close(Kind kind);
 
   // Printing stops soon after this becomes true, and the text is then incomplete.
-  [[nodiscard]] bool is_too_large() const { return out_.size() > kReplyBytesMax; }
+  [[nodiscard]] bool is_too_large() {
+    return out_.size() > kReplyBytesMax || !claim_.grow_to(out_.size());
+  }
+
+  // The error to reply with if the text is too large.
+  [[nodiscard]] const char* error() const {
+    return claim_.is_refused() ? kNoMemoryForCommand : errors::kReplyTooLarge;
+  }
 
   [[nodiscard]] std::string_view text() const { return out_.view(); }
 
@@ -50,6 +59,7 @@ class Printer {
 
   Breath& breath_;
   Layout layout_;
+  MemoryClaim claim_;
   bool is_minified_;
   bool is_first_ = false;  // the innermost open container has no item yet
   size_t depth_ = 0;

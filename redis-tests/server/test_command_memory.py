@@ -1,0 +1,275 @@
+"""No small request takes a node beyond its memory: it is refused, or the cache evicts for it."""
+
+import functools
+import json
+import pathlib
+import re
+import resource
+import unittest
+
+from support.cluster import KNOWN_S, ClusterTest, key_at, text
+from support.datasets.json_data import rdb_length, with_checksum
+from support.generators.command_forms import all_in, extreme_forms
+from support.harness import quoris_is_oracle, start_quoris
+
+MIB = 2**20
+LIMIT = 80 * MIB
+REFUSED = rb"-OOM the command needs more memory|-ERR Insufficient memory"
+
+# For each group of commands, the Lua that adds the piece `x` with the number `i` to the key.
+FILLERS = {
+    "string": "'SETRANGE', 'k', (count - i) * #x, x",
+    "list": "'RPUSH', 'k', x",
+    "set": "'SADD', 'k', x .. i",
+    "hash": "'HSET', 'k', i, x",
+    "sorted-set": "'ZADD', 'k', i, x .. i",
+    "geo": "'GEOADD', 'k', 1, 1, i == 1 and i or x .. i",
+    "stream": "'XADD', 'k', i, 'f', x",
+    "json": "'JSON.ARRAPPEND', 'k', '$', '\"' .. x .. '\"'",
+    "bf": "'BF.INSERT', 'k', 'CAPACITY', count * #x * 3 / 4, 'ITEMS', i",
+    "hyperloglog": "'PFADD', 'k', i",
+}
+USUAL = {"destination": "new", "destkey": "new", "dst": "new", "newkey": "new", "path": "$[*]",
+         "encoding": "u8", "operation": "OR", "error_rate": 0.01, "start": 0, "min": 0,
+         "end": 999_999_999, "stop": 999, "max": 999, "min-idle-time": 0, "script": "return 1"}
+# These need a script, a payload, the log, or numbers from a narrow range.
+NO_VALID_FORM = {"evalsha", "evalsha_ro", "fcall", "fcall_ro", "restore", "restore-asking",
+                 "waitaof", "xcfgset", "xsetid"}
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("Redis runs out of memory")
+
+
+def usual(command, argument):
+    if "lex" in command and argument["name"] in ("min", "max"):
+        return "-" if argument["name"] == "min" else "+"
+    if command == "json.strappend" and argument["name"] == "value":
+        return '"x"'
+    if argument["type"] == "key" and "token" in argument:
+        return "new"
+    return USUAL.get(argument["name"], "k" if argument["type"] == "key" else 1)
+
+
+def fill(client, group, count=40, size=MIB):
+    client.pipeline([("FLUSHALL",), ("MEMORY", "PURGE")])
+    if group == "json":
+        client.call("JSON.SET", "k", "$", "[]")
+    script = ("local count, i, x = %d, ARGV[1] + 0, ARGV[2] redis.call(%s) collectgarbage()"
+              % (count, FILLERS[group]))
+    for number in range(1, count + 1):
+        client.call("EVAL", script, 0, number, b"x" * size)
+    if group == "stream":
+        client.call("XGROUP", "CREATE", "k", 1, 0)
+        client.call("XREADGROUP", "GROUP", 1, 1, "COUNT", 2, "STREAMS", "k", ">")
+
+
+def compressed_zeros(size):
+    runs = size // 264
+    packed = b"\0\0" + b"\xe0\xff\0" * runs
+    return b"\xc3" + rdb_length(len(packed)) + rdb_length(1 + 264 * runs) + packed
+
+
+def payload(value):
+    return with_checksum(value + b"\x0a\0")
+
+
+def in_multi(client, *commands):
+    return client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
+
+
+def peak_bytes(server):
+    status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
+    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024
+
+
+class Limited(unittest.TestCase):
+    def start(self, *arguments, limit=LIMIT):
+        self.server, self.limit = start_quoris("--memory-limit", str(limit), *arguments), limit
+        self.addCleanup(self.server.stop)
+        # A missing check must not exhaust the machine.
+        resource.prlimit(self.server.pid, resource.RLIMIT_CORE, (0, 0))
+        resource.prlimit(self.server.pid, resource.RLIMIT_DATA, (2048 * MIB, 2048 * MIB))
+        self.client = self.server.client(3)
+        self.addCleanup(self.client.close)
+        return self.client
+
+    def check_memory(self, words=()):
+        """Pages of zeros are not resident, so this also checks the heap."""
+        info = self.client.pipeline([("MEMORY", "PURGE"), ("INFO", "memory")])[1].raw
+        used = int(re.search(rb"used_memory:(\d+)", info)[1])
+        self.assertLess(max(used, peak_bytes(self.server)), self.limit, f"{words!r:.200}")
+
+    def refused(self, *words):
+        script = "return redis.pcall(unpack(ARGV))"
+        before = self.client.call("DBSIZE"), self.client.call("MEMORY", "USAGE", "k")
+        self.assertRegex(self.client.raw(*words)[:99], REFUSED, f"{words!r:.200}")
+        first, refusal, last = in_multi(self.client, ("ECHO", "a"), words, ("ECHO", "b")).value
+        self.assertEqual((first.value, last.value), (b"a", b"b"))
+        self.assertRegex(refusal.raw[:99], REFUSED)
+        self.assertRegex(self.client.raw("EVAL", script, 0, *words)[:99], rb"^-.*memory")
+        self.assertEqual((self.client.call("DBSIZE"), self.client.call("MEMORY", "USAGE", "k")),
+                         before)
+        self.check_memory(words)
+
+
+class CommandTable(Limited):
+    """Finds the next command that lacks a check. The key takes half of the node's memory."""
+
+    def commands(self):
+        """Name, group and arguments of all that may run in MULTI, where nothing blocks. Commands
+        that administer the node or the connection, or contact another server, are left out."""
+        docs = text(self.client.call("COMMAND", "DOCS"))
+        for doc in list(docs.values()):
+            docs.update(doc.get("subcommands", {}))
+        for name, doc in sorted(docs.items()):
+            arguments = doc.get("arguments", ())
+            flags = set(self.client.call("COMMAND", "INFO", name)[0][2])
+            if flags & {b"admin", b"no_multi"} or doc["group"] in ("connection", "cluster"):
+                continue
+            names = {argument["name"] for argument in all_in(arguments)}
+            types = {argument["type"] for argument in all_in(arguments)}
+            if types & {"key", "integer"} and not names & {"host", "ip", "port"}:
+                group = name.split(".")[0] if "." in name else doc["group"]
+                yield name, group if group in FILLERS else "string", arguments
+
+    def test_no_argument_takes_a_node_beyond_its_memory(self):
+        client = self.start()
+        commands = list(self.commands())
+        commands += [(name, "list", arguments) for name, _, arguments in commands
+                     if name in ("sort", "sort_ro", "copy", "dump")]
+        filled, size, never_valid = None, 0, {name for name, _, _ in commands}
+        for name, group, arguments in sorted(commands, key=lambda command: command[1]):
+            if group == "stream":
+                filled = None  # the last command may have removed its group
+            for form in extreme_forms(arguments, functools.partial(usual, name)):
+                if filled != group or (client.call("MEMORY", "USAGE", "k") or 0) < size * 0.9:
+                    fill(client, group)
+                    filled, size = group, client.call("MEMORY", "USAGE", "k")
+                for key in ("k", "new"):
+                    words = (*name.split("|"), *(key if word == "k" else word for word in form))
+                    reply = in_multi(client, words).raw[:99]
+                    if not re.match(rb"(\*1\r\n)?-(?!OOM)", reply):
+                        never_valid.discard(name)
+                    self.check_memory(words)
+                    client.call("DEL", "new")
+        # A new command that shows up here needs a word in USUAL, or a filler.
+        self.assertEqual(never_valid - NO_VALID_FORM, set())
+
+
+class OneNode(Limited):
+    def test_offsets_and_payloads_are_refused_under_either_limit(self):
+        client = self.start(limit=1024 * MIB)
+        client.call("BF.INSERT", "k", "CAPACITY", 70_000_000, "ITEMS", "a")
+        sparse = client.call("DUMP", "k")
+        client.call("RESTORE", "again", 0, sparse)
+        self.assertEqual(client.call("BF.MEXISTS", "again", "a", "b"), [True, False])
+        self.assertLess(peak_bytes(self.server), LIMIT)
+        zeros = compressed_zeros(LIMIT)
+        string = payload(b"\0" + zeros)
+        for arguments in (("--memory-limit", "8gb", "--maxmemory", "40mb"), ()):
+            self.start(*arguments)
+            self.refused("SETBIT", "k", 4_000_000_000, 1)
+            self.refused("SETRANGE", "k", LIMIT, "x")
+            self.refused("BITFIELD", "k", "SET", "u8", 0, 1, "INCRBY", "u8", f"#{LIMIT}", 1)
+            self.refused("BF.RESERVE", "k", 0.01, 70_000_000)
+            self.refused("RESTORE", "k", 0, sparse)
+            self.refused("RESTORE", "k", 0, string)
+        self.assertRegex(self.client.raw("FUNCTION", "RESTORE", payload(b"\xf5" + zeros)), REFUSED)
+        self.client.call("RESTORE", "k", 0, payload(b"\0" + compressed_zeros(264_000)))
+        self.assertTrue(self.client.call("GET", "k") == bytes(264_001))
+
+    def test_patterns_paths_and_scripts_cannot_multiply_a_value(self):
+        client = self.start("--appendonly", "yes")
+        client.call("SET", "value1", "x" * MIB)
+        client.call("RPUSH", "k", *[1] * 200)
+        self.refused("SORT", "k", "GET", "value*")
+        self.refused("SORT", "k", "GET", "value*", "STORE", "new")
+        self.refused("SORT", "k", "BY", "value*", "ALPHA")
+        client.call("DEL", "k")
+        client.call("JSON.SET", "k", "$", json.dumps([[0] * 2000]))
+        self.refused("JSON.SET", "k", "$[0][*]", json.dumps("x" * 30_000))
+        self.refused("JSON.GET", "k", "INDENT", "x" * 30_000)
+        self.refused("JSON.NUMINCRBY", "k", f"${[0] * 999}[*]", 1)
+        self.assertIn(b"memory", client.raw("EVAL", "return #string.rep('x', 1e8)", 0))
+        self.check_memory()
+
+    def test_a_refused_pop_keeps_its_elements(self):
+        client = self.start()
+        for group, *words in (("list", "LPOP", "k", 99), ("set", "SPOP", "k", 99),
+                              ("sorted-set", "ZPOPMIN", "k", 99), ("string", "GETDEL", "k"),
+                              ("hash", "HGETDEL", "k", "FIELDS", 40, *range(1, 41))):
+            fill(client, group)
+            self.refused(*words)
+
+    def test_the_commands_of_a_transaction_add_up(self):
+        client = self.start("--appendonly", "yes")
+        client.call("SET", "k", "x" * 200_000)
+        for command in (lambda n: ("GET", "k"), lambda n: ("COPY", "k", n),
+                        lambda n: ("SETRANGE", -n, 200_000, "x")):
+            replies = in_multi(client, *map(command, range(1, 600))).value
+            self.assertFalse(replies[0].is_error)
+            self.assertRegex(replies[-1].raw[:99], REFUSED)
+            self.check_memory(command(0))
+
+    def test_reserved_filters_count_and_small_writes_may_pass_maxmemory(self):
+        client = self.start("--maxmemory", "40mb", limit=1024 * MIB)
+        client.call("BF.RESERVE", "k", 0.01, 22_000_000)
+        self.refused("BF.RESERVE", "new", 0.01, 22_000_000)
+        self.refused("COPY", "k", "new")
+        replies = client.pipeline([("SETRANGE", number, 500_000, "x") for number in range(30)])
+        self.assertIn(b"used memory > 'maxmemory'", next(r.raw for r in replies if r.is_error))
+
+    def test_a_cache_evicts_first_but_not_in_vain_or_inside_a_transaction(self):
+        client = self.start("--maxmemory", "60mb", "--maxmemory-policy", "allkeys-lru")
+        client.call("SET", "k", "oldest")
+        for number in range(220):
+            client.call("SET", number, b"x" * 220_000)
+        self.refused("SETRANGE", "k", 70 * MIB, "x")
+        self.assertRegex(in_multi(client, ("SETRANGE", "k", 30 * MIB, "x")).raw, REFUSED)
+        self.assertEqual(client.call("DBSIZE"), 221)
+        self.assertEqual(client.call("SETRANGE", "k", 30 * MIB, "x"), 30 * MIB + 1)
+        self.assertEqual(client.call("GETRANGE", "k", 0, 5), b"oldest")
+        self.check_memory()
+
+
+class ThreeNodes(ClusterTest):
+    def test_the_primary_and_the_sequencer_refuse(self):
+        limit = 2 * LIMIT
+        cluster = self.cluster(3, "--memory-limit", str(limit), "--partitions", "8")
+        cluster.wait_takes_transactions()
+        near, far = (key_at(cluster, node) for node in cluster.nodes[:2])
+        client = cluster.nodes[0].client()
+        self.addCleanup(client.close)
+        script = "redis.call('GET', KEYS[1]) return redis.call('SETBIT', KEYS[2], 4e9, 1)"
+        setbit = ("SETBIT", far, 4_000_000_000, 1)
+        self.assertRegex(client.raw(*setbit), REFUSED)
+        self.assertRegex(in_multi(client, ("SET", near, 1), setbit).raw, REFUSED)
+        self.assertRegex(client.raw("EVAL", script, 2, near, far), REFUSED)
+        self.assertEqual(client.call("MGET", near, far), [b"1", None])
+
+        # The largest copies and replies that are accepted must fit with their replication.
+        for words in (("COPY", far, "{%s}copy" % far), ("COPY", far, near), ("GETEX", far)):
+            for size in range(48 * MIB, 0, -3 * MIB):
+                client.call("FLUSHALL")
+                for node in cluster.nodes:
+                    node.call("MEMORY", "PURGE")
+                client.call("SETRANGE", far, size, "x")
+                if not client.ask(*words).is_error:
+                    break
+            self.assertGreater(size, limit / 20, words)
+            self.assertLess(max(map(peak_bytes, cluster.nodes)), limit, (words, size))
+
+    def test_replicas_follow_the_evictions_of_a_command(self):
+        cluster = self.cluster(3, "--memory-limit", "256mb", "--partitions", "1", "--appendonly",
+                               "no", "--maxmemory", "192mb", "--maxmemory-policy", "allkeys-lru")
+        client = cluster.others(cluster.sequencer())[0].client()
+        self.addCleanup(client.close)
+        client.pipeline([("SETRANGE", number, 2 * MIB, "x") for number in range(50)])
+        self.assertEqual(client.call("SETRANGE", "k", 100 * MIB, "x"), 100 * MIB + 1)
+        cluster.wait(lambda: all(150 * MIB < int(node.info("memory")["used_memory"]) < 200 * MIB
+                                 for node in cluster.nodes), "all have evicted", KNOWN_S)
+        for node in cluster.nodes:
+            self.assertEqual(node.ask("STRLEN", "k"), 100 * MIB + 1)
+            self.assertLess(int(node.info("memory")["used_memory_peak"]), 256 * MIB)

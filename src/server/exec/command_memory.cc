@@ -1,0 +1,205 @@
+#include "server/exec/command_memory.h"
+
+#include <algorithm>
+#include <limits>
+#include <set>
+
+#include "base/units.h"
+#include "server/connection/session.h"
+#include "server/exec/exec.h"
+#include "server/exec/rights/rights.h"
+
+namespace quoris::server {
+namespace {
+
+// As in Redis, a write of up to this size may take the node beyond `maxmemory`. A client's output
+// of up to this size is never refused, so that a node beyond all limits still answers.
+constexpr uint64_t kOrdinaryCommandBytes = kMiB;
+
+// The code is not OOM, because that tells a client that nothing has happened.
+constexpr std::string_view kReplyOfWriteDropped =
+    "ERR the command was executed, but its reply needs more memory than this node has available";
+
+// Leaves out the program's code and stacks, and what the allocator holds beside the heap.
+uint64_t heap_limit_of(Runtime& runtime) {
+  const uint64_t limit = runtime.values().memory_limit;
+  if (limit == 0) return std::numeric_limits<int64_t>::max();
+  return net_growth(limit, 12 * kMiB + limit / 32);
+}
+
+std::set<std::string_view> keys_named_by(const CommandMemory::Parts& parts) {
+  std::set<std::string_view> names;
+  if (const auto keys = command::find_keys(parts.command, parts.arguments)) {
+    for (const command::FoundKey& key : *keys) names.insert(parts.arguments[key.position]);
+  }
+  return names;
+}
+
+uint64_t available_memory(Runtime& runtime, const Storage& storage) {
+  return net_growth(heap_limit_of(runtime), storage.used_memory());
+}
+
+}  // namespace
+
+// The rest is for the copies that library functions, commands and the reply make of Lua's strings.
+uint64_t script_memory_max(Runtime& runtime, Storage& storage) {
+  const uint64_t limit = runtime.values().script_memory_limit;
+  const uint64_t share =
+      std::max(available_memory(runtime, storage) / 3, 4 * kOrdinaryCommandBytes);
+  return share >= limit ? limit : std::min(limit, storage.owner().script_memory() + share);
+}
+
+bool CommandMemory::make_room(const MemoryNeed& need) {
+  if (!can_keep(need.kept)) return false;
+  const uint64_t peak = peak_of(need);
+  if (!has_room(peak) && !evict_for(need)) return false;
+  // Pages that were freed in the last seconds would stay resident beside the new ones.
+  if (need.allocated > heap_limit_of(parts_.runtime) / 16) parts_.runtime.host().purge_allocator();
+  return true;
+}
+
+bool CommandMemory::has_room(uint64_t bytes) const {
+  return bytes <= available_memory(parts_.runtime, parts_.storage);
+}
+
+// This leaves out the command's own working memory, and includes the sequencer's workspace.
+uint64_t CommandMemory::stored_bytes() const {
+  return parts_.storage.startup_memory() + parts_.storage.store().memory();
+}
+
+bool CommandMemory::can_keep(uint64_t bytes) {
+  const uint64_t limit = parts_.runtime.values().maxmemory;
+  if (bytes <= kOrdinaryCommandBytes || limit == 0 || stored_bytes() + bytes <= limit) return true;
+  const auto rule = parts_.storage.memory_limit().eviction_rule();
+  if (rule && keepable_bytes_ == 0) {
+    keepable_bytes_ = net_growth(limit + evictable_bytes(*rule), stored_bytes());
+  }
+  return bytes <= keepable_bytes_;
+}
+
+uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
+  // Beside the outbox, the log's buffer holds a batch, and so do the backlog and the peers' queues.
+  constexpr uint64_t kCopiesOnOneNode = 2;
+  constexpr uint64_t kCopiesInCluster = 6;
+  store::Outbox& outbox = parts_.storage.outbox();
+  uint64_t bytes = need.allocated;
+  if (need.logged > 0 && outbox.sink() != nullptr) {
+    const bool is_alone = parts_.runtime.replication() == nullptr;
+    const uint64_t batch = outbox.open_bytes() + need.logged;
+    bytes += need.logged + batch * (is_alone ? kCopiesOnOneNode : kCopiesInCluster);
+  }
+  return bytes + (need.replied > 0 ? peak_of_reply(need.replied) : 0);
+}
+
+// --- replies -------------------------------------------------------------------------------------
+
+// A reply leaves room for one copy of what it holds so far. A reply to another node is copied more
+// often, but the reserve of heap_limit_of() covers that for a value of an ordinary size.
+uint64_t CommandMemory::peak_of_reply(uint64_t more_bytes) const {
+  constexpr uint64_t kForwardedCopies = 3;
+  const uint64_t written = parts_.reply.out().size();
+  const uint64_t total = written + more_bytes;
+  if (total <= kOrdinaryCommandBytes) return 0;
+  const bool is_large = total > parts_.runtime.values().memory_limit / 16;
+  const bool is_forwarded = parts_.caller.session() == nullptr;
+  return is_forwarded && is_large ? more_bytes + kForwardedCopies * total
+                                  : net_growth(total, size_before());
+}
+
+// The interpreter limits a script's reply. The output may also be sent while a script runs.
+bool CommandMemory::allows_more(size_t count) const {
+  return parts_.command.spec->group == command::CommandGroup::scripting ||
+         parts_.caller.is_source || has_room(peak_of_reply(count));
+}
+
+// In a script, the interpreter's cap may drop the reply first.
+bool CommandMemory::has_dropped_reply() const { return refusing(parts_.reply.out(), 0) != nullptr; }
+
+void CommandMemory::replace_reply() {
+  roll_back();
+  const bool has_written = parts_.command.has(command::write) &&
+                           parts_.runtime.stats().keyspace.changes != changes_before_;
+  parts_.reply.error(has_written ? kReplyOfWriteDropped : kNoMemoryForCommand);
+}
+
+// --- eviction ------------------------------------------------------------------------------------
+
+// A key must not vanish in the middle of a transaction or script, or while SORT reads patterns.
+bool CommandMemory::may_evict(const MemoryNeed& need) const {
+  // A client with NOLOOP would get no invalidations for the evictions of its own command.
+  Session* const session = parts_.caller.session();
+  if (session != nullptr && session->tracking() != nullptr && session->tracking()->is_no_loop) {
+    return false;
+  }
+  return parts_.runtime.values().maxmemory != 0 && parts_.command.has(command::denyoom) &&
+         parts_.command.spec->handler != nullptr && !parts_.caller.in_exec() &&
+         !parts_.exec.undo().is_active() && !parts_.runtime.is_paused() &&
+         (need.kept > 0 || !reads_unnamed_keys(parts_.command));
+}
+
+// Returns an upper bound, because the memory of keys with a TTL is not counted separately.
+uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
+  store::Store& store = parts_.storage.store();
+  uint64_t bytes = 0;
+  for (const DbIndex db : store.created()) {
+    store::Keyspace& keyspace = store.db(db);
+    if (!rule.fits(db) || !parts_.storage.holds_client_keys(db)) continue;
+    if (rule.expiring_only && keyspace.expiring() == 0) continue;
+    bytes += keyspace.memory();
+    if (db != parts_.caller.db) continue;
+    for (const std::string_view key : keys_named_by(parts_)) {
+      if (const store::Entry* entry = keyspace.find(keyspace.hashed(key))) bytes -= entry->memory();
+    }
+  }
+  return bytes;
+}
+
+bool CommandMemory::evict_for(const MemoryNeed& need) {
+  constexpr size_t kElementsPerStep = 1000;
+  constexpr size_t kEvictionsPerBatch = 256;
+  Runtime& runtime = parts_.runtime;
+  Storage& storage = parts_.storage;
+  const auto shortage = [&] {
+    return net_growth(storage.used_memory() + peak_of(need), heap_limit_of(runtime));
+  };
+  Breath breath(&runtime.breather());
+  // Deleted values that wait to be freed cost no key.
+  while (shortage() > 0 && storage.store().free_some(kElementsPerStep) > 0) {
+    breath.work(kElementsPerStep);
+  }
+  auto rule = storage.memory_limit().eviction_rule();
+  if (!rule || !may_evict(need)) return shortage() == 0;
+
+  // The replicas need the room too, and only the same partition's deletes reach them all first.
+  rule->may_evict = [&](DbIndex db) {
+    if (runtime.replication() == nullptr) return true;
+    return storage.owns(db) &&
+           runtime.layout().partition_of(db) == runtime.layout().partition_of(parts_.caller.db);
+  };
+  rule->is_locked = [&storage, named = keys_named_by(parts_)](DbIndex db, std::string_view key) {
+    return named.contains(key) || storage.is_locked(db, key);
+  };
+  // A command that does not know its result yet may still be refused. It must not empty the cache.
+  const uint64_t spared = need.kept > 0 ? 0 : runtime.values().maxmemory / 2;
+  if (shortage() > std::min(evictable_bytes(*rule), net_growth(stored_bytes(), spared))) {
+    return false;
+  }
+
+  store::Outbox& outbox = storage.outbox();
+  const bool may_end_batch = outbox.open_batch().empty();
+  store::Evictor evictor;
+  while (shortage() > 0) {
+    const size_t freed = storage.store().free_some(kElementsPerStep);
+    breath.work(freed + rule->samples);
+    if (freed > 0) continue;
+    const auto victim = evictor.pick(storage.store(), *rule, runtime.env().rng, runtime.now_ms());
+    if (!victim) break;
+    storage.memory_limit().evict(*victim);
+    if (!may_end_batch || outbox.open_batch().size() < kEvictionsPerBatch) continue;
+    outbox.end();
+    outbox.begin();
+  }
+  return shortage() == 0;
+}
+
+}  // namespace quoris::server

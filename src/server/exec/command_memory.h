@@ -1,0 +1,74 @@
+// CommandMemory: decides whether the node has the memory that one running command asks for.
+//
+// Stored data must fit `maxmemory`, after the eviction that the policy allows. Everything that the
+// command allocates must fit `memory-limit` at once. Handlers ask for their results and working
+// memory (base/memory_guard.h). Replies need no asking: they are checked here while they grow.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "base/chain_cap.h"
+#include "base/memory_guard.h"
+#include "command/table.h"
+#include "resp/reply_writer.h"
+#include "server/runtime/caller.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+class Exec;
+
+// Returns the limit of an interpreter that starts now: `script-memory-limit`, or less if the node
+// has no room for that.
+[[nodiscard]] uint64_t script_memory_max(Runtime& runtime, Storage& storage);
+
+class CommandMemory final : public MemoryGuard, private ChainCap {
+ public:
+  struct Parts {
+    Runtime& runtime;
+    Storage& storage;
+    Exec& exec;
+    Caller& caller;
+    const command::Command& command;
+    std::span<const std::string_view> arguments;
+    resp::ReplyWriter& reply;
+  };
+
+  explicit CommandMemory(const Parts& parts)
+      : ChainCap(parts.reply.out(), parts.reply.out().size() + MemoryNeed::kUncheckedMax),
+        parts_(parts),
+        changes_before_(parts.runtime.stats().keyspace.changes) {}
+
+  // Replaces a dropped reply by an error.
+  ~CommandMemory() override {
+    if (is_exceeded()) [[unlikely]]
+      replace_reply();
+  }
+
+  [[nodiscard]] bool make_room(const MemoryNeed& need) override;
+  [[nodiscard]] bool has_room(uint64_t bytes) const override;
+  [[nodiscard]] bool has_dropped_reply() const override;
+
+ private:
+  [[nodiscard]] bool allows_more(size_t count) const override;
+  void replace_reply();
+
+  [[nodiscard]] uint64_t stored_bytes() const;
+  [[nodiscard]] bool can_keep(uint64_t bytes);
+  [[nodiscard]] uint64_t peak_of(const MemoryNeed& need) const;
+  [[nodiscard]] uint64_t peak_of_reply(uint64_t more_bytes) const;
+
+  [[nodiscard]] bool may_evict(const MemoryNeed& need) const;
+  [[nodiscard]] uint64_t evictable_bytes(const store::EvictionRule& rule) const;
+  [[nodiscard]] bool evict_for(const MemoryNeed& need);
+
+  Parts parts_;
+  uint64_t changes_before_;
+  uint64_t keepable_bytes_ = 0;  // cached, because finding it visits every database
+};
+
+}  // namespace quoris::server
