@@ -19,7 +19,7 @@ Syntax syntax() {
           kNoVerifyFlag,
           {"until", "TIME",
            "restores the state at that time, from data directories. TIME is Unix seconds, or like "
-           "2026-03-01T12:30:05.250Z"},
+           "'2026-03-01 13:30 +01' or '10 minutes ago'"},
           {"before-flush", "",
            "restores the state before the last FLUSHALL or FLUSHDB; with --until, before the last "
            "one up to that time"},

@@ -158,7 +158,7 @@ size_t space_for(std::string_view bytes) { return kEscapeMax * bytes.size() + kN
 
 void Printer::escaped(std::string_view text) {
   const char* const end = text.data() + text.size();
-  while (!text.empty()) {
+  while (!text.empty() && !is_too_large()) {
     const std::string_view piece = text.substr(0, kPieceBytes);
     out_.commit(put_escaped(out_.reserve(space_for(piece)), piece, end));
     text.remove_prefix(piece.size());
@@ -188,6 +188,7 @@ void Printer::items(Items all, Kind container) {
 
 void Printer::slots(const Container& container) {
   for (const Container::Slot& slot : container.slots()) {
+    if (is_too_large()) return;
     if (slot.child) {
       container.kind() == Kind::object ? member(slot.child_name()) : element();
       value(Value(*slot.child));
