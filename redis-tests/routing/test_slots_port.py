@@ -88,6 +88,23 @@ class SharedCluster(unittest.TestCase):
     def setUp(self):
         self.first.call("FLUSHALL")
 
+    def test_every_master_accepts_a_change_of_functions_once(self):
+        def on_each(*words):
+            return {ask(node.slots_port, "FUNCTION", *words) for node in self.nodes}
+
+        code = "#!lua name=shop\nredis.register_function('one', function() return 1 end)"
+        exists = "ERR Library 'shop' already exists"
+        self.assertEqual(on_each("LOAD", code), {"shop"})
+        self.assertEqual(on_each("LOAD", code), {exists})
+        dump = self.first.call("FUNCTION", "DUMP")
+        self.assertEqual(on_each("DELETE", "shop"), {"OK"})
+        self.assertEqual(on_each("DELETE", "shop"), {"ERR Library not found"})
+        self.assertEqual(on_each("RESTORE", dump), {"OK"})
+        self.first.call("FUNCTION", "LOAD", "REPLACE", code + " ")
+        self.assertEqual(on_each("LOAD", code), {exists})
+        self.assertIn(exists, self.nodes[1].reply("FUNCTION", "LOAD", code + " "))
+        self.first.call("FUNCTION", "FLUSH")
+
     def test_glide_finds_all_keys(self):
         self.first.call("MSET", *[word for key in KEYS for word in (key, key)])
         for kind in ("glide", "glide-replicas"):

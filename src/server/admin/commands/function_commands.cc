@@ -75,6 +75,21 @@ void write_library(resp::ReplyWriter& reply, const script::Library& library, boo
   reply.bulk(library.code);
 }
 
+// Returns true if a cluster client repeats here what it has done through another master: the
+// library already has this code, or is already deleted if there is no `code`.
+bool repeats_change(NodeContext& context, std::string_view name,
+                    std::optional<std::string_view> code) {
+  Modules& node = context.node();
+  if (node.runtime.cluster() == nullptr ||
+      node.runtime.client_mode(context.session().port) != ClusterClientMode::slots) {
+    return false;
+  }
+  const LibrarySet& present = node.exec.functions().libraries().all();
+  const auto found = present.find(name);
+  const bool is_done = found == present.end() ? !code : code == found->second->code;
+  return is_done && node.map_watch->functions.take_remote_change(name);
+}
+
 // Puts the set in the place of the present one. Then `reply` answers; OK without it.
 void change_libraries(NodeContext& context, LibrarySet next,
                       std::function<void(resp::ReplyWriter&)> reply = {}) {
@@ -107,6 +122,8 @@ void handle_function_load(NodeContext& context) {
     }
     replaces = true;
   }
+  const std::optional<std::string> library = script::library_name(context.argument(last));
+  if (library && repeats_change(context, *library, context.argument(last))) replaces = true;
   Functions& functions = context.node().exec.functions();
   LibrarySet next = functions.libraries().all();
   const auto added = functions.add(next, context.argument(last), replaces);
@@ -116,6 +133,7 @@ void handle_function_load(NodeContext& context) {
 }
 
 void handle_function_delete(NodeContext& context) {
+  if (repeats_change(context, context.argument(2), std::nullopt)) return context.reply().ok();
   Functions& functions = context.node().exec.functions();
   LibrarySet next = functions.libraries().all();
   const auto found = next.find(context.argument(2));
@@ -168,6 +186,9 @@ void handle_function_restore(NodeContext& context) {
   std::string error = functions.read(context.argument(2), more);
   LibrarySet next;
   if (!flushes) next = functions.libraries().all();
+  for (const auto& [name, library] : more) {
+    if (error.empty() && repeats_change(context, name, library->code)) next.erase(name);
+  }
   if (error.empty()) error = script::Libraries::join(next, more, replaces);
   if (!error.empty()) return context.reply().error(error);
   change_libraries(context, std::move(next));

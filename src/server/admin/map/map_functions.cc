@@ -38,6 +38,15 @@ LibrarySet without(const LibrarySet& set, const LibrarySet& other) {
   return left;
 }
 
+std::vector<std::string> changed_libraries(const LibrarySet& before, const LibrarySet& after) {
+  LibrarySet changed = without(before, after);
+  changed.merge(without(after, before));
+  std::vector<std::string> names;
+  names.reserve(changed.size());
+  for (const auto& [name, library] : changed) names.push_back(name);
+  return names;
+}
+
 // Adds steps that remove all library pieces, including those left by an interrupted load.
 void forget_pieces(const ClusterMap& map, std::vector<ChangeStep>& steps) {
   for (const Setting& setting : map.settings) {
@@ -83,7 +92,17 @@ void MapFunctions::refresh() {
         "unavailable on this node; check that all nodes run the same release",
         added.error());
   }
+  // change() takes this node's own changes out again.
+  for (std::string& name : changed_libraries(present, next)) {
+    std::erase(remote_changes_, name);
+    remote_changes_.push_back(std::move(name));
+    if (remote_changes_.size() > kRemoteChangesMax) remote_changes_.pop_front();
+  }
   node_.exec.functions().libraries().adopt(std::move(next));
+}
+
+bool MapFunctions::take_remote_change(std::string_view library) {
+  return std::erase(remote_changes_, library) > 0;
 }
 
 void MapFunctions::change(NodeContext& context, const LibrarySet& next,
@@ -111,7 +130,9 @@ void MapFunctions::change(NodeContext& context, const LibrarySet& next,
   if (next.empty()) forget_pieces(cluster_.map(), steps);
   change_map(
       context, std::move(steps),
-      [this, added, reply = std::move(reply)](resp::ReplyWriter& out) {
+      [this, added, own = changed_libraries(present, next),
+       reply = std::move(reply)](resp::ReplyWriter& out) {
+        for (const std::string& name : own) std::erase(remote_changes_, name);
         if (!without(added, node_.exec.functions().libraries().all()).empty()) {
           return out.error(errors::kFunctionsChanged);
         }

@@ -4,6 +4,7 @@
 // Limit: kBytesMax for all library code together, because every node stores and sends the map.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -35,11 +36,18 @@ class MapFunctions {
   void change(NodeContext& context, const script::LibrarySet& next,
               std::function<void(resp::ReplyWriter&)> reply);
 
+  // Returns true, once, if the library's last change came through another node. A cluster client
+  // sends each change to every master, and expects all of them to accept it.
+  [[nodiscard]] bool take_remote_change(std::string_view library);
+
  private:
+  static constexpr size_t kRemoteChangesMax = 256;
+
   Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
   std::string heads_;  // the map settings that list the libraries, as last applied
+  std::deque<std::string> remote_changes_;  // library names, oldest first
 };
 
 // Converts a standalone node's libraries into map settings for a cluster that it bootstraps.
