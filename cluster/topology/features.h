@@ -38,6 +38,7 @@ enum class Feature : uint8_t {
   wait_leases,        // registrations of blocked clients are withdrawn
   directed_messages,  // messages go only to nodes with subscribers
   number_reuse,       // a new member may get the number of a former one
+  client_filters,     // CLIENT KILL sends its filters to the nodes of its ids
   host_ids,           // members announce the machine that they run on
   shared_link,        // every node knows the status of the REPLICAOF link
 };

@@ -232,6 +232,14 @@ class ThreeNodes(Pools):
         self.assertEqual(client.read_to_end(), b"")
         self.assertEqual(self.third.call("CLIENT", "KILL", "ID", number), 0)
 
+    def test_kill_by_id_applies_further_filters_on_each_clients_node(self):
+        clients = [self.connect(node) for node in (self.first, self.first, self.second, self.third)]
+        ids = [client.call("CLIENT", "ID") for client in clients]
+        for words, killed in (((*ids, "TYPE", "pubsub"), 0), ((ids[0], "SKIPME", "yes"), 1),
+                              ((*ids, "USER", "default", "SKIPME", "no"), 3)):
+            self.assertEqual(clients[-1].call("CLIENT", "KILL", "ID", *words), killed)
+        self.assertEqual([client.read_to_end() for client in clients], [b""] * 4)
+
     def test_a_wait_ends_with_its_client(self):
         client = self.connect(self.first)
         number = client.call("CLIENT", "ID")

@@ -1,8 +1,13 @@
 #include "server/admin/cluster_wide/remote_clients.h"
 
+#include <algorithm>
+#include <string>
+#include <vector>
+
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
 #include "server/admin/cluster_wide/members.h"
+#include "server/admin/commands/client_filter.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/routing/shared_data.h"
@@ -17,11 +22,19 @@ struct ClientQuery {
   static constexpr FieldList<&ClientQuery::id, &ClientQuery::action> kFields{};
 };
 
+// Since Feature::client_filters. The extra field tells it from a ClientQuery.
+struct KillQuery {
+  ClientQuery head{.action = ClientAction::kill};
+  std::vector<std::string> filter{};
+
+  static constexpr FieldList<&KillQuery::head, &KillQuery::filter> kFields{};
+};
+
 struct ClientAnswer {
   NodeNumber node{0};
-  bool had_effect = false;
+  uint64_t clients = 0;  // on which the query had an effect
 
-  static constexpr FieldList<&ClientAnswer::node, &ClientAnswer::had_effect> kFields{};
+  static constexpr FieldList<&ClientAnswer::node, &ClientAnswer::clients> kFields{};
 };
 
 bool act_on_own_client(Modules& node, const ClientQuery& query) {
@@ -48,6 +61,34 @@ bool is_on_other_node(Modules& node, SessionId id) {
          topology::supports(*owner, topology::Feature::client_queries);
 }
 
+bool may_ask_owners(NodeContext& context) {
+  if (may_await_members(context)) return true;
+  context.reply().error(
+      "ERR that client is connected to another node, which can't be reached inside MULTI");
+  return false;
+}
+
+// Replies with the sum of `own_clients` and the owners' answers.
+void ask_owners(NodeContext& context, const std::string& query,
+                const std::vector<NodeNumber>& owners, uint64_t own_clients) {
+  Modules& node = context.node();
+  const auto ended = [&node, owners, own_clients, later = LaterReply::holding(context)](
+                         const std::vector<std::string>& answers) {
+    std::vector<NodeNumber> silent = owners;
+    uint64_t clients = own_clients;
+    for (const std::string& bytes : answers) {
+      const auto answer = decode_fields<ClientAnswer>(bytes);
+      if (answer && std::erase(silent, answer->node) > 0) clients += answer->clients;
+    }
+    later.write([&](resp::ReplyWriter& reply) {
+      if (silent.empty()) return reply.integer(static_cast<int64_t>(clients));
+      reply.error("ERR no answer from " + member_names(node, silent));
+    });
+  };
+  node.shared_data->node_queries().ask(member::Notification::Kind::client_action, query, owners,
+                                       ended);
+}
+
 }  // namespace
 
 void act_on_client(NodeContext& context, SessionId id, ClientAction action) {
@@ -56,28 +97,46 @@ void act_on_client(NodeContext& context, SessionId id, ClientAction action) {
   if (!is_on_other_node(node, id)) {
     return context.reply().integer(act_on_own_client(node, query) ? 1 : 0);
   }
-  if (!may_await_members(context)) {
-    return context.reply().error(
-        "ERR that client is connected to another node, which can't be reached inside MULTI");
+  if (may_ask_owners(context)) ask_owners(context, encode_fields(query), {Clients::node_of(id)}, 0);
+}
+
+void kill_clients(NodeContext& context, const ClientFilter& filter) {
+  Modules& node = context.node();
+  if (filter.is_single_id() && filter.ids().front() != context.session().id()) {
+    return act_on_client(context, filter.ids().front(), ClientAction::kill);
   }
-  const NodeNumber owner = Clients::node_of(id);
-  const auto ended = [&node, owner, later = LaterReply::holding(context)](
-                         const std::vector<std::string>& answers) {
-    const auto answer = answers.empty() ? std::nullopt : decode_fields<ClientAnswer>(answers[0]);
-    later.write([&](resp::ReplyWriter& reply) {
-      if (answer) return reply.integer(answer->had_effect ? 1 : 0);
-      reply.error("ERR no answer from " + member_names(node, {&owner, 1}));
-    });
-  };
-  node.shared_data->node_queries().ask(member::Notification::Kind::client_action,
-                                       encode_fields(query), {owner}, ended);
+  std::vector<NodeNumber> owners;
+  for (const SessionId id : filter.ids()) {
+    const NodeNumber owner = Clients::node_of(id);
+    if (!is_on_other_node(node, id) || std::ranges::count(owners, owner) > 0) continue;
+    const topology::Member& member = *node.runtime.cluster()->map().find(owner);
+    if (!topology::supports(member, topology::Feature::client_filters)) {
+      return context.reply().error("ERR that client is connected to " + member.name +
+                                   ", which needs release 0.4.0 for more filters than one ID");
+    }
+    owners.push_back(owner);
+  }
+  if (!owners.empty() && !may_ask_owners(context)) return;
+  const uint64_t killed = filter.kill(node, &context.session());
+  if (owners.empty()) return context.reply().integer(static_cast<int64_t>(killed));
+  const auto words = context.arguments().subspan(2);
+  ask_owners(context, encode_fields(KillQuery{.filter = {words.begin(), words.end()}}), owners,
+             killed);
 }
 
 void answer_client_action(Modules& node, const member::Notification& query) {
-  const auto asked = decode_fields<ClientQuery>(query.subject);
-  if (!asked || asked->action < ClientAction::unblock || asked->action > ClientAction::kill) return;
-  const ClientAnswer answer{.node = node.runtime.cluster()->number(),
-                            .had_effect = act_on_own_client(node, *asked)};
+  ClientAnswer answer{.node = node.runtime.cluster()->number()};
+  if (const auto kill = decode_fields<KillQuery>(query.subject)) {
+    const std::vector<std::string_view> words(kill->filter.begin(), kill->filter.end());
+    // A filter that the sender has accepted fails here only for a user that has no clients here.
+    const auto filter = ClientFilter::parse(words, ClientFilter::Use::kill, node);
+    if (filter && !filter->ids().empty()) answer.clients = filter->kill(node, nullptr);
+  } else {
+    const auto asked = decode_fields<ClientQuery>(query.subject);
+    if (!asked || asked->action < ClientAction::unblock || asked->action > ClientAction::kill)
+      return;
+    answer.clients = act_on_own_client(node, *asked) ? 1 : 0;
+  }
   node.shared_data->node_queries().answer(query, encode_fields(answer));
 }
 

@@ -11,6 +11,7 @@
 
 namespace quoris::server {
 
+class ClientFilter;
 class NodeContext;
 struct Modules;
 
@@ -20,6 +21,10 @@ enum class ClientAction : uint8_t { unblock = 1, unblock_with_error = 2, kill = 
 // Applies the action on the client's node, and replies 1 if it had an effect, or else 0.
 // REQUIRES: the action is not `kill` of the caller's own connection.
 void act_on_client(NodeContext& context, SessionId id, ClientAction action);
+
+// Runs CLIENT KILL with filters on this node and on the nodes of the filter's ids, and replies with
+// the number of closed connections.
+void kill_clients(NodeContext& context, const ClientFilter& filter);
 
 void answer_client_action(Modules& node, const member::Notification& query);
 

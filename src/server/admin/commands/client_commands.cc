@@ -81,14 +81,6 @@ void list_by_id(NodeContext& context) {
   context.reply().verbatim("txt", lines);
 }
 
-void kill(NodeContext& context, Session& session) {
-  if (&session == &context.session()) {
-    session.close_after_reply();  // it is to read the answer
-  } else {
-    session.close_now();
-  }
-}
-
 }  // namespace
 
 // --- the caller's own connection ----------------------------------------------------------------
@@ -168,7 +160,7 @@ void handle_client_list(NodeContext& context) {
   std::string lines;
   for (Session* session : context.node().connections.clients().all()) {
     if (is_listed(context, *session) &&
-        filter->matches(context.node(), *session, context.session())) {
+        filter->matches(context.node(), *session, &context.session())) {
       lines += listed_line(context, *session);
     }
   }
@@ -181,18 +173,8 @@ void handle_client_kill(NodeContext& context) {
                                : ClientFilter::parse(context.arguments().subspan(2),
                                                      ClientFilter::Use::kill, context.node());
   if (!filter) return context.reply().error(filter.error());
-  if (context.count() == 4 && is(context.argument(2), "ID")) {
-    const SessionId id{parse_uint64(context.argument(3)).value_or(0)};
-    if (id != context.session().id()) return act_on_client(context, id, ClientAction::kill);
-  }
-  int64_t killed = 0;
-  for (Session* session : context.node().connections.clients().all()) {
-    if (session->closes_now()) continue;
-    if (!filter->matches(context.node(), *session, context.session())) continue;
-    kill(context, *session);
-    ++killed;
-  }
-  if (!old_form) return context.reply().integer(killed);
+  if (!old_form) return kill_clients(context, *filter);
+  const uint64_t killed = filter->kill(context.node(), &context.session());
   if (killed == 0) return context.reply().error(errors::kNoSuchClient);
   context.reply().ok();
 }

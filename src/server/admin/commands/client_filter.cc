@@ -204,11 +204,32 @@ bool ClientFilter::holds(const Condition& condition, Modules& node, Session& ses
   return false;
 }
 
-bool ClientFilter::matches(Modules& node, Session& session, const Session& caller) const {
-  if (skips_caller_ && &session == &caller) return false;
+bool ClientFilter::matches(Modules& node, Session& session, const Session* caller) const {
+  if (skips_caller_ && &session == caller) return false;
   return std::ranges::all_of(conditions_, [&](const Condition& condition) {
     return holds(condition, node, session) != condition.is_negated;
   });
+}
+
+std::span<const SessionId> ClientFilter::ids() const {
+  for (const Condition& condition : conditions_) {
+    if (condition.part == Part::id && !condition.is_negated) return condition.ids;
+  }
+  return {};
+}
+
+uint64_t ClientFilter::kill(Modules& node, const Session* caller) const {
+  uint64_t killed = 0;
+  for (Session* session : node.connections.clients().all()) {
+    if (session->closes_now() || !matches(node, *session, caller)) continue;
+    if (session == caller) {
+      session->close_after_reply();
+    } else {
+      session->close_now();
+    }
+    ++killed;
+  }
+  return killed;
 }
 
 }  // namespace quoris::server

@@ -41,8 +41,17 @@ class ClientFilter {
   // Whether parse() knows the word as the name of a filter.
   [[nodiscard]] static bool is_keyword(std::string_view word);
 
-  // All that was asked for holds. `caller` asks.
-  [[nodiscard]] bool matches(Modules& node, Session& session, const Session& caller) const;
+  // All that was asked for holds. `caller` is null if it is a client of another node.
+  [[nodiscard]] bool matches(Modules& node, Session& session, const Session* caller) const;
+
+  // The values of the filter ID.
+  [[nodiscard]] std::span<const SessionId> ids() const;
+
+  // Apart from SKIPME, the only condition is one id.
+  [[nodiscard]] bool is_single_id() const { return conditions_.size() == 1 && ids().size() == 1; }
+
+  // Closes this node's connections that match, and returns their number.
+  [[nodiscard]] uint64_t kill(Modules& node, const Session* caller) const;
 
  private:
   enum class Part : uint8_t {
