@@ -60,6 +60,8 @@ class CertificateUsers(TlsTest):
         self.assertEqual(self.run_as("client", "EXISTS", "key"), "0")
         self.assertIn("NOAUTH", self.run_as("server", "EXISTS", "key"))
         self.assertLessEqual({b"tls-cert", b"server"}, set(self.admin.call("ACL", "LOG")[0]))
+        stats = self.admin.call("INFO", "stats")
+        self.assertRegex(stats, rb"(?s)denied_auth:0.*acl_access_denied_tls_cert:[1-9]")
         self.admin.call("CONFIG", "SET", "tls-auth-clients", "no")
         self.assertIn("NOAUTH", self.run_as("client", "EXISTS", "key"))
 

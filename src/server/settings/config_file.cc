@@ -93,12 +93,16 @@ class Rewriter {
     }
   }
 
-  void put(const SettingRow& row, const SettingValues& values) {
+  void put(const SettingRow& row, const SettingValues& values, const RewriteForms& forms) {
     static const SettingValues defaults;
     const auto found = places_.find(&row);
     const bool is_there = found != places_.end();
     const std::string_view name = is_there ? found->second.name : row.name;
-    const std::vector<std::string> wanted = setting_lines(row, values, name);
+    std::vector<std::string> wanted = setting_lines(row, values, name);
+    if (const auto form = forms.find(&row); form != forms.end()) {
+      if (!form->second) return;
+      wanted = {fmt::format("{} {}", name, *form->second)};
+    }
     if (!is_there && wanted == setting_lines(row, defaults, name)) return;
     // The map has it, and may change it without this file.
     if (!is_there && row.has(in_map) && values.cluster_port != 0) return;
@@ -176,11 +180,12 @@ std::vector<Assignment> parse_includes(std::span<const std::string> paths,
   return parse_config(text, "--include", files);
 }
 
-std::string rewrite_config(std::string_view old_text, const SettingValues& values) {
+std::string rewrite_config(std::string_view old_text, const SettingValues& values,
+                           const RewriteForms& forms) {
   Rewriter rewriter(old_text);
   for (const SettingRow& row : setting_rows()) {
     // Nothing but the start gives commands other names: such lines stay as they are, wherever.
-    if (row.name != "rename-command") rewriter.put(row, values);
+    if (row.name != "rename-command") rewriter.put(row, values, forms);
   }
   return rewriter.text();
 }

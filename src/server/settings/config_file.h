@@ -44,7 +44,8 @@ struct ConfigFiles {
 // (include) stay; a setting's lines are replaced where they stand, those that are too many go;
 // what is not in the file and differs from the default is added under the marker, unless it is kept
 // in a cluster's map.
-[[nodiscard]] std::string rewrite_config(std::string_view old_text, const SettingValues& values);
+[[nodiscard]] std::string rewrite_config(std::string_view old_text, const SettingValues& values,
+                                         const RewriteForms& forms = {});
 
 // The lines of a config file that says all that differs from the defaults; secrets are left out.
 [[nodiscard]] std::string describe_config(const SettingValues& values);

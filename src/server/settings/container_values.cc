@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "base/text.h"
 #include "base/text_file.h"
@@ -39,6 +40,11 @@ void read_secret_file(Assignment& assignment, std::span<const Assignment> all,
       text->substr(text->starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
   assignment.name = row->name;
   assignment.words = {secret.substr(0, secret.find_last_not_of("\r\n") + 1)};
+  assignment.is_secret_file = true;
+  // Trimming would lock out the clients and members that use the secret as it is.
+  if (assignment.words.front().ends_with(' ') || assignment.words.front().ends_with('\t')) {
+    assignment.warning = "the file ends with a space or tab, which is part of the secret";
+  }
   // An empty secret would turn authentication off.
   assignment.problem = assignment.words.front().empty() ? "the file is empty" : "";
 }
@@ -68,7 +74,9 @@ void resolve_size(Assignment& assignment, const ConfigFiles& files) {
     if (factor) bytes = number * static_cast<double>(*factor);
   }
   // A value must not round to 0, which means no limit.
-  if (bytes >= 1 && bytes < 0x1p63) word = std::to_string(static_cast<uint64_t>(bytes));
+  if (bytes >= 1 && bytes < 0x1p63) {
+    assignment.notation = std::exchange(word, std::to_string(static_cast<uint64_t>(bytes)));
+  }
 }
 
 }  // namespace

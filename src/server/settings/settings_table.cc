@@ -146,7 +146,23 @@ Status Settings::apply(const Assignment& assignment) {
                              explained(*row, parsed.error()))};
   }
   sources_[index_of(*row)] = assignment.source;
+  translated_.erase(row);
+  if (assignment.is_secret_file || !assignment.notation.empty()) translated_[row] = assignment;
+  if (!assignment.warning.empty()) add_warning(assignment.where + ": " + assignment.warning);
   return ok();
+}
+
+// A secret stays out even after CONFIG SET, because its file overrides the config file at startup.
+RewriteForms Settings::rewrite_forms() const {
+  RewriteForms forms;
+  for (const auto& [row, assignment] : translated_) {
+    if (assignment.is_secret_file) {
+      forms[row] = std::nullopt;
+    } else if (format_setting(*row, values_) == assignment.words.front()) {
+      forms[row] = assignment.notation;
+    }
+  }
+  return forms;
 }
 
 Status Settings::apply_all(std::span<const Assignment> assignments) {

@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,10 +30,13 @@ struct Assignment {
   std::string name;
   std::vector<std::string> words;
   SettingSource source = SettingSource::flag;
-  std::string where;         // "--port", "QUORIS_PORT", "/etc/quoris.conf:12: port"
-  std::string problem = {};  // not empty: why nothing can be made of this place
-  bool is_harmless = false;  // the problem is a warning, and no reason not to start
-  bool is_included = false;  // it stands in a file that the config file includes
+  std::string where;            // "--port", "QUORIS_PORT", "/etc/quoris.conf:12: port"
+  std::string problem = {};     // not empty: why nothing can be made of this place
+  bool is_harmless = false;     // the problem is a warning, and no reason not to start
+  bool is_included = false;     // it stands in a file that the config file includes
+  bool is_secret_file = false;  // the value was read from the file that a _FILE variable names
+  std::string notation = {};    // the value as written, if `words` has its translation: "75%"
+  std::string warning = {};     // about a value that is applied nevertheless
 };
 
 // A word as somebody wrote it, for a message: quoted where it isn't plain, so that it neither ends
@@ -45,6 +49,10 @@ struct Assignment {
 
 // What CONFIG SET answers when a value isn't taken.
 [[nodiscard]] Error config_set_failed(std::string_view name, std::string_view reason);
+
+// Settings that CONFIG REWRITE must not write in their usual form, with the text to write instead.
+// Without a text, the file's lines for that setting stay as they are.
+using RewriteForms = std::map<const SettingRow*, std::optional<std::string>>;
 
 class Settings {
  public:
@@ -65,12 +73,16 @@ class Settings {
 
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
+  void add_warning(std::string warning) { warnings_.push_back(std::move(warning)); }
+
   static constexpr size_t kComplaintsMax = 200;
 
   // Where CONFIG REWRITE writes; empty: nowhere.
   [[nodiscard]] const std::string& config_file() const { return config_file_; }
 
   void set_config_file(std::string absolute_path) { config_file_ = std::move(absolute_path); }
+
+  [[nodiscard]] RewriteForms rewrite_forms() const;
 
   // What the start found out about the machine: full paths of what paths name (the config file
   // that CONFIG REWRITE writes then means the same files wherever it is read), and a limit on
@@ -139,6 +151,8 @@ class Settings {
   std::vector<SettingSource> sources_;  // by row: where its value comes from
   // Values given to settings that only Redis has, by the newer of their names.
   std::map<std::string, std::string> without_effect_;
+  // The startup assignments in force that came from a secret file or have a notation.
+  std::map<const SettingRow*, Assignment> translated_;
   std::string config_file_;
   std::vector<std::string> warnings_;
 };

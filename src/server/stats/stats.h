@@ -113,6 +113,7 @@ struct NodeStats {
   uint64_t acl_denied_command = 0;
   uint64_t acl_denied_key = 0;
   uint64_t acl_denied_channel = 0;
+  uint64_t acl_denied_tls_cert = 0;
   uint64_t rate_limited = 0;  // requests that came too fast
   uint64_t query_buffer_limit_disconnections = 0;
   uint64_t output_buffer_limit_disconnections = 0;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "access/user.h"
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/cluster_wide/cluster_config.h"
@@ -57,6 +58,20 @@ void add_cluster_enabled(NodeContext& context, std::vector<Settings::NamedText>&
       kName, context.node().runtime.reports_cluster_mode(context.session().port) ? "yes" : "no");
 }
 
+// Only a user who could replace a secret may read it. ACL rules cannot name single settings, so
+// every backup or monitoring user could otherwise log in as the default user.
+void hide_secrets(NodeContext& context, std::vector<Settings::NamedText>& found) {
+  const access::User* const user = context.session().bound_by;
+  if (user == nullptr) return;
+  static constexpr auto kSet = std::to_array<std::string_view>({"CONFIG", "SET", "", ""});
+  const command::Command& set = *context.node().runtime.commands().find_original_request(kSet);
+  if (user->check(set, kSet).is_allowed()) return;
+  std::erase_if(found, [](const Settings::NamedText& each) {
+    const SettingRow* const row = find_setting(each.first);
+    return row != nullptr && row->has(sensitive);
+  });
+}
+
 }  // namespace
 
 // The value of a setting that is a secret, or that is not known here: Redis's masterauth, a slip of
@@ -83,6 +98,7 @@ void handle_config_get(NodeContext& context) {
   std::vector<Settings::NamedText> found =
       context.node().runtime.settings().get(context.arguments().subspan(2));
   add_cluster_enabled(context, found);
+  hide_secrets(context, found);
   resp::ReplyWriter& reply = context.reply();
   reply.map(found.size());
   for (const auto& [name, text] : found) {
@@ -161,7 +177,8 @@ void handle_config_rewrite(NodeContext& context) {
   if (node.runtime.cluster() == nullptr && values.aclfile.empty()) {
     values.user_lines = node.exec.rights().config_lines();
   }
-  const std::string text = rewrite_config(old_text ? *old_text : "", values);
+  const std::string text =
+      rewrite_config(old_text ? *old_text : "", values, node.runtime.settings().rewrite_forms());
   if (const Status status = node.runtime.edge().replace_file(path, text); !status) {
     failed(status.error());
     return;

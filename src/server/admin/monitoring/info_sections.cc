@@ -267,6 +267,7 @@ void add_own_stats(Modules& node, InfoWriter& out) {
   out.add("acl_access_denied_cmd", stats.acl_denied_command);
   out.add("acl_access_denied_key", stats.acl_denied_key);
   out.add("acl_access_denied_channel", stats.acl_denied_channel);
+  out.add("acl_access_denied_tls_cert", stats.acl_denied_tls_cert);
   out.add("rate_limited_requests", stats.rate_limited);
   out.add("expired_backlog", expired_backlog(node));
   out.add("expired_subkeys", stats.keyspace.expired_fields);

@@ -169,7 +169,7 @@ void Rights::log_in_by_certificate(Session& session) {
     session.authenticated = user->is_enabled();
     if (session.authenticated) return;
   }
-  ++runtime_.stats().acl_denied_auth;
+  ++runtime_.stats().acl_denied_tls_cert;
   note(session, "toplevel", "tls-cert", "", names.front());
 }
 
