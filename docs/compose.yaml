@@ -4,6 +4,7 @@ name: quoris
 x-environment: &environment
   QUORIS_SEED: node1:16379 node2:16379 node3:16379
   QUORIS_BOOTSTRAP_EXPECT: "3"
+  QUORIS_HOST_ID: compose-host # all nodes share this machine
   QUORIS_HTTP_PORT: "8080"
   QUORIS_MAXMEMORY: 75% # of mem_limit
   QUORIS_REQUIREPASS: ${QUORIS_PASSWORD:?set it in the file .env}
@@ -18,6 +19,8 @@ x-node: &node
   stop_grace_period: 5m
   mem_limit: 1g
   read_only: true
+  # `quoris check -` and `quoris restore -` keep the backup here. It counts against mem_limit.
+  tmpfs: ["/var/tmp:mode=1777"]
   cap_drop: [ALL]
   healthcheck:
     test: [CMD, quoris, status]

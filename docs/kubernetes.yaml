@@ -10,6 +10,7 @@ spec:
   selector: {app: quoris}
   ports:
     - {name: redis, port: 6379}
+    - {name: slots, port: 6479} # for cluster-aware clients
 ---
 # Names for the nodes, by which they find each other also before they are ready.
 apiVersion: v1
@@ -23,6 +24,7 @@ spec:
   selector: {app: quoris}
   ports:
     - {name: redis, port: 6379}
+    - {name: slots, port: 6479}
     - {name: cluster, port: 16379}
     - {name: http, port: 8080}
 ---
@@ -114,6 +116,9 @@ spec:
           env:
             - name: QUORIS_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: QUORIS_HOST_ID
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            # Empty unless Kubernetes copies this label to pods, which is the default from 1.35.
             - name: QUORIS_RACK
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: POD_NAMESPACE
@@ -122,6 +127,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.uid}}
             # Cluster and Sentinel clients connect to this name, from any namespace.
             - {name: QUORIS_ANNOUNCE_HOST, value: $(QUORIS_NODE_ID).quoris-nodes.$(POD_NAMESPACE).svc}
+            - {name: QUORIS_SLOTS_PORT, value: "6479"}
             - {name: QUORIS_CLUSTER_PORT, value: "16379"}
             - {name: QUORIS_SEED, value: "quoris-0.quoris-nodes:16379 quoris-1.quoris-nodes:16379 quoris-2.quoris-nodes:16379"}
             # The seeds create a cluster if none of them has one.
@@ -134,6 +140,7 @@ spec:
               valueFrom: {secretKeyRef: {name: quoris, key: cluster-secret}}
           ports:
             - {name: redis, containerPort: 6379}
+            - {name: slots, containerPort: 6479}
             - {name: cluster, containerPort: 16379}
             - {name: http, containerPort: 8080}
           # Kubernetes removes a terminating pod from the Service while this hook runs. After it, the

@@ -4,6 +4,7 @@
 
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 
 namespace quoris::control {
@@ -117,11 +118,17 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
     return std::nullopt;
   }
   // A peer with a number is either a member that this node has not heard of yet, or a removed one.
-  if (peer.node.number >= map.next_number) return std::nullopt;
   if (peer.node.number != topology::kNoNode) {
+    if (topology::joins_later(map, peer.node.number, peer.node.boot)) {
+      if (map.find(peer.node.number) == nullptr) return std::nullopt;
+      // Only a node that was itself removed can have missed the retirement of that number.
+      return Notice{.reason = Refusal::not_ready, .text = "this node's cluster map is outdated"};
+    }
     // An uncommitted log entry can admit a peer, but never refuses one.
     if (map.find_identity(peer.node.identity) != nullptr) return std::nullopt;
-    if (const Member* holder = peers_.known_map().find(peer.node.number)) {
+    const Member* const holder = peers_.known_map().find(peer.node.number);
+    if (holder != nullptr &&
+        topology::generation_of(holder->boot) == topology::generation_of(peer.node.boot)) {
       return Notice{
           .reason = Refusal::removed,
           .text = fmt::format(

@@ -57,6 +57,9 @@ void Announcer::announce_self() {
   } else if (topology::supports(*self, topology::Feature::slots_ports) &&
              topology::slots_ports_of(context_.map, *self) != slots_ports_) {
     change = topology::announce_slots_ports(self_.number, slots_ports_);
+  } else if (host_ && topology::supports(*self, topology::Feature::host_ids) &&
+             topology::host_identity_of(context_.map, *self) != host_) {
+    change = topology::announce_host_identity(self_.number, *host_);
   }
   if (!change) return;
   is_announcing_ = true;

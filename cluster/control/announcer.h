@@ -1,10 +1,11 @@
 // Announcer: brings the map up to date after restarts. Proposes this node's new boot number,
-// addresses and ports, and the addresses of members that it has found elsewhere. Also saves a
+// addresses, ports and host, and the addresses of members that it has found elsewhere. Also saves a
 // new cluster secret once a member has accepted it.
 #pragma once
 
 #include "cluster/control/peer_directory.h"
 #include "cluster/control/proposal_result.h"
+#include "cluster/topology/host_identity.h"
 #include "cluster/topology/slots_ports.h"
 
 namespace quoris::control {
@@ -23,6 +24,8 @@ class Announcer {
 
   void set_slots_ports(const topology::SlotsPorts& ports) { slots_ports_ = ports; }
 
+  void set_host_identity(const std::optional<topology::HostIdentity>& host) { host_ = host; }
+
   // Called periodically on a member.
   void run(bool has_leader);
 
@@ -38,6 +41,7 @@ class Announcer {
   ProposeChange propose_;
   uint16_t tls_port_ = 0;
   topology::SlotsPorts slots_ports_;
+  std::optional<topology::HostIdentity> host_;
   uint64_t retry_due_us_ = 0;   // after a refused announcement
   bool is_announcing_ = false;  // a proposal of announce_self() is pending
   bool is_correcting_ = false;  // a proposal of correct_addresses() is pending

@@ -54,7 +54,9 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
                .statistics = statistics_},
       links_(parts.links),
       on_fatal_(parts.on_fatal),
-      forming_(context_, peers_, status_, config.shares_data) {}
+      forming_(context_, peers_, status_, config.shares_data) {
+  announcer_.set_host_identity(config.host);
+}
 
 Control::~Control() { context_.env.timers.cancel(timer_); }
 
@@ -397,6 +399,9 @@ void Control::do_what_is_due() {
     }
     publish_notes();
     announcer_.run(leader() != raft::kNobody);
+    if (!is_breathing_) {
+      number_fence_.run(raft_->snapshot_index(), storage_->is_idle() && !storage_->has_failed());
+    }
   }
   if (raft_ != nullptr && health_.due_us() <= now) health_.run(*raft_, *gossip_, is_breathing_);
   proposals_.own().give_up(now);
@@ -481,13 +486,16 @@ void Control::on_storage_recovered() {
 // Replaces the applied part of the Raft log with a snapshot of the map.
 void Control::compact_log() {
   if (raft_ == nullptr || map_.version == LogIndex{0} || !map_.is_founded()) return;
-  if (storage_->log_bytes() < options_.log_bytes_min || map_.version != raft_->applied_index())
-    return;
+  const auto is_due = [this] {
+    return raft_->snapshot_index() < number_fence_.needed_snapshot() ||
+           storage_->log_bytes() >=
+               std::max<uint64_t>(options_.log_bytes_min, options_.log_times_map * map_bytes_);
+  };
   // Check against the last known size first: the map grows slowly and is expensive to encode.
-  if (storage_->log_bytes() < options_.log_times_map * map_bytes_) return;
+  if (map_.version != raft_->applied_index() || !is_due()) return;
   std::string bytes = topology::encode_map(map_);
   map_bytes_ = bytes.size();
-  if (storage_->log_bytes() < options_.log_times_map * map_bytes_) return;
+  if (!is_due()) return;
   if (raft_->compact(map_.version, std::move(bytes))) {
     context_.log.topic(LogTopic::raft, "raft: compacted the log up to entry {}", raw(map_.version));
   }

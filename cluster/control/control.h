@@ -32,6 +32,7 @@
 #include "cluster/control/lease_keeper.h"
 #include "cluster/control/local_status.h"
 #include "cluster/control/map_applier.h"
+#include "cluster/control/number_fence.h"
 #include "cluster/control/peer_directory.h"
 #include "cluster/control/proposal_router.h"
 #include "cluster/control/seed_bootstrap.h"
@@ -322,6 +323,7 @@ class Control final : private raft::StorageOwner {
   SeedBootstrap seed_bootstrap_{context_, self_, links_, config_.bootstraps_with_seeds};
   Joiner joiner_{context_, self_, links_};
   JoinHandler join_handler_{context_, self_, links_, std::bind_front(&Control::propose, this)};
+  NumberFence number_fence_{context_, std::bind_front(&Control::propose, this)};
   Announcer announcer_{context_, self_, links_, peers_, std::bind_front(&Control::propose, this)};
 
   mutable std::optional<uint64_t> map_hash_;

@@ -10,6 +10,8 @@
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/host_identity.h"
+#include "cluster/topology/member_settings.h"
 #include "cluster/topology/merge.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
@@ -159,6 +161,8 @@ class Decider {
                       std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_slots_ports(map_), std::back_inserter(orders_.changes));
+    std::ranges::move(topology::forget_member_settings(map_, topology::kHostOf),
+                      std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_departures(map_), std::back_inserter(orders_.changes));
   }
 
@@ -245,7 +249,8 @@ class Decider {
       case MemberState::joining:
         if (is_gone) {
           change(member, MemberState::down, seen);
-        } else if (is_here(member, seen) && !is_unfit(member, seen)) {
+        } else if (is_here(member, seen) && !is_unfit(member, seen) &&
+                   !topology::awaits_host_name(map_, member)) {
           // Its clock was looked at when it was let in.
           change(member, MemberState::up, seen);
         }

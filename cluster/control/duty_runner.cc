@@ -5,11 +5,24 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
 
 using topology::Member;
 using topology::MemberState;
+
+namespace {
+
+// An entry that is not applied yet could add a member whose release cannot decode the change.
+bool may_retire_numbers(const topology::ClusterMap& map, const raft::Raft& raft) {
+  const auto is_member = [&map](NodeNumber node) { return map.find(node) != nullptr; };
+  return raft.last_index() == map.version &&
+         std::ranges::all_of(raft.configuration().voters, is_member) &&
+         std::ranges::all_of(raft.configuration().learners, is_member);
+}
+
+}  // namespace
 
 class DutyRunner::View final : public LeaderView {
  public:
@@ -108,6 +121,7 @@ bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
                                   .between_plans_us = options.between_plans_us,
                                   .link_away_us = has_led_long ? options.link_away_us : 0,
                                   .now_us = now});
+  grants_.keep_members(context_.map);
   for (const Member& member : context_.map.members) {
     const bool is_withheld =
         std::ranges::find(orders.withhold, member.number) != orders.withhold.end();
@@ -122,6 +136,13 @@ bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
   }
   forming_.add_merge(orders.changes);
   forming_.add_end_of_forming(orders.changes, raft->configuration().voters.size());
+  if (topology::is_retirement_due(context_.map, options.free_numbers_min) &&
+      may_retire_numbers(context_.map, *raft)) {
+    // It must precede any removal, because that member is still in Raft's configuration.
+    orders.changes.insert(
+        orders.changes.begin(),
+        topology::RetireNumbers{.generation = topology::number_pool(context_.map).generation});
+  }
   bool has_proposed = false;
   for (const topology::MapChange& change : orders.changes) {
     const Result<LogIndex, raft::Refusal> index =

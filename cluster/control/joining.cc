@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/text.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
 
@@ -98,6 +100,9 @@ Joiner::Progress Joiner::accept_map(const bus::Sender& from, std::string_view en
   file.cluster_id = map->id;
   file.cluster_name = map->name;
   file.number = self->number;
+  file.boot = topology::in_generation(file.boot, topology::generation_of(self->boot));
+  if (file.boot != self_.file.boot)
+    QUORIS_REACHED("control: a node joins after numbers were retired");
   // A node that was admitted before keeps the rack and weight that it had then.
   file.rack = self->rack;
   file.weight = self->weight;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/planted.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
 
@@ -46,6 +47,11 @@ uint64_t LeaseGrants::grant(NodeNumber node, uint64_t now_us, uint64_t own_until
   if (own_until_us <= now_us) return 0;
   grant.until_us = std::max(grant.until_us, own_until_us);
   return own_until_us - now_us;
+}
+
+void LeaseGrants::keep_members(const topology::ClusterMap& map) {
+  topology::keep_members(grants_, map);
+  topology::keep_members(requests_, map);
 }
 
 bool LeaseGrants::is_over(NodeNumber node, uint64_t now_us) const {

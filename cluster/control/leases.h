@@ -78,6 +78,8 @@ class LeaseGrants {
 
   void allow(NodeNumber node) { grants_[node].is_withheld = false; }
 
+  void keep_members(const topology::ClusterMap& map);
+
   // What was granted has surely run out.
   [[nodiscard]] bool is_over(NodeNumber node, uint64_t now_us) const;
   [[nodiscard]] uint64_t left_us(NodeNumber node, uint64_t now_us) const;

@@ -63,6 +63,10 @@ struct Options {
   // lost its disk may answer as if the cluster were empty. Longer: a new cluster serves later.
   uint64_t founder_wait_us = 2'500'000;
 
+  // The numbers of former members are retired when fewer than this are free. Lower: a member that
+  // is down can block joins sooner. Higher: a cluster loses the option of a downgrade sooner.
+  size_t free_numbers_min = 256;
+
   // A newcomer asks again.
   uint64_t join_retry_us = 200'000;
   // The same after a refusal that only people can do something about.

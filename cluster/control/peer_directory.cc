@@ -5,6 +5,7 @@
 
 #include "base/field_codec.h"
 #include "cluster/topology/map_change.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
 
@@ -61,6 +62,8 @@ void PeerDirectory::update_bus() {
         {.number = member.number, .identity = member.identity, .address = address_of(member)});
   }
   links_.set_members(members);
+  topology::keep_members(versions_, known_map());
+  topology::keep_members(moved_, known_map());
   if (members.size() > 1) is_alone_with_seeds_ = false;
   links_.set_seeds(context_.phase == Phase::newcomer ? self.file.contacts : seeds_);
 }

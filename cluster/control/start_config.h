@@ -10,6 +10,7 @@
 
 #include "base/host_port.h"
 #include "cluster/topology/cluster_map.h"
+#include "cluster/topology/host_identity.h"
 
 namespace quoris::control {
 
@@ -38,6 +39,7 @@ struct StartConfig {
   // The seeds may create the cluster if none of them has one (seed_bootstrap.h).
   bool bootstraps_with_seeds = false;
   std::optional<std::string> alternate_secret{};  // see bus::LocalNode
+  std::optional<topology::HostIdentity> host{};
 };
 
 }  // namespace quoris::control

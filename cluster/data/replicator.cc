@@ -11,6 +11,7 @@
 #include "cluster/data/format_keys.h"
 #include "cluster/member/contract/message_watcher.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/topology/node_numbers.h"
 #include "persistence/mutation_codec.h"
 #include "store/write/renames.h"
 
@@ -235,7 +236,7 @@ void Replicator::on_withdrawn(NodeNumber from, const Withdrawal& withdrawal) {
 bool Replicator::on_frame(NodeNumber from, Frame frame) {
   const topology::ClusterMap& map = context_.map();
   // Ignore late frames from a member that has been removed.
-  if (from < map.next_number && map.find(from) == nullptr) return true;
+  if (map.find(from) == nullptr && !topology::joins_later(map, from, frame.from)) return true;
   note_boot(from, frame.from);
   const bool is_for_this = frame.to == context_.parts().boot ||
                            QUORIS_PLANTED("data: frames to an earlier process are handled");
@@ -461,11 +462,12 @@ void Replicator::tick() {
   context_.refresh_lease();
   context_.scheduler().tick();
   const bool is_new_second = ++ticks_ % member::ticks_in(1'000'000) == 0;
+  if (is_new_second) context_.peers().remove_former(context_.map());
   awaiting_ = 0;
   for (uint16_t i = 0; i < count(); ++i) {
     // Requests don't time out while their primary is busy, so their results must stay too.
     if (is_new_second && !context_.busy().is_busy(partitions_[i]->entry().primary.node)) {
-      partitions_[i]->replica().results().age(context_.timeouts().idle_result_us());
+      partitions_[i]->replica().results().age(context_.timeouts().idle_result_us(), context_.map());
     }
     if (partitions_[i]->is_at_rest()) continue;
     awaiting_ += partitions_[i]->replica().awaiting();

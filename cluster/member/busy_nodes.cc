@@ -9,6 +9,7 @@
 #include "cluster/control/control.h"
 #include "cluster/member/busy_messages.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::member {
 
@@ -138,6 +139,7 @@ Status BusyNodes::on_message(const bus::Sender& from, bus::Words words) {
   const NodeNumber node = from.number;
   if (node == topology::kNoNode) return ok();
   if (const auto* notice = std::get_if<BusyNotice>(&*message)) {
+    topology::keep_members(killed_at_, control_.map());
     if (notice->killed != 0) killed_at_[node] = {notice->boot, notice->killed};
     busy_.erase(node);
     if (!notice->is_busy) return ok();

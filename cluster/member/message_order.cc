@@ -13,6 +13,15 @@ MessageOrder::MessageOrder(NodeNumber self, BootNumber boot) : self_(self) {
   peers_[self].arrived = uint64_t{raw(boot)} << kMessageBitsPerBoot;
 }
 
+// The delay lets a stamp expire on all nodes, which would otherwise keep passing it back.
+void MessageOrder::keep_members(const topology::ClusterMap& map, uint64_t now_us) {
+  std::erase_if(peers_, [&](const auto& each) {
+    const Peer& peer = each.second;
+    return each.first != self_ && map.find(each.first) == nullptr && peer.held.empty() &&
+           now_us > std::max(peer.known_us, peer.partial_us) + 2 * kWaitUs;
+  });
+}
+
 // --- the clock ----------------------------------------------------------------------------------
 
 void MessageOrder::learn(const Stamp& stamp, uint64_t now_us) {
@@ -100,6 +109,7 @@ void MessageOrder::take_message(const Notification& part, uint64_t now_us) {
   if (!header.is_last) {
     publisher.partial_number = header.stamp.number;
     publisher.partial = std::move(text);
+    publisher.partial_us = now_us;
     return;
   }
   learn(header.stamp, now_us);
@@ -124,7 +134,9 @@ void MessageOrder::hold(NodeNumber publisher, Held held) {
 
 bool MessageOrder::are_delivered(const std::vector<Stamp>& stamps) const {
   return std::ranges::all_of(stamps, [this](const Stamp& stamp) {
-    const Peer& publisher = peers_.at(stamp.node);
+    const auto found = peers_.find(stamp.node);
+    if (found == peers_.end()) return true;
+    const Peer& publisher = found->second;
     return publisher.arrived >= stamp.number &&
            (publisher.held.empty() || publisher.held.front().number > stamp.number);
   });
@@ -145,7 +157,7 @@ bool MessageOrder::give_up(uint64_t now_us, std::vector<Notification>& out) {
     overdue = &peer;
     bool has_lost_one = false;
     for (const Stamp& stamp : first.after) {
-      uint64_t& arrived = peers_.at(stamp.node).arrived;
+      uint64_t& arrived = peers_[stamp.node].arrived;
       if (stamp.node == self_ || arrived >= stamp.number) continue;
       arrived = stamp.number;
       has_lost_one = true;

@@ -20,6 +20,7 @@
 #include "base/fields.h"
 #include "base/ids.h"
 #include "cluster/member/notification.h"
+#include "cluster/topology/cluster_map.h"
 
 namespace quoris::member {
 
@@ -54,6 +55,9 @@ class MessageOrder {
 
   // Appends the messages that may be delivered now, in their order.
   void release(uint64_t now_us, std::vector<Notification>& out);
+
+  // Forgets former members, because the next holder of a node number counts its messages anew.
+  void keep_members(const topology::ClusterMap& map, uint64_t now_us);
 
  private:
   // Identifies a message. The high bits of `number` are the boot number of its publisher.
@@ -96,6 +100,7 @@ class MessageOrder {
     uint64_t told_version = 0;
     uint64_t arrived = 0;  // no message up to this number is waited for
     std::deque<Held> held;
+    uint64_t partial_us = 0;      // when its last part arrived
     uint64_t partial_number = 0;  // the message whose first parts are in `partial`
     std::string partial;
   };

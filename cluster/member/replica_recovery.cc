@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/data/replica/replica_store.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::member {
 
@@ -23,7 +24,7 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
                                         const persistence::Recovery::Report& report,
                                         BootNumber boot) {
   const persistence::Identity& identity = directory.identity();
-  const bool is_first_life = boot <= BootNumber{1} || !directory.has_served();
+  const bool is_first_life = topology::start_count(boot) <= 1 || !directory.has_served();
   const bool is_clean = identity.clean_end.has_value();
   const bool was_unlogged = directory.was_unlogged();
   // Whole epochs may be missing if the last process ran without a log, or crashed during its start

@@ -22,6 +22,7 @@
 #include "cluster/member/primary_transfers.h"
 #include "cluster/member/replica_recovery.h"
 #include "cluster/member/routes.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::member {
 
@@ -124,7 +125,7 @@ void Replication::begin(const Loaded& loaded) {
     // Without its complete log, the node cannot tell whether it has had replicas before.
     const bool is_sure =
         loaded.is_logged && loaded.recovered != nullptr && !loaded.recovered->log.follows_repair;
-    found.is_forgotten = !is_sure && parts_.member.boot() > BootNumber{1};
+    found.is_forgotten = !is_sure && topology::start_count(parts_.member.boot()) > 1;
   } else if (recovery_ != nullptr) {
     found = recovery_->take(*loaded.directory, *loaded.recovered, parts_.member.boot());
   }
@@ -282,6 +283,9 @@ void Replication::tick() {
   is_tick_due_ = true;
   has_events_ = true;
   routes_->tick(now_us);
+  message_order_->keep_members(parts_.member.map(), now_us);
+  topology::keep_members(congested_since_us_, parts_.member.map());
+  topology::keep_members(malformed_from_, parts_.member.map());
   static_cast<void>(parts_.env.timers.schedule(timing().tick_us, [this] { tick(); }));
 }
 

@@ -7,6 +7,7 @@
 #include "base/field_codec.h"
 #include "cluster/bus/channel_messages.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::member {
 
@@ -57,6 +58,7 @@ void Routes::begin_generation(NodeNumber to, Route& route) {
 
 void Routes::tick(uint64_t now_us) {
   now_us_ = now_us;
+  topology::keep_members(incoming_, map_);
   std::erase_if(routes_, [this](const auto& each) {
     const topology::Member* const member = map_.find(each.first);
     const bool is_gone = member == nullptr || member->state == topology::MemberState::down;

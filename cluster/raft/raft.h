@@ -194,6 +194,11 @@ class Raft {
   // When tick() is due.
   [[nodiscard]] uint64_t wake_at_us() const;
 
+  // The index of the newest snapshot, durable or not; 0 if there is none.
+  [[nodiscard]] LogIndex snapshot_index() const {
+    return snapshot_ != nullptr ? snapshot_->index : LogIndex{0};
+  }
+
   // A leader's followers, by number; empty in any other role.
   [[nodiscard]] const std::map<NodeNumber, Progress>& followers() const { return followers_; }
 

@@ -151,7 +151,7 @@ struct ClusterMap {
   uint64_t hash_seed = 0;
   uint8_t replication_wanted = 0;
   uint8_t replication_in_force = 0;  // every partition has at least so many replicas
-  NodeNumber next_number{1};         // no number from here on was ever given
+  NodeNumber next_number{1};         // the lowest that was never used; see node_numbers.h
   std::vector<Member> members;       // by number
   std::vector<Partition> partitions;
   std::vector<Setting> settings;  // by name

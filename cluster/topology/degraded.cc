@@ -9,13 +9,13 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/member_settings.h"
 #include "cluster/topology/primaries.h"
 
 namespace quoris::topology {
 
 namespace {
 
-constexpr std::string_view kDegradedPrefix = "degraded-node-";
 constexpr auto kDegradationNames =
     std::to_array<std::string_view>({"", "slow", "unreachable", "flapping"});
 

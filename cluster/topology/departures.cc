@@ -6,11 +6,12 @@
 #include <string_view>
 #include <utility>
 
+#include "cluster/topology/member_settings.h"
+
 namespace quoris::topology {
 
 namespace {
 
-constexpr std::string_view kDepartureOf = "departure-of-";
 constexpr std::string_view kLeavingMark = "leaving";
 constexpr std::string_view kReturnedMark = "returned";
 

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "base/planted.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/host_identity.h"
 #include "cluster/topology/operator_settings.h"
 
 namespace quoris::topology {
@@ -27,21 +29,66 @@ std::string host_domain_name(const ClusterMap& map, const Member& member) {
   return host == "localhost" || host == "::1" ? "127.0.0.1" : host;
 }
 
-std::string domain_name(const ClusterMap& map, const Member& member, DomainKind kind) {
-  if (kind == DomainKind::rack) return rack_of(map, member);
-  if (kind == DomainKind::host) return host_domain_name(map, member);
-  if (QUORIS_PLANTED("topology: hosts are ignored")) return member.name;
-  return rack_of(map, member) + "/" + host_domain_name(map, member);
+// Maps each non-empty key to the first member that has it, preferring members with a host-id. Each
+// member without a host-id then takes the name of its key's member.
+void share_host_names(const std::vector<HostIdentity>& hosts, const std::vector<std::string>& keys,
+                      std::vector<std::string>& names) {
+  std::map<std::string_view, size_t> first;
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    if (!hosts[i].name.empty()) first.try_emplace(keys[i], i);
+  }
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    if (!hosts[i].name.empty() || keys[i].empty()) continue;
+    names[i] = names[first.try_emplace(keys[i], i).first->second];
+  }
+}
+
+std::vector<std::string> host_names(const ClusterMap& map, DomainKind kind) {
+  // A leader of an older release would move the replicas back.
+  const bool uses_ids = kind == DomainKind::machine || supports(map, Feature::host_ids);
+  std::vector<HostIdentity> hosts;
+  std::vector<std::string> addresses;
+  std::vector<std::string> kernels;
+  std::vector<std::string> names;
+  for (const Member& member : map.members) {
+    HostIdentity& host = hosts.emplace_back();
+    if (uses_ids) host = host_identity_of(map, member).value_or(host);
+    addresses.push_back(host_domain_name(map, member));
+    kernels.push_back(host.kernel);
+    names.push_back(host.name.empty() ? addresses.back() : host.name);
+  }
+  share_host_names(hosts, addresses, names);
+  if (kind == DomainKind::machine) share_host_names(hosts, kernels, names);
+  return names;
+}
+
+std::vector<std::string> domain_names(const ClusterMap& map, DomainKind kind) {
+  std::vector<std::string> names(map.members.size());
+  if (kind != DomainKind::rack) names = host_names(map, kind);
+  for (size_t i = 0; i < names.size(); ++i) {
+    const Member& member = map.members[i];
+    if (kind == DomainKind::rack) names[i] = rack_of(map, member);
+    if (kind != DomainKind::host_in_rack) continue;
+    names[i] = QUORIS_PLANTED("topology: hosts are ignored")
+                   ? member.name
+                   : rack_of(map, member) + "/" + names[i];
+  }
+  return names;
 }
 
 }  // namespace
 
 FailureDomains failure_domains(const ClusterMap& map, DomainKind kind) {
+  const auto is_unidentified = [&map](const Member& member) {
+    return host_identity_of(map, member).value_or(HostIdentity()) == HostIdentity();
+  };
   FailureDomains domains;
+  domains.is_known =
+      kind != DomainKind::machine || std::ranges::none_of(map.members, is_unidentified);
   std::map<std::string, uint32_t> indexes;
-  for (const Member& member : map.members) {
+  for (std::string& name : domain_names(map, kind)) {
     const auto [entry, is_new] =
-        indexes.try_emplace(domain_name(map, member, kind), static_cast<uint32_t>(indexes.size()));
+        indexes.try_emplace(std::move(name), static_cast<uint32_t>(indexes.size()));
     if (is_new) domains.names.push_back(entry->first);
     domains.of_member.push_back(entry->second);
   }

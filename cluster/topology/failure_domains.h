@@ -1,7 +1,7 @@
 // Failure domains: groups of members that can fail together, which are racks and hosts.
 //
-// Members without a rack form one rack. A member's host is the host part of its cluster address.
-// Pure.
+// Members without a rack form one rack. A member's host is its host-id. Without one, it shares the
+// host of the members with the same address. Pure.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +17,15 @@ enum class DomainKind : uint8_t {
   rack,
   host,
   host_in_rack,  // like `host`, but members in different racks never share a domain
+  // Like `host`, but a member without a host-id shares the domain of those on the same kernel. Only
+  // for reports: a reboot changes the kernel's id, and must not move data.
+  machine,
 };
 
 struct FailureDomains {
   std::vector<std::string> names;
   std::vector<uint32_t> of_member;  // indexes into `names`, in the order of the map's members
+  bool is_known = true;             // false: machines that are counted separately may be the same
 };
 
 [[nodiscard]] FailureDomains failure_domains(const ClusterMap& map, DomainKind kind);

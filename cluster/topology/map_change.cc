@@ -9,7 +9,9 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/text.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/map_check.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::topology {
 
@@ -24,7 +26,7 @@ Refused refuse(Refusal why, std::string message) {
 bool is_newcomer(const Newcomer& newcomer) {
   return is_id(newcomer.identity) && is_name(newcomer.name) && are_addresses(newcomer.addresses) &&
          (newcomer.rack.empty() || is_name(newcomer.rack)) && newcomer.weight > 0 &&
-         newcomer.weight <= kWeightMax && newcomer.boot != BootNumber{0} &&
+         newcomer.weight <= kWeightMax && start_count(newcomer.boot) != 0 &&
          is_program(newcomer.program);
 }
 
@@ -52,6 +54,26 @@ bool is_transition(MemberState from, MemberState to) {
   return false;
 }
 
+std::optional<Refused> refuse_without_number(const ClusterMap& map, const Newcomer& newcomer) {
+  Member candidate;
+  candidate.program = newcomer.program;
+  if (reuses_numbers(map) && !supports(candidate, Feature::number_reuse)) {
+    return refuse(Refusal::no_number,
+                  "this cluster reuses node numbers: upgrade the new node to 0.4.0 or later");
+  }
+  const NumberPool pool = number_pool(map);
+  if (!pool.free.empty()) return std::nullopt;
+  if (!pool.awaited.empty()) {
+    return refuse(Refusal::no_number,
+                  fmt::format("no node number is free until {} confirms their reuse; if that node "
+                              "is down, start or remove it",
+                              map.find(pool.awaited.front())->name));
+  }
+  return refuse(Refusal::no_number,
+                "all node numbers have been used; those of former members are reused once all "
+                "members run 0.4.0 or later");
+}
+
 // One change on its way. Each apply() first looks whether all is well, and only then changes.
 class Applier {
  public:
@@ -64,6 +86,8 @@ class Applier {
   Outcome apply(const AnnounceBoot& change);
   Outcome apply(const SetDeparting& change);
   Outcome apply(const RemoveMember& change);
+  Outcome apply(const RetireNumbers& change);
+  Outcome apply(const ConfirmRetirement& change);
   Outcome apply(const SetSetting& change);
   Outcome apply(const ReplaceSetting& change);
   Outcome apply(const GuardedSetting& change);
@@ -140,7 +164,9 @@ Outcome Applier::apply(const AddMember& change) {
   if (!is_newcomer(newcomer))
     return refuse(Refusal::invalid, "a name, an address or a number of the new node is not valid");
   if (const Member* known = map_.find_identity(newcomer.identity); known != nullptr) {
-    return admit_again(*map_.find(known->number), newcomer);
+    Newcomer again = newcomer;
+    again.boot = in_generation(newcomer.boot, generation_of(known->boot));
+    return admit_again(*map_.find(known->number), again);
   }
   const Member* holder = map_.find_name(newcomer.name);
   if (holder != nullptr && holder->state != MemberState::down) {
@@ -148,9 +174,7 @@ Outcome Applier::apply(const AddMember& change) {
                   fmt::format("the node-id {} is already used by node {}, which is not down",
                               newcomer.name, raw(holder->number)));
   }
-  if (raw(map_.next_number) > kNodeNumberMax) {
-    return refuse(Refusal::no_number, "all node numbers have been used");
-  }
+  if (auto refusal = refuse_without_number(map_, newcomer)) return *std::move(refusal);
   if (holder != nullptr) pass_on_name(*map_.find(holder->number));
   return Applied{.number = admit(newcomer, MemberState::joining).number, .refused = {}};
 }
@@ -232,6 +256,24 @@ Outcome Applier::apply(const RemoveMember& change) {
     return refuse(Refusal::still_needed, fmt::format("node {} is in service", raw(number)));
   }
   std::erase_if(map_.members, [number](const Member& member) { return member.number == number; });
+  stop_awaiting(map_, number);
+  return Applied{};
+}
+
+Outcome Applier::apply(const RetireNumbers& change) {
+  if (change.generation != number_pool(map_).generation ||
+      !is_retirement_due(map_, kNodeNumberMax)) {
+    return refuse(Refusal::late, "no node number can be retired now");
+  }
+  retire_vacant_numbers(map_);
+  return Applied{};
+}
+
+Outcome Applier::apply(const ConfirmRetirement& change) {
+  if (change.generation != number_pool(map_).generation) {
+    return refuse(Refusal::late, "these node numbers are already free");
+  }
+  stop_awaiting(map_, change.number);
   return Applied{};
 }
 
@@ -362,8 +404,10 @@ Result<Member*, Refused> Applier::find_seen(const SeenMember& seen) {
 }
 
 Member& Applier::admit(const Newcomer& newcomer, MemberState state) {
-  NodeNumber number = map_.next_number;
-  map_.next_number = next(number);
+  const BootNumber boot = QUORIS_PLANTED("topology: a reused number keeps its generation")
+                              ? newcomer.boot
+                              : in_generation(newcomer.boot, number_pool(map_).generation);
+  NodeNumber number = assign_number(map_);
   if (QUORIS_PLANTED("topology: a number is used twice")) {
     number = NodeNumber{1};
     while (map_.find(number) != nullptr) number = next(number);
@@ -375,7 +419,7 @@ Member& Applier::admit(const Newcomer& newcomer, MemberState state) {
                                          .addresses = newcomer.addresses,
                                          .rack = newcomer.rack,
                                          .weight = newcomer.weight,
-                                         .boot = newcomer.boot,
+                                         .boot = boot,
                                          .state = state,
                                          .incarnation = Incarnation{0},
                                          .departs = false,

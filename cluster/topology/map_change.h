@@ -6,7 +6,7 @@
 // deterministic as doing: every node comes to the same map, and its proposer learns which it was.
 //
 // Epochs: a partition's entry changes by exactly one epoch per change, and never otherwise.
-// Numbers: the lowest that was never given; none is given twice.
+// Numbers: the lowest that is free (node_numbers.h).
 // A change that this version can't decode (decode_change) must not be skipped by some and applied
 // by others: whoever proposes a new kind makes sure that all members know it.
 // Pure. Source: docs/protocol.md, "Fence" and "Moves".
@@ -126,6 +126,23 @@ struct RemoveMember {
   static constexpr FieldList<&RemoveMember::member> kFields{};
 };
 
+// Retires the numbers of all former members (node_numbers.h), if the pool is in this generation.
+// REQUIRES of the proposer: Raft's configuration has no former member.
+struct RetireNumbers {
+  uint32_t generation = 0;
+
+  static constexpr FieldList<&RetireNumbers::generation> kFields{};
+};
+
+// The member has forgotten the holders of the numbers that are retired in this generation, also on
+// its disk.
+struct ConfirmRetirement {
+  NodeNumber number{0};
+  uint32_t generation = 0;
+
+  static constexpr FieldList<&ConfirmRetirement::number, &ConfirmRetirement::generation> kFields{};
+};
+
 // --- settings -------------------------------------------------------------------------------
 
 // Sets a cluster setting; without a value it goes back to its default.
@@ -242,10 +259,11 @@ struct PlaceEmpty {
 // --- MapChange ------------------------------------------------------------------------------
 
 // Alternatives are persisted by their index: append only.
-using MapChange = std::variant<FoundCluster, AddMember, ChangeState, UpdateAddresses, AnnounceBoot,
-                               SetDeparting, RemoveMember, SetSetting, SetReplicationFactor,
-                               SetReplicationInForce, SetPrimaries, BeginMoves, SwitchMoves,
-                               CancelMoves, PlaceEmpty, ReplaceSetting, GuardedSetting>;
+using MapChange =
+    std::variant<FoundCluster, AddMember, ChangeState, UpdateAddresses, AnnounceBoot, SetDeparting,
+                 RemoveMember, SetSetting, SetReplicationFactor, SetReplicationInForce,
+                 SetPrimaries, BeginMoves, SwitchMoves, CancelMoves, PlaceEmpty, ReplaceSetting,
+                 GuardedSetting, RetireNumbers, ConfirmRetirement>;
 
 [[nodiscard]] std::string encode_change(const MapChange& change);
 
@@ -264,7 +282,7 @@ enum class Refusal : uint8_t {
   invalid,         // a field is beyond its limits: never retried
   unknown_member,  // no such number (any more)
   name_taken,      // by a member that isn't down, or for good
-  no_number,       // all were given
+  no_number,       // none is free
   transition,      // no way from this state to that one
   still_needed,    // it holds partitions, doesn't depart, or is the only one
   too_few,         // a partition has fewer replicas

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <string>
 
+#include "cluster/topology/node_numbers.h"
+
 namespace quoris::topology {
 
 namespace {
@@ -153,7 +155,7 @@ Status check_head(const ClusterMap& map) {
   if (!is_name(map.name)) return wrong("the cluster's name");
   if (!is_factor(map.replication_wanted)) return wrong("the target replication factor");
   if (!is_factor(map.replication_in_force)) return wrong("the current replication factor");
-  if (raw(map.next_number) > kNodeNumberMax + 1) return wrong("the next number");
+  if (!has_valid_number_pool(map)) return wrong("the next number");
   if (map.members.empty()) return wrong("no members");
   if (!is_partition_count(static_cast<uint32_t>(map.partitions.size()))) {
     return wrong("the count of partitions");
@@ -244,9 +246,10 @@ Status check_succession(const ClusterMap& before, const ClusterMap& after) {
     return wrong("two different maps have the same version");
   if (after.next_number < before.next_number) return wrong("the next node number decreased");
   for (const Member& member : after.members) {
-    if (const Member* earlier = before.find(member.number); earlier != nullptr) {
+    const Member* const earlier = before.find(member.number);
+    if (earlier != nullptr && generation_of(member.boot) <= generation_of(earlier->boot)) {
       if (Status sound = check_member_succession(*earlier, member); !sound) return sound;
-    } else if (member.number < before.next_number) {
+    } else if (!joins_later(before, member.number, member.boot)) {
       return wrong(fmt::format("number {} was used twice", raw(member.number)));
     }
   }

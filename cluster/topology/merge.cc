@@ -6,12 +6,11 @@
 #include <string_view>
 
 #include "cluster/topology/departures.h"
+#include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
 
 namespace {
-
-constexpr std::string_view kHandedOver = "handed-over-";
 
 std::string name_of(NodeNumber member) { return fmt::format("{}{}", kHandedOver, raw(member)); }
 

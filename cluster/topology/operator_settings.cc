@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "cluster/topology/map_check.h"
+#include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
 
@@ -13,10 +14,7 @@ namespace {
 
 constexpr std::string_view kMoves = "moves";
 constexpr std::string_view kPaused = "paused";
-constexpr std::string_view kBefore = "before-";
 constexpr std::string_view kFactor = "replication-factor";
-constexpr std::string_view kWeightOf = "weight-of-";
-constexpr std::string_view kRackOf = "rack-of-";
 
 std::string name_of(const PlacementSetting& placement) {
   switch (placement.kind) {

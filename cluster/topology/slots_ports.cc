@@ -10,14 +10,13 @@
 
 #include "base/text.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
 
 namespace {
 
 // The value lists the fields of SlotsPorts in order: "7101 0 7201 0". Readers ignore further words.
-constexpr std::string_view kSlotsPortsOf = "slots-ports-of-";
-
 std::string slots_ports_setting(NodeNumber member) {
   return fmt::format("{}{}", kSlotsPortsOf, raw(member));
 }

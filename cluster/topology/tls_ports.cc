@@ -8,12 +8,11 @@
 #include <string_view>
 
 #include "base/text.h"
+#include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
 
 namespace {
-
-constexpr std::string_view kTlsPortOf = "tls-port-of-";
 
 std::string setting_of(NodeNumber member) { return fmt::format("{}{}", kTlsPortOf, raw(member)); }
 

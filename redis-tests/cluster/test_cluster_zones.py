@@ -42,15 +42,24 @@ class Zones(ClusterTest):
     def test_replicas_leave_a_shared_host_when_asked(self):
         cluster = self.cluster(0, "--partitions", "16", "--spread-replicas", "no")
         for host in "1123":
-            cluster.add().host = f"127.0.0.{host}"
+            cluster.add("--host-id", f"host{host}")
         self.start_in_order(cluster)
         first = cluster.nodes[0]
         plan = first.ask("CLUSTER", "PLAN")
         self.assertEqual((plan["hosts"], plan["survives-host-loss"]), (3, "no"))
-        self.assertRegex(plan["warnings"][0], "host '127.0.0.1' .* spread-replicas yes")
+        self.assertRegex(plan["warnings"][0], "host 'host1' .* spread-replicas yes")
         first.call("CONFIG", "SET", "spread-replicas", "yes")
         self.wait_survives(cluster, "host", "yes")
         self.assertEqual(first.ask("CLUSTER", "PLAN", "JOIN", "n5")["survives-host-loss"], "yes")
+
+    def test_addresses_of_one_machine_are_one_host(self):
+        cluster = self.cluster(0, "--partitions", "1")
+        for host in "123":
+            cluster.add().host = f"127.0.0.{host}"
+        self.start_in_order(cluster)
+        first = cluster.nodes[0]
+        cluster.wait(lambda: first.ask("CLUSTER", "PLAN")["hosts"] == 1, "one host", JOIN_S)
+        self.assertEqual(first.ask("CLUSTER", "PLAN")["survives-host-loss"], "no")
 
     def test_a_single_node_reports_its_zone(self):
         server = start_quoris()

@@ -45,6 +45,8 @@ class Container(Node):
             QUORIS_CLUSTER_PORT=str(self.cluster_port), QUORIS_HTTP_PORT=str(free_port()),
             QUORIS_SEED=" ".join(seeds[seed].cluster_address
                                  for seed in variables["QUORIS_SEED"].split()))
+        if "QUORIS_SLOTS_PORT" in variables:
+            self.environment["QUORIS_SLOTS_PORT"] = str(free_port())
 
     def _command(self):
         return self.command
@@ -109,6 +111,8 @@ class Examples(ClusterTest):
                           {f"{each.name}.quoris-nodes:16379": each for each in pods})
         cluster = self.start(pods)
         self.assertEqual({member["rack"] for member in pods[0].members().values()}, set("abc"))
+        cluster.wait(lambda: pods[0].ask("CLUSTER", "PLAN")["survives-host-loss"] == "yes",
+                     "each pod has named its host", JOIN_S)
 
         backups = self.temporary_folder()
         for name in ("incomplete", *(f"backup-2000010{day}" for day in range(1, 8))):

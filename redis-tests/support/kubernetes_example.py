@@ -24,6 +24,7 @@ class Example:
     def environment(self, name, uid, zone=""):
         return variables_of(self.container, {
             "metadata.name": name, "metadata.namespace": NAMESPACE, "metadata.uid": uid,
+            "spec.nodeName": f"host-of-{name}",
             "metadata.labels['topology.kubernetes.io/zone']": zone})
 
 

@@ -210,6 +210,10 @@ class AnyRelease:
         for binary in (self.older, QUORIS):
             self.restart_as(cluster, first, binary)
         self.assertEqual(placement(), before)
+        for node in cluster.nodes:
+            node.environment["QUORIS_HOST_ID"] = f"host-{node.host}"
+            self.restart_as(cluster, node, QUORIS)
+        self.assertEqual(placement(), before)
         self.check_spreading(cluster, first)
 
     def test_transactions_work_at_every_step_of_an_upgrade(self):
@@ -261,8 +265,15 @@ class AnyRelease:
 class From030(AnyRelease, Ends):
     VERSION = "0.3.0"
 
-    def check_spreading(self, _cluster, first):
-        self.assertEqual(first.ask("CLUSTER", "PLAN")["survives-host-loss"], "yes")
+    def check_spreading(self, cluster, first):
+        def wait_for(answer):
+            cluster.wait(lambda: first.ask("CLUSTER", "PLAN")["survives-host-loss"] == answer,
+                         f"the answer is {answer}", JOIN_S)
+
+        wait_for("yes")
+        del cluster.nodes[-1].environment["QUORIS_HOST_ID"]
+        self.restart_as(cluster, cluster.nodes[-1], self.older)
+        wait_for("unknown")
 
     def fill(self, client):
         super().fill(client)

@@ -251,7 +251,8 @@ member::StartConfig ClusterEdge::start_config() const {
           .has_own_data = has_own_data_,
           .seeds = values.seeds,
           .bootstraps_with_seeds = values.bootstrap_expect > 0 && !values.seeds.empty(),
-          .alternate_secret = alternate_secret(values)};
+          .alternate_secret = alternate_secret(values),
+          .host = topology::HostIdentity{.name = values.host_id, .kernel = disk_->boot_id()}};
 }
 
 void ClusterEdge::mark_departure() {

@@ -9,6 +9,7 @@
 
 #include "cluster/bus/links.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 #include "server/routing/shared_data.h"
@@ -55,12 +56,18 @@ const raft::Configuration* newest_configuration(World& world) {
   return newest == nullptr ? nullptr : &newest->configuration();
 }
 
+// A former holder of the number may still be running.
 Machine* machine_of(World& world, NodeNumber number) {
+  Machine* newest = nullptr;
   for (size_t i = 0; i < world.nodes(); ++i) {
     const control::Control* control = world.machine(i).control();
-    if (control != nullptr && control->number() == number) return &world.machine(i);
+    if (control == nullptr || control->number() != number) continue;
+    if (newest == nullptr || topology::generation_of(control->boot()) >
+                                 topology::generation_of(newest->control()->boot())) {
+      newest = &world.machine(i);
+    }
   }
-  return nullptr;
+  return newest;
 }
 
 const topology::Member* member_of(Machine& machine, const topology::ClusterMap& map) {

@@ -153,6 +153,7 @@ Status Machine::open_member(Life& life) {
   control::Options options;
   options.raft.entries_kept = kRaftEntriesKept;
   options.log_bytes_min = kRaftLogBytes;
+  if (world_.options().lacks_numbers) options.free_numbers_min = topology::kNodeNumberMax;
   life.release = installed_;
   const std::string_view program =
       installed_ != nullptr ? installed_->name : server::kQuorisVersion;

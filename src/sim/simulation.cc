@@ -91,7 +91,8 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .racks = options.racks,
           .hosts = options.hosts,
           .link = options.link,
-          .disk_latency_us = options.disk_latency_us};
+          .disk_latency_us = options.disk_latency_us,
+          .lacks_numbers = options.is_search && World::rng_for(seed, "node numbers").chance(500)};
 }
 
 std::string complaint_of(const Checker& checker, std::string_view text) {

@@ -33,6 +33,7 @@ class World final : private NetworkWatcher {
     std::string hosts{};
     LinkQuality link = kUsualLink;
     uint64_t disk_latency_us = kUsualDiskUs;
+    bool lacks_numbers = false;  // nodes act as if node numbers were about to run out
   };
 
   explicit World(const Options& options);

@@ -9,6 +9,7 @@
 #include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/topology/node_numbers.h"
 #include "persistence/mutation_codec.h"
 
 namespace quoris::data {
@@ -381,6 +382,7 @@ void HintDelivery::announce_floors() {
   if (context_.now_us() < told_us_ + member::timing().hint_floor_interval_us) return;
   told_us_ = context_.now_us();
   const topology::ClusterMap& map = context_.map();
+  topology::keep_members(floors_, map);
   const uint64_t own = own_floor();
   floor_ = own;
   uint64_t lowest = own;

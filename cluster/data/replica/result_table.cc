@@ -117,12 +117,17 @@ void ResultTable::drop_below(Shelf& shelf, uint64_t floor) {
   while (!shelf.appended.empty() && shelf.appended.front().id < floor) drop_oldest(shelf);
 }
 
-void ResultTable::age(uint64_t idle_us) {
+void ResultTable::age(uint64_t idle_us, const topology::ClusterMap& map) {
   for (Shelf& shelf : shelves_) {
     if (++shelf.idle_seconds < idle_us / 1'000'000) continue;
     shelf.idle_seconds = 0;
     drop_below(shelf, kAboveAllIds);
   }
+  std::erase_if(shelves_, [&map](const Shelf& shelf) {
+    // The origin of a transaction has a flag above the node number.
+    const auto node = static_cast<NodeNumber>(raw(shelf.origin.node) & topology::kNodeNumberMax);
+    return shelf.idle_seconds == 0 && map.find(node) == nullptr;
+  });
 }
 
 void ResultTable::lose() {

@@ -23,6 +23,7 @@
 #include "base/tally.h"
 #include "base/vector_queue.h"
 #include "cluster/data/transport/messages.h"
+#include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {
 
@@ -69,7 +70,8 @@ class ResultTable {
   [[nodiscard]] std::optional<ResultSnapshot> snapshot() const;
   void load(ResultSnapshot snapshot);
   // Called about once a second. Drops the results of coordinators that have become idle.
-  void age(uint64_t idle_us);
+  // Forgets those that are no longer members, whose retries are ignored.
+  void age(uint64_t idle_us, const topology::ClusterMap& map);
 
   // These two steps prefetch the memory that this coordinator's next result will touch.
   void prefetch_shelf(NodeNumber node) const;

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::data {
 
@@ -43,6 +44,14 @@ Peers::Peer& Peers::create(NodeNumber node) {
 
 void Peers::remove(NodeNumber node) {
   if (peers_.erase(node) > 0) by_number_[raw(node)] = nullptr;
+}
+
+void Peers::remove_former(const topology::ClusterMap& map) {
+  for (auto next = peers_.begin(); next != peers_.end();) {
+    const auto& [node, peer] = *next++;
+    if (peer.is_up || map.find(node) != nullptr) continue;
+    if (!peer.is_heard || !topology::joins_later(map, node, peer.boot)) remove(node);
+  }
 }
 
 bool Peers::note_boot(NodeNumber node, BootNumber boot) {

@@ -16,6 +16,7 @@
 #include "cluster/data/replicator_parts.h"
 #include "cluster/data/transport/attachment_dictionary.h"
 #include "cluster/data/transport/pipe.h"
+#include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {
 
@@ -67,6 +68,8 @@ class Peers {
   [[nodiscard]] bool note_boot(NodeNumber node, BootNumber boot);
 
   void remove(NodeNumber node);
+  // Removes the peers that late link events and answers have created again for former members.
+  void remove_former(const topology::ClusterMap& map);
 
   // Called when ReplicatorParts::waiting_bytes_max has changed.
   void apply_buffer_limit();

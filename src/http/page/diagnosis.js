@@ -180,6 +180,10 @@ function* failureDomains({ cluster }) {
   for (const domain of ["rack", "host"]) {
     const total = cluster[`${domain}s`];
     if (!(total > 1)) continue;
+    if (cluster[`${domain}_loss_unknown`]) {
+      yield note(`It is unknown whether nodes share a ${domain}: upgrade them, or set host-id.`);
+      continue;
+    }
     yield cluster[`survives_${domain}_loss`]
       ? note(`Survives the loss of any one of its ${total} ${domain}s.`)
       : warn(`The loss of one ${domain} can make keys unavailable (see CLUSTER PLAN).`);

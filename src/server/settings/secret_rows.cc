@@ -1,4 +1,4 @@
-// Settings for how the nodes of a cluster authenticate each other.
+// Settings for how the nodes of a cluster identify and authenticate each other.
 #include "server/settings/setting_row.h"
 
 namespace quoris::server {
@@ -22,6 +22,14 @@ constexpr SettingRow kSecretRows[] = {
      .help = "A second secret that this node accepts from other nodes, for changing "
              "`cluster-secret` one node at a time. `none` accepts nodes without a secret. It is "
              "not saved in the data directory. Empty: only `cluster-secret` is accepted."},
+    {.name = "host-id",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | immutable,
+     .kind = Text{.field = &V::host_id, .rule = Text::Rule::host},
+     .help = "Name of the machine that this node runs on. Replicas and voters are spread over "
+             "hosts, so a change may start rebalancing. Set it in containers, and in virtual "
+             "machines that share hardware. Empty: placement takes nodes with the same address "
+             "for one host."},
 };
 
 }  // namespace

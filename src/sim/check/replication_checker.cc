@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/topology/node_numbers.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -27,6 +28,16 @@ bool includes(const data::ReplicaState& replica_state, const data::Position& pos
 bool has_left_after(const topology::Partition& entry, NodeNumber node, Epoch epoch) {
   const auto since = std::ranges::find(entry.since, node, &topology::Since::node);
   return since == entry.since.end() || since->epoch > epoch;
+}
+
+// Resets the record of a reused node number. Returns false if the machine is a former holder.
+template <class Record>
+bool follow_holder(Record& record, Machine& machine) {
+  const uint32_t generation = topology::generation_of(machine.control()->boot());
+  if (generation < record.generation) return false;
+  if (generation > record.generation) record = {};
+  record.generation = generation;
+  return true;
 }
 
 }  // namespace
@@ -64,6 +75,7 @@ void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
     const data::Partition& partition =
         replicator_of(machine)->partition(PartitionIndex{static_cast<uint16_t>(i)});
     Replica& replica = states_[i].replicas[number];
+    if (!follow_holder(replica, machine)) continue;
     replica.reached = std::max(replica.reached, partition.replica().state().position);
     // After a restart no running node may have the map that allowed it to drop the replica.
     const Epoch synced = replica.acknowledged.synced;
@@ -129,6 +141,7 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
   const data::Replica& copy = partition.replica();
   const NodeNumber number = machine.control()->number();
   Replica& replica = states_[raw(index)].replicas[number];
+  if (!follow_holder(replica, machine)) return;
   const topology::Partition& entry = partition.entry();
   if (partition.is_open() && entry.epoch != replica.fence) replica.fenced_at = ++step_;
   if (partition.is_open() && std::exchange(replica.fence, entry.epoch) > entry.epoch) {

@@ -81,6 +81,7 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   static constexpr uint64_t kStreamsLookUs = 50'000;
 
   struct Replica {
+    uint32_t generation = 0;      // of the node that holds the number
     data::Position acknowledged;  // the highest position that it has to remember
     Epoch fence{0};               // the newest epoch in which it has taken part
     uint64_t fenced_at = 0;       // the step at which that was seen

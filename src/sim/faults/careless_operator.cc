@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "sim/cluster_looks.h"
 
@@ -62,7 +63,7 @@ void CarelessOperator::retry(size_t node, int tries, std::function<void()> again
 
 void CarelessOperator::leave(size_t node, int tries) {
   const NodeNumber number = number_of(node);
-  if (number == topology::kNoNode) return;
+  if (number == topology::kNoNode || known_[node].is_superseded) return;
   send(std::nullopt, {"CLUSTER", "LEAVE", word_of(number)}, [=, this](const Replies& replies) {
     if (!replies[0].is_ok()) retry(node, tries, [=, this] { leave(node, tries - 1); });
   });
@@ -70,7 +71,7 @@ void CarelessOperator::leave(size_t node, int tries) {
 
 void CarelessOperator::remove(size_t node, bool may_force, int tries) {
   const NodeNumber number = number_of(node);
-  if (number == topology::kNoNode) return;
+  if (number == topology::kNoNode || known_[node].is_superseded) return;
   removed_.insert(number);
   for (Observer* observer : world_.observers()) {
     observer->on_removal(world_.machine(node));
@@ -129,8 +130,10 @@ NodeNumber CarelessOperator::number_of(size_t node) {
   if (known.keyspace != machine.keyspace()) known = {.keyspace = machine.keyspace()};
   const control::Control* control = machine.control();
   // A node that was removed before it had stored its admission joins again under a new number.
-  if (control != nullptr && control->is_member() && control->number() != known.number) {
-    known = {.keyspace = machine.keyspace(), .number = control->number()};
+  if (control != nullptr && control->is_member() &&
+      (control->number() != known.number ||
+       topology::generation_of(control->boot()) != topology::generation_of(known.boot))) {
+    known = {.keyspace = machine.keyspace(), .number = control->number(), .boot = control->boot()};
   }
   return known.number;
 }
@@ -148,16 +151,21 @@ void CarelessOperator::watch() {
 void CarelessOperator::follow(size_t node, const topology::ClusterMap& map) {
   Machine& machine = world_.machine(node);
   const NodeNumber number = number_of(node);
-  if (number == topology::kNoNode || number >= map.next_number) return;
+  if (number == topology::kNoNode) return;
+  const BootNumber boot = known_[node].boot;
   const topology::Member* member = map.find(number);
+  if (member != nullptr && topology::generation_of(member->boot) != topology::generation_of(boot))
+    member = nullptr;
+  if (member == nullptr && topology::joins_later(map, number, boot)) return;
+  known_[node].is_superseded = member == nullptr && topology::reuses_numbers(map);
   const bool departs = member == nullptr || member->departs;
   if (departs != machine.is_leaving()) {
     departs ? machine.expect_removal() : machine.expect_to_stay();
     on_departure_(node, departs);
   }
   if (member != nullptr || std::exchange(known_[node].is_dismissed, true)) return;
-  world_.queue().schedule(kFindOutUs, [this, node, number] {
-    if (number_of(node) != number) return;
+  world_.queue().schedule(kFindOutUs, [this, node, number, boot] {
+    if (number_of(node) != number || known_[node].boot != boot) return;
     retired_[world_.machine(node).node_name()] = number;
     world_.machine(node).retire();
   });
@@ -171,7 +179,7 @@ void CarelessOperator::clean_up(const topology::ClusterMap& map) {
   // A removed node that had not stored its admission may have been admitted again as it retired.
   for (const auto& [name, removed] : retired_) {
     const topology::Member* const again = map.find_name(name);
-    if (again == nullptr || again->number == removed) continue;
+    if (again == nullptr || (again->number == removed && !topology::reuses_numbers(map))) continue;
     for (Observer* observer : world_.observers()) observer->on_retired_removal(again->number);
     tell_leader({"CLUSTER", "REMOVE", word_of(again->number)});
   }

@@ -46,7 +46,9 @@ class CarelessOperator {
   struct Known {
     size_t keyspace = 0;
     NodeNumber number{0};
-    bool is_dismissed = false;  // it is no member any more, and its machine will be retired
+    BootNumber boot{0};
+    bool is_superseded = false;  // its number is retired, and may name another node soon
+    bool is_dismissed = false;   // it is no member any more, and its machine will be retired
   };
 
   void leave(size_t node, int tries);

@@ -40,6 +40,20 @@ struct Node {
 
 }  // namespace
 
+TEST_CASE("message order: the next holder of a node number is waited for", "[member]") {
+  Node subscriber(3);
+  subscriber.take(Node(1).publish("former"));
+  CHECK(subscriber.release() == "former");
+  subscriber.order.keep_members({}, 3 * MessageOrder::kWaitUs);
+  const std::vector<Notification> cause = Node(1).publish("a");
+  Node other(2);
+  other.take(cause);
+  subscriber.take(other.publish("b"));
+  CHECK(subscriber.release().empty());
+  subscriber.take(cause);
+  CHECK(subscriber.release() == "ab");
+}
+
 TEST_CASE("message order: a message waits for one that a frame has announced", "[member]") {
   Node first(1);
   Node coordinator(2);

@@ -568,7 +568,9 @@ TEST_CASE("map change: what is decoded is what was encoded", "[topology]") {
       CancelMoves{.steps = {step_to(cluster, 2)}},
       PlaceEmpty{.steps = {place_on(cluster, {2, 3}, 2)}},
       ReplaceSetting{.name = "a", .seen = "1", .value = std::nullopt},
-      GuardedSetting{.name = "a", .value = "1", .guard = "b", .seen = "2"}};
+      GuardedSetting{.name = "a", .value = "1", .guard = "b", .seen = "2"},
+      RetireNumbers{.generation = 1},
+      ConfirmRetirement{.number = node(2), .generation = 1}};
   REQUIRE(changes.size() == std::variant_size_v<MapChange>);
   for (size_t i = 0; i < changes.size(); ++i) {
     CAPTURE(i);

@@ -56,7 +56,7 @@ TEST_CASE("map property: the random changes are of every kind, done and refused"
   std::map<size_t, std::pair<size_t, size_t>> counts;
   size_t joint = 0;
   size_t members = 0;
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
     RandomChanges changes(seed);
     for (int i = 0; i < kChangesPerSeed; ++i) {
       REQUIRE_FALSE(changes.step().has_value());

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cluster/topology/map_codec.h"
+#include "cluster/topology/node_numbers.h"
 #include "sim/env/sim_env.h"
 #include "tests/cluster/topology/test_cluster.h"
 
@@ -22,8 +23,10 @@ namespace quoris::topology::testing {
 class RandomChanges {
  public:
   explicit RandomChanges(uint64_t seed) : rng_(seed) {
+    Newcomer founder = newcomer(1);
+    founder.program = kProgram;
     const std::optional<std::string> violation =
-        apply_to_all(found_cluster(kPartitions, static_cast<uint8_t>(1 + rng_.below(4))));
+        apply_to_all(found_cluster(kPartitions, static_cast<uint8_t>(1 + rng_.below(4)), founder));
     QUORIS_ASSERT(!violation);
   }
 
@@ -40,6 +43,7 @@ class RandomChanges {
 
  private:
   static constexpr uint16_t kPartitions = 8;
+  static constexpr const char* kProgram = "0.4.0";
   static constexpr size_t kViewsMax = 6;
 
   const ClusterMap& pick_view() {
@@ -113,6 +117,7 @@ class RandomChanges {
     Newcomer drawn = newcomer(who, chance(50) ? "a" : "b", static_cast<uint8_t>(1 + rng_.below(3)));
     if (chance(30)) drawn.identity = identity_of(100 + rng_.below(20));
     drawn.boot = static_cast<BootNumber>(1 + rng_.below(5));
+    drawn.program = kProgram;
     if (chance(2)) drawn.name = "no name";
     return {.newcomer = drawn};
   }
@@ -128,7 +133,7 @@ class RandomChanges {
   }
 
   MapChange draw(const ClusterMap& view) {
-    switch (rng_.below(20)) {
+    switch (rng_.below(23)) {
       case 0:
         return found_cluster(kPartitions, 1);
       case 1:
@@ -145,7 +150,7 @@ class RandomChanges {
       case 9:
         return AnnounceBoot{.number = draw_node(view),
                             .boot = static_cast<BootNumber>(1 + rng_.below(8)),
-                            .program = "2"};
+                            .program = chance(95) ? kProgram : "2"};
       case 10:
         return SetDeparting{.member = draw_member(view), .departs = chance(70)};
       case 11:
@@ -165,6 +170,12 @@ class RandomChanges {
         return SwitchMoves{.steps = draw_steps<PrimaryStep>(view, true)};
       case 18:
         return CancelMoves{.steps = draw_steps<PrimaryStep>(view, true)};
+      case 19:
+        return RetireNumbers{.generation = number_pool(view).generation};
+      case 20:
+      case 21:
+        return ConfirmRetirement{.number = draw_node(view),
+                                 .generation = number_pool(view).generation};
       default:
         return PlaceEmpty{.steps = draw_steps<PlaceStep>(view, false)};
     }

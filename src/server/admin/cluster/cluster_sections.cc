@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/node_numbers.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
@@ -105,7 +106,7 @@ void write_cluster_section(Modules& node, ClientPort port, InfoWriter& out) {
   out.add("cluster_node_name", cluster->name());
   out.add("cluster_node_number", raw(cluster->number()));
   out.add("cluster_node_state", own_state(view));
-  out.add("cluster_boot", raw(cluster->boot()));
+  out.add("cluster_boot", uint64_t{topology::start_count(cluster->boot())});
   out.add("cluster_state", figures.is_ok ? "ok" : "fail");
   out.add("cluster_known_nodes", figures.known_nodes);
   out.add("cluster_size", figures.nodes_with_slots);

@@ -35,7 +35,9 @@ DomainLoss loss_of_domain(const topology::ClusterMap& map, topology::DomainKind 
   for (size_t i = 0; i < map.members.size(); ++i) {
     if (!map.members[i].departs) staying.insert(domains.of_member[i]);
   }
-  DomainLoss loss{.domains = staying.size(), .is_survived = fatal.empty()};
+  DomainLoss loss{.domains = staying.size(),
+                  .is_survived = fatal.empty() && domains.is_known,
+                  .is_unknown = fatal.empty() && !domains.is_known};
   for (const uint32_t domain : fatal) loss.fatal.push_back(domains.names[domain]);
   return loss;
 }
@@ -43,7 +45,7 @@ DomainLoss loss_of_domain(const topology::ClusterMap& map, topology::DomainKind 
 DomainLosses losses_of_domains(const topology::ClusterMap& map, const QuorumGroups& groups,
                                const std::vector<NodeNumber>& failed) {
   return {.rack = loss_of_domain(map, topology::DomainKind::rack, groups, failed),
-          .host = loss_of_domain(map, topology::DomainKind::host, groups, failed)};
+          .host = loss_of_domain(map, topology::DomainKind::machine, groups, failed)};
 }
 
 std::string domain_remedy(const topology::ClusterMap& map, const DomainLoss& loss,
@@ -54,6 +56,11 @@ std::string domain_remedy(const topology::ClusterMap& map, const DomainLoss& los
   if (loss.domains < needed) return fmt::format("use at least {} {}s", needed, kind);
   if (!topology::spreads_replicas(map)) {
     return "use CONFIG SET spread-replicas yes once all nodes run 0.3.0 or later";
+  }
+  using topology::DomainKind;
+  if (kind == "host" && failure_domains(map, DomainKind::host).of_member !=
+                            failure_domains(map, DomainKind::machine).of_member) {
+    return "nodes with different addresses share a machine, so set host-id on every node";
   }
   return fmt::format("give the {}s similar total weights", kind);
 }
@@ -76,6 +83,7 @@ DomainLosses domain_losses(const member::ClusterView& view,
   if (failures_tolerated(view, details) == 0) {
     losses.rack.is_survived = false;
     losses.host.is_survived = false;
+    losses.host.is_unknown = false;
   }
   return losses;
 }
@@ -99,7 +107,7 @@ void warn_of_domain_loss(const topology::ClusterMap& map, const topology::Plan& 
   // The plan leaves out further moves of partitions that are moving already.
   if (failures_tolerated_then(map) == 0 || plan.moving > 0) return;
   const auto warn = [&](const DomainLoss& loss, std::string_view kind) {
-    if (loss.is_survived || loss.domains < 2) return;
+    if (loss.fatal.empty() || loss.domains < 2) return;
     warnings.push_back(fmt::format("the loss of {} '{}' would make keys unavailable: {}", kind,
                                    join_strings(loss.fatal, "' or '"),
                                    domain_remedy(map, loss, kind)));

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/member/status.h"
@@ -16,6 +17,12 @@ struct DomainLoss {
   size_t domains = 0;
   std::vector<std::string> fatal{};  // the domains whose loss would break a majority
   bool is_survived = false;
+  bool is_unknown = false;  // the answer depends on members that have not identified their host
+
+  [[nodiscard]] std::string_view verdict() const {
+    if (is_unknown) return "unknown";
+    return is_survived ? "yes" : "no";
+  }
 };
 
 struct DomainLosses {

@@ -10,7 +10,9 @@
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/host_identity.h"
 #include "cluster/topology/map_check.h"
+#include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "command/args.h"
 #include "command/errors.h"
@@ -124,17 +126,21 @@ class Supposition {
   // the same name that is down. The node is assumed to have a host of its own.
   [[nodiscard]] std::string join(std::string_view name) {
     if (!topology::is_name(name) || parse_uint64(name)) return std::string(kBadName);
-    const NodeNumber number = map_.next_number;
-    std::string error = apply(topology::AddMember{
-        .newcomer = {.identity = fmt::format("{:0{}x}", raw(number), topology::kIdSize),
-                     .name = std::string(name),
-                     .addresses = {.host = std::string(name),
-                                   .client_port = 0,
-                                   .cluster_port = 1,
-                                   .announce_host = {}},
-                     .rack = {},
-                     .boot = BootNumber{1},
-                     .program = std::string(kQuorisVersion)}});
+    const uint64_t serial = raw(map_.next_number) + (topology::reuses_numbers(map_) ? next_ : 0);
+    const std::string identity = fmt::format("{:0{}x}", serial, topology::kIdSize);
+    std::string error =
+        apply(topology::AddMember{.newcomer = {.identity = identity,
+                                               .name = std::string(name),
+                                               .addresses = {.host = std::string(name),
+                                                             .client_port = 0,
+                                                             .cluster_port = 1,
+                                                             .announce_host = {}},
+                                               .rack = {},
+                                               .boot = BootNumber{1},
+                                               .program = std::string(kQuorisVersion)}});
+    if (!error.empty()) return error;
+    const NodeNumber number = map_.find_identity(identity)->number;
+    error = apply(topology::announce_host_identity(number, {.kernel = identity}));
     return error.empty() ? change_state(*map_.find(number), MemberState::up) : error;
   }
 
@@ -202,7 +208,10 @@ void handle_cluster_plan(NodeContext& context) {
   if (context.count() == 2) return write_plan(context.reply(), view.map(), shown);
   const auto supposed = Supposition(view.map(), context.arguments().subspan(2)).read();
   if (!supposed) return context.reply().error(supposed.error());
-  shown.details.resize(supposed->members.size());  // added nodes come last
+  for (size_t i = 0; i < supposed->members.size(); ++i) {
+    if (view.map().find(supposed->members[i].number) != nullptr) continue;
+    shown.details.emplace(shown.details.begin() + static_cast<ptrdiff_t>(i));
+  }
   shown.failures_tolerated = failures_tolerated_then(*supposed);
   shown.plan = topology::make_plan(*supposed);
   shown.losses = domain_losses_after(*supposed, shown.plan);

@@ -8,6 +8,7 @@
 #include "base/host_port.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 #include "server/admin/cluster/change_costs.h"
@@ -121,7 +122,7 @@ void write_nodes_full(resp::ReplyWriter& reply, const ClusterView& view,
     fields.number("partitions-primary", holdings[i].primary);
     fields.number("partitions-replica", holdings[i].replica);
     fields.number("partitions-coming", holdings[i].coming);
-    fields.number("boot", raw(member.boot));
+    fields.number("boot", topology::start_count(member.boot));
     fields.number("incarnation", details[i].incarnation);
     fields.number("lease-left-ms", details[i].lease_left_ms);
     fields.number("clock-offset-us", details[i].clock_offset_us);
@@ -215,9 +216,9 @@ void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const PlanStatu
   fields.begin("warnings");
   write_lines(reply, plan_warnings(map, plan, shown.details));
   fields.number("racks", shown.losses.rack.domains);
-  fields.text("survives-rack-loss", shown.losses.rack.is_survived ? "yes" : "no");
+  fields.text("survives-rack-loss", shown.losses.rack.verdict());
   fields.number("hosts", shown.losses.host.domains);
-  fields.text("survives-host-loss", shown.losses.host.is_survived ? "yes" : "no");
+  fields.text("survives-host-loss", shown.losses.host.verdict());
 }
 
 void write_ring_key(resp::ReplyWriter& reply, const ClusterMap& map, std::string_view key) {

@@ -9,6 +9,7 @@
 #include "base/field_codec.h"
 #include "base/units.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/node_numbers.h"
 #include "server/admin/cluster_wide/barrier.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
@@ -177,7 +178,7 @@ bool ClusterPause::awaits_map() {
   if (node_.shared_data == nullptr || FaultPoints::installed != nullptr) return false;
   const uint64_t now_us = node_.runtime.env().clock.monotonic_ns() / kNsPerUs;
   // A node that has just joined has got its map from the leader.
-  const bool is_new = trusted_until_us_ == 0 && cluster_.boot() == BootNumber{1};
+  const bool is_new = trusted_until_us_ == 0 && topology::start_count(cluster_.boot()) == 1;
   if (is_new || cluster_.has_lease()) trusted_until_us_ = now_us + kLeaseGraceUs;
   // A node that is held back still gets the map, and one that is cut off refuses writes.
   if (now_us < trusted_until_us_ || (trusted_until_us_ > 0 && cluster_.is_held_back()) ||

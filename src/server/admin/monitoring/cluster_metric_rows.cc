@@ -38,6 +38,7 @@ void write_degraded(const Scrape& scrape, MetricWriter& out) {
 template <auto kField>
 void write_by_domain(const Scrape& scrape, MetricWriter& out) {
   out.add({{"domain", "rack"}}, as_number(scrape.plan.losses.rack.*kField));
+  if (scrape.plan.losses.host.is_unknown) return;
   out.add({{"domain", "host"}}, as_number(scrape.plan.losses.host.*kField));
 }
 

@@ -114,6 +114,7 @@ void write_cluster(const Look& look, JsonWriter& out) {
   out.boolean("survives_rack_loss", look.plan.losses.rack.is_survived);
   out.number("hosts", look.plan.losses.host.domains);
   out.boolean("survives_host_loss", look.plan.losses.host.is_survived);
+  out.boolean("host_loss_unknown", look.plan.losses.host.is_unknown);
   out.name("faults");
   out.begin_array();
   for (const std::string& rule : look.faults.rules) out.text(rule);

@@ -1,0 +1,26 @@
+// The map settings that belong to one member. Each is named `<prefix><node number>`.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+namespace quoris::topology {
+
+inline constexpr std::string_view kDegradedPrefix = "degraded-node-";
+inline constexpr std::string_view kDepartureOf = "departure-of-";
+inline constexpr std::string_view kHandedOver = "handed-over-";
+inline constexpr std::string_view kHostOf = "host-of-";
+inline constexpr std::string_view kRackOf = "rack-of-";
+inline constexpr std::string_view kSlotsPortsOf = "slots-ports-of-";
+inline constexpr std::string_view kTlsPortOf = "tls-port-of-";
+inline constexpr std::string_view kWeightOf = "weight-of-";
+
+// Precedes the name of a setting whose previous value is kept for CLUSTER CANCEL.
+inline constexpr std::string_view kBefore = "before-";
+
+// A prefix that is missing here would pass its setting on to the number's next holder.
+inline constexpr std::array kMemberSettingPrefixes = {kDegradedPrefix, kDepartureOf, kHandedOver,
+                                                      kHostOf,         kRackOf,      kSlotsPortsOf,
+                                                      kTlsPortOf,      kWeightOf};
+
+}  // namespace quoris::topology
