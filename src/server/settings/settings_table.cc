@@ -147,6 +147,9 @@ Status Settings::apply(const Assignment& assignment) {
                              explained(*row, parsed.error()))};
   }
   sources_[index_of(*row)] = assignment.source;
+  translated_.erase(row);
+  if (assignment.is_secret_file || !assignment.notation.empty()) translated_[row] = assignment;
+  if (!assignment.warning.empty()) add_warning(assignment.where + ": " + assignment.warning);
   derive_defaults();
   return ok();
 }
@@ -162,6 +165,19 @@ void Settings::derive_defaults(std::span<const Picked> picked) {
     return is_given(name) ||
            std::ranges::any_of(picked, [name](const Picked& one) { return one.row->name == name; });
   });
+}
+
+// A secret stays out even after CONFIG SET, because its file overrides the config file at startup.
+RewriteForms Settings::rewrite_forms() const {
+  RewriteForms forms;
+  for (const auto& [row, assignment] : translated_) {
+    if (assignment.is_secret_file) {
+      forms[row] = std::nullopt;
+    } else if (format_setting(*row, values_) == assignment.words.front()) {
+      forms[row] = assignment.notation;
+    }
+  }
+  return forms;
 }
 
 Status Settings::apply_all(std::span<const Assignment> assignments) {
