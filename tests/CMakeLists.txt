@@ -59,7 +59,7 @@ quoris_test(command LIBS quoris_command)
 quoris_test(types LIBS quoris_types quoris_restore PkgConfig::simdjson quoris_re2)
 quoris_test(access LIBS quoris_access)
 quoris_test(script LIBS quoris_script)
-quoris_test(data DIR cluster/data LIBS quoris_data)
+quoris_test(data DIR cluster/data LIBS quoris_data quoris_sim_env)
 target_sources(data_tests PRIVATE ${CMAKE_SOURCE_DIR}/src/sim/check/linearizability.cc
                                   ${CMAKE_SOURCE_DIR}/src/sim/history.cc)
 quoris_test(membership DIR cluster/membership LIBS quoris_membership quoris_sim_env)

@@ -20,6 +20,7 @@
 #include "cluster/data/replica/result_table.h"
 #include "cluster/data/resync/backlog.h"
 #include "cluster/data/resync/resync_scheduler.h"
+#include "cluster/data/staging/staging_area.h"
 #include "cluster/data/transactions/records.h"
 #include "cluster/data/transport/busy_watch.h"
 #include "cluster/data/transport/peers.h"
@@ -94,6 +95,8 @@ class Context {
   void refresh_lease() { lease_until_us_.reset(); }
 
   void set_buffer_limit(size_t bytes);
+
+  void set_staging_limit(size_t bytes) { parts_.staging_bytes_max = bytes; }
 
   void set_transaction_limit(size_t bytes) { parts_.transaction_bytes_max = bytes; }
 
@@ -246,6 +249,10 @@ class Context {
 
   [[nodiscard]] const ResyncScheduler& scheduler() const { return scheduler_; }
 
+  [[nodiscard]] StagingArea& staging() { return staging_; }
+
+  [[nodiscard]] const StagingArea& staging() const { return staging_; }
+
   [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
 
   [[nodiscard]] const Mailbox& mailbox() const { return mailbox_; }
@@ -283,6 +290,7 @@ class Context {
   LogProgress log_progress_;
   Backlog backlog_;
   ResyncScheduler scheduler_;
+  StagingArea staging_{parts_};
   Mailbox mailbox_;
   HeldChanges held_changes_;
   PartitionSet touched_;

@@ -153,6 +153,11 @@ void Partition::tick() {
 }
 
 size_t Partition::work() {
+  if (replica_.resync_sender().resync_count() > 0) {
+    // A takeover waits for the resync of a sender that is not the primary.
+    replica_.resync_sender().set_urgent(leadership_ == nullptr ||
+                                        !leadership_->progress().has_quorum_in_sync());
+  }
   const Replica::Worked worked = replica_.work(entry_.primary.node);
   if (worked.has_become_in_sync) on_in_sync();
   return worked.lookups;

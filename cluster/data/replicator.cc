@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -51,6 +52,7 @@ Replicator::Replicator(const Parts& parts, uint16_t partitions)
 
 void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool is_truncated,
                          bool is_forgotten) {
+  std::set<std::string> installation_files;
   for (uint16_t i = 0; i < count(); ++i) {
     Replica& replica = partitions_[i]->replica();
     if (is_forgotten) {
@@ -59,7 +61,9 @@ void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool i
       replica.restore(i < replica_states.size() ? replica_states[i] : ReplicaState(), is_truncated);
     }
     context_.records().note_changed(PartitionIndex{i});
+    installation_files.insert(replica.installation_file());
   }
+  context_.staging().retire_all_except(installation_files);
 }
 
 void Replicator::log_replica_states() {
@@ -461,17 +465,19 @@ void Replicator::tick() {
   context_.refresh_lease();
   context_.scheduler().tick();
   const bool is_new_second = ++ticks_ % member::ticks_in(1'000'000) == 0;
-  awaiting_ = 0;
   for (uint16_t i = 0; i < count(); ++i) {
     // Requests don't time out while their primary is busy, so their results must stay too.
     if (is_new_second && !context_.busy().is_busy(partitions_[i]->entry().primary.node)) {
       partitions_[i]->replica().results().age(context_.timeouts().idle_result_us());
     }
     if (partitions_[i]->is_at_rest()) continue;
-    awaiting_ += partitions_[i]->replica().awaiting();
     partitions_[i]->tick();
     context_.touched().add(PartitionIndex{i});
   }
+  context_.staging().set_may_shrink(!context_.staging().is_node_full() ||
+                                    std::ranges::any_of(partitions_, [](const auto& one) {
+                                      return one->replica().may_shrink();
+                                    }));
   context_.peers().tick();
   hint_delivery_.tick();
   batched_reads_.tick();
@@ -504,12 +510,13 @@ void Replicator::run_next_anti_entropy() {
 bool Replicator::wants_turn() const {
   return context_.peers().has_work() || context_.scheduler().has_work() ||
          !context_.mailbox().empty() || admission_.can_serve_deferred() || sequencer_.has_work() ||
-         order_.has_work();
+         order_.has_work() || context_.staging().wants_turn();
 }
 
 void Replicator::run() {
   context_.refresh_lease();
   context_.peers().begin_turn();
+  context_.staging().begin_turn();
   receive_all();
   handle_own_messages();
   admission_.serve_deferred();
@@ -544,6 +551,7 @@ void Replicator::on_turn_end() {
   Journal& journal = context_.parts().journal;
   if (hint_delivery_.take_log(journal.appended(), journal.synced())) journal.request_sync();
   context_.log_progress().end_turn(context_.touched());
+  context_.staging().end_turn();
   const uint64_t now_us = context_.now_us();
   context_.touched().take([&](PartitionIndex index) {
     at(index).end_turn(now_us);

@@ -149,6 +149,10 @@ class Replicator final : public store::BatchListener {
 
   void set_timeouts(member::Timeouts timeouts) { context_.set_timeouts(timeouts); }
 
+  void set_staging_limit(size_t bytes) { context_.set_staging_limit(bytes); }
+
+  [[nodiscard]] size_t staging_memory() const { return context_.staging().memory(); }
+
   void set_transaction_limit(size_t bytes) { context_.set_transaction_limit(bytes); }
 
   // Sets the size of the replication backlog.
@@ -246,7 +250,6 @@ class Replicator final : public store::BatchListener {
   uint16_t next_anti_entropy_ = 0;
   bool is_anti_entropy_paused_ = false;
   uint64_t ticks_ = 0;
-  size_t awaiting_ = 0;  // the sum of Replica::awaiting() at the last tick
 };
 
 }  // namespace quoris::data

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <string_view>
 
+#include "base/disk.h"
 #include "base/log.h"
 #include "cluster/data/hints/hint_store.h"
 #include "cluster/data/transport/messages.h"
@@ -84,6 +86,9 @@ struct ReplicatorParts {
   Log* topics = nullptr;                           // for Context::debug_log(); may be null
   HintStore::PartitionOf partition_of = {};  // maps a key to its partition; unset: by its slot
   member::BusyPeers* busy = nullptr;         // null if busy nodes are not tracked
+  size_t staging_bytes_max = member::kDefaultStagingBytes;
+  Disk* disk = nullptr;  // null without a data directory; resyncs are then staged in memory
+  std::string directory = {};
 };
 
 }  // namespace quoris::data

@@ -83,7 +83,7 @@ void Replicator::note_redirected(uint64_t script) {
 }
 
 size_t Replicator::memory() const {
-  return backlog_bytes() + awaiting_ + tombstones_memory() + *context_.unanswered_bytes() +
+  return backlog_bytes() + staging_memory() + tombstones_memory() + *context_.unanswered_bytes() +
          *context_.result_bytes() + admission_.memory() + sequencer_.memory() + peers().memory();
 }
 

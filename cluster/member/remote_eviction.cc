@@ -4,7 +4,11 @@
 
 namespace quoris::member {
 
-void RemoteEviction::note_excess(uint64_t bytes) { remote_eviction_.note_excess(bytes); }
+void RemoteEviction::note_excess(uint64_t bytes, const store::ColdSampler& sampler) {
+  remote_eviction_.note_excess(bytes, sampler);
+}
+
+void RemoteEviction::note_own_stuck() { remote_eviction_.note_own_stuck(); }
 
 uint64_t RemoteEviction::own_share() const { return remote_eviction_.own_share(); }
 
@@ -18,7 +22,9 @@ bool RemoteEviction::is_replicated_at(NodeNumber node, PartitionIndex partition)
   return remote_eviction_.is_replicated_at(node, partition);
 }
 
-void RemoteEviction::note_stuck(NodeNumber node) { remote_eviction_.note_stuck(node); }
+void RemoteEviction::note_stuck(NodeNumber node, bool has_policy) {
+  remote_eviction_.note_stuck(node, has_policy);
+}
 
 void RemoteEviction::answer() { remote_eviction_.answer(); }
 

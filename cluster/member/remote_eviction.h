@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/ids.h"
+#include "store/keyspace/cold_bytes.h"
 
 namespace quoris::data {
 class RemoteEviction;
@@ -22,10 +23,12 @@ class RemoteEviction {
 
   // --- this node is full ------------------------------------------------------------------------
   // Records how many bytes this node is above its memory limit, or 0. It is cheap to call often.
-  void note_excess(uint64_t bytes);
+  void note_excess(uint64_t bytes, const store::ColdSampler& sampler = {});
   // Returns how many bytes to evict from the partitions that this node leads.
   [[nodiscard]] uint64_t own_share() const;
-  // Returns true while other nodes are evicting for this one.
+  // Records that this node leads no key that may be evicted.
+  void note_own_stuck();
+  // Returns true while other nodes are evicting for this one, or may be about to.
   [[nodiscard]] bool awaits_others() const;
   // Tells the other nodes that this node is full and can evict nothing. Call after note_excess().
   void announce_stuck();
@@ -36,7 +39,8 @@ class RemoteEviction {
   // Returns true if evicting from the partition would free memory on `node`.
   [[nodiscard]] bool is_replicated_at(NodeNumber node, PartitionIndex partition) const;
   // Records that no key can be evicted that would help `node`.
-  void note_stuck(NodeNumber node);
+  // `has_policy` is false if this node evicts no keys at all.
+  void note_stuck(NodeNumber node, bool has_policy);
   // Replies to the nodes whose eviction requests are fulfilled. Call it after the evictions.
   void answer();
   // Returns false if the partition has a replica on a full node and nothing can be evicted for it.

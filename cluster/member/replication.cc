@@ -131,16 +131,12 @@ void Replication::begin(const Loaded& loaded) {
   recovery_.reset();
   const bool skips_states =
       found.is_truncated && QUORIS_PLANTED("data: a lost end is not written down");
-  start(std::move(found));
+  start(std::move(found), loaded.directory);
   // Log the recovered replica states, so that the next start finds the same states.
   if (!skips_states) log_replica_states();
 }
 
-void Replication::start(RecoveredReplicas found) {
-  QUORIS_ASSERT(replicator_ == nullptr);
-  const topology::ClusterMap& map = parts_.member.map();
-  QUORIS_ASSERT(map.shares_data());
-  parts_.member.set_has_hints(true);  // assumed until keeps_something() is first checked
+void Replication::create_replicator(const persistence::DataDirectory* directory) {
   frames_ = std::make_unique<Frames>(*this);
   replicator_ = std::make_unique<data::Replicator>(
       data::Replicator::Parts{
@@ -175,9 +171,20 @@ void Replication::start(RecoveredReplicas found) {
               QUORIS_LIMIT("data: resyncs go in tiny slices", data::ResyncSizes(), kTinySlices),
           .anti_entropy_interval_us = anti_entropy_interval_us_,
           .topics = &parts_.log,
-          .busy = &parts_.member.busy()},
-      static_cast<uint16_t>(map.partitions.size()));
+          .busy = &parts_.member.busy(),
+          .staging_bytes_max = staging_limit_,
+          .disk = directory != nullptr ? &parts_.env.disk : nullptr,
+          .directory = directory != nullptr ? directory->path() : std::string()},
+      partitions_);
+}
+
+void Replication::start(RecoveredReplicas found, const persistence::DataDirectory* directory) {
+  QUORIS_ASSERT(replicator_ == nullptr);
+  const topology::ClusterMap& map = parts_.member.map();
+  QUORIS_ASSERT(map.shares_data());
+  parts_.member.set_has_hints(true);  // assumed until keeps_something() is first checked
   partitions_ = static_cast<uint16_t>(map.partitions.size());
+  create_replicator(directory);
   parts_.member.busy().set_grant([this](NodeNumber from, const Withdrawal& withdrawal) {
     return replicator_->grant_withdrawal(from, withdrawal);
   });

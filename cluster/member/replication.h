@@ -146,6 +146,12 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // Sets `transaction-size-limit`.
   void set_transaction_limit(size_t bytes);
+
+  // Limits the data of incoming resyncs that waits in memory. As much again may wait in the log's
+  // buffer for an fsync.
+  void set_staging_limit(size_t bytes);
+  // Returns the part of memory() that set_staging_limit() limits.
+  [[nodiscard]] size_t staging_memory() const;
   void set_timeouts(Timeouts timeouts);
 
   // Returns the interface for evicting keys on behalf of full nodes. REQUIRES: has_begun().
@@ -265,7 +271,8 @@ class Replication final : public DataPath, public store::BatchListener {
   // A frame received from another member.
   struct Arrived;
 
-  void start(RecoveredReplicas found);
+  void start(RecoveredReplicas found, const persistence::DataDirectory* directory);
+  void create_replicator(const persistence::DataDirectory* directory);
   [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
   // Sends a notification over the direct link to `to`, never through a relay.
   [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
@@ -307,6 +314,7 @@ class Replication final : public DataPath, public store::BatchListener {
   size_t buffer_limit_ = size_t{64} << 20;
   Timeouts timeouts_;
   size_t transaction_limit_ = size_t{256} << 20;
+  size_t staging_limit_ = kDefaultStagingBytes;
   uint64_t anti_entropy_interval_us_ = 0;
 
   // The answers of supports() for one version of the map.

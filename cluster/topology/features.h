@@ -34,7 +34,8 @@ enum class Feature : uint8_t {
 
   // Since 0.4.0.
   large_transfers,    // bytes that move count as progress of a request
-  cold_eviction,      // primaries share eviction by the coldness of their keys
+  cold_eviction,      // the full node decides when primaries refuse writes
+  staged_resyncs,     // resyncs spill to disk, survive flushes, and send renamed values in parts
   wait_leases,        // registrations of blocked clients are withdrawn
   directed_messages,  // messages go only to nodes with subscribers
   number_reuse,       // a new member may get the number of a former one

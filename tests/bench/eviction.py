@@ -6,7 +6,8 @@ write, and the second half of the reads counts. Differences between two runs wit
 are some tenths of a point.
 
 With --cluster, two clusters of three nodes are compared instead: one reads from the local replica,
-and the other at the primaries.
+and the other at the primaries. With --large, one hash that is read all the time takes a part of
+the memory, and a cluster is compared with one node.
 """
 
 import argparse
@@ -47,10 +48,16 @@ def write_of(key, policy, rank):
     return command
 
 
+def add_large_hash(client, options):
+    for field in range(options.large * 10):
+        client.call("HSET", "large", str(field), "v" * 100_000)
+
+
 def hit_rate(server, policy, options, seed):
     keys = options.keys
-    configure = ("CLUSTER", "CONFIG", "SET") if options.cluster else ("CONFIG", "SET")
     with server.client() as client:
+        is_cluster = options.cluster or server is options.cluster_node
+        configure = ("CLUSTER", "CONFIG", "SET") if is_cluster else ("CONFIG", "SET")
         client.call(*configure, "maxmemory", "0")
         client.call("FLUSHALL")
         client.call(*configure, "maxmemory-policy", policy)
@@ -58,10 +65,12 @@ def hit_rate(server, policy, options, seed):
         for start in range(0, room, BATCH):
             client.pipeline([write_of(name(rank, keys), policy, rank)
                              for rank in range(start, min(start + BATCH, room))])
+        add_large_hash(client, options)
         limit = int(info(client, "used_memory"))
-        if options.cluster:
+        if is_cluster:
             limit -= int(info(client, "mem_not_counted_for_evict"))
         client.call("FLUSHALL")
+        add_large_hash(client, options)
         client.call(*configure, "maxmemory", str(limit))
         ranks = zipf_numbers(keys, options.exponent, seed)
         hits = 0
@@ -69,6 +78,8 @@ def hit_rate(server, policy, options, seed):
         for number in range(batches):
             batch = list(itertools.islice(ranks, BATCH))
             replies = client.pipeline([["GET", name(rank, keys)] for rank in batch])
+            if options.large and client.call("HLEN", "large") == 0:
+                add_large_hash(client, options)
             missed = [rank for rank, reply in zip(batch, replies) if reply.value is None]
             if number >= batches // 2:
                 hits += len(batch) - len(missed)
@@ -97,7 +108,13 @@ def main():
     parser.add_argument("--policies", default=",".join(POLICIES))
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--cluster", action="store_true", help="local reads against primary reads")
+    parser.add_argument("--large", type=int, default=0, help="megabytes of one hot hash")
+    parser.set_defaults(cluster_node=None)
     options = parser.parse_args()
+    if options.large and not options.cluster:
+        with contextlib.ExitStack() as stack:
+            options.cluster_node = start_cluster(stack, QUORIS, 3).nodes[0]
+            return compare(options.cluster_node, start_quoris(), "one node", options)
     if not options.cluster:
         return compare(start_quoris(), start_peer(), "redis", options)
     with contextlib.ExitStack() as stack:

@@ -22,10 +22,6 @@ constexpr uint64_t kAnswerDelayUs = 3'000'000;
 // blocks the event loop for longer.
 constexpr size_t kHintsAtOnce = 1'000;
 
-// How many bytes of a resync are searched for discarded writes to put in the conflict log. A larger
-// limit reports more of them, but blocks the event loop for longer.
-constexpr size_t kSearchedBytesMax = size_t{1} << 20;
-
 // Fault points: some new hints are delayed, or all of them once a transaction could overtake one.
 // The first transaction sets that flag of the map.
 bool is_new_hint_late(const topology::ClusterMap& map) {
@@ -300,10 +296,7 @@ void HintDelivery::note_given_up(DbIndex db, const std::vector<std::string>* bat
   }
   // A resync removes a key's old value before it writes the new one.
   std::map<std::string, ConflictSide> kept;
-  size_t looked = 0;
   for (const std::string& batch : *batches) {
-    if (looked > kSearchedBytesMax) break;
-    looked += batch.size();
     mutations_.clear();
     if (!persistence::decode_batches(batch, mutations_)) return;
     for (const store::Mutation& change : mutations_) {

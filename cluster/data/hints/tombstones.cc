@@ -18,7 +18,7 @@ using store::MutationKind;
 // database, whose real keys are numbers. So it reaches the log, but leaves nothing in the store.
 constexpr char kNoteMark = '!';
 
-// Returns true if the batch installs resync data; such a batch also deletes its own staged copy.
+// Returns true if the batch installs resync data; such a batch also deletes a note.
 // Keys that a resync discards get no tombstones: no client deleted them, and a tombstone would
 // reject a resent hint. The real tombstones arrive with the resync.
 bool is_installation_slice(std::span<const Mutation> batch, size_t state_db) {

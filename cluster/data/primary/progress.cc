@@ -134,6 +134,12 @@ bool Progress::are_all_in_sync() const {
          std::ranges::all_of(entry_.future, is_in_sync);
 }
 
+bool Progress::has_quorum_in_sync() const {
+  return is_majority_of(&ReplicaProgress::is_present, [this](const ReplicaProgress& one) {
+    return one.node == context_.self() || (one.is_in_sync && context_.peers().is_linked(one.node));
+  });
+}
+
 // Returns true if an in-sync replica has stopped acknowledging while its send queue has room.
 bool Progress::is_stuck(NodeNumber node) const {
   const ReplicaProgress& replica_progress = of(node);

@@ -41,11 +41,14 @@ class Progress {
   // Starts the wait for the acknowledgements that have become outstanding in this turn.
   void end_turn(uint64_t now_us);
 
-  // Visits the nodes that get this partition's changes.
+  // Visits the nodes that get this partition's changes at once.
   template <class Visit>
   void for_each_other_replica(const Visit& visit) const {
     for (const ReplicaProgress& one : replicas_) {
-      if ((one.is_present || one.is_future) && one.node != context_.self()) visit(one.node);
+      if ((one.is_present || one.is_future) && one.node != context_.self() &&
+          !replica_.resync_sender().holds_changes_for(one.node)) {
+        visit(one.node);
+      }
     }
   }
 
@@ -85,6 +88,8 @@ class Progress {
 
   // Returns true if all replicas are in sync, including the new replicas of a move.
   [[nodiscard]] bool are_all_in_sync() const;
+  // Returns true if the primary and its reachable in-sync replicas are a majority.
+  [[nodiscard]] bool has_quorum_in_sync() const;
   // Returns true if all replicas are in sync, reachable, and acknowledging changes.
   [[nodiscard]] bool are_all_replicas_available() const;
   // Returns true if the replicas that a write at ALL needs are in sync, reachable and responsive.

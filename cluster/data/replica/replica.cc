@@ -13,6 +13,7 @@
 #include "cluster/data/format_keys.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/topology/features.h"
 #include "store/write/renames.h"
 
 namespace quoris::data {
@@ -22,19 +23,13 @@ namespace {
 // The delay between position reports stops doubling after this many.
 constexpr unsigned kTriesMax = 7;
 
-// The most bytes of changes that are queued while a resync is installed. Beyond this limit they are
-// dropped and requested again.
-constexpr size_t kLaterBytesMax = size_t{16} << 20;
-
-// The number of queued changes that one call of work() applies.
-constexpr size_t kChangesAtOnce = 1'000;
+// A replica acknowledges nothing while more bytes of changes are queued. Otherwise the primary would
+// count it as in sync, and might pause its clients to hand the partition over.
+constexpr uint64_t kDeferredBytesInSync = uint64_t{1} << 20;
 
 // A replica that fell out of sync because of a slow disk catches up once the log's write buffer has
 // this much room. With a lower threshold, a disk that stays slow would make the replica flap.
 constexpr uint64_t kRoomToReturn = uint64_t{64} << 20;
-
-// The cost of installing one batch, in key lookups.
-constexpr size_t kLookupsPerBatch = 8'000;
 
 bool is_flush(const store::Mutation& mutation) {
   return mutation.kind == store::MutationKind::flush;
@@ -45,7 +40,7 @@ bool is_flush(const store::Mutation& mutation) {
 void Replica::restore(const ReplicaState& state, bool is_truncated) {
   state_ = state;
   if (QUORIS_PLANTED("data: a lost end is not noticed")) is_truncated = false;
-  installation_ = Installation::find(context_.replica_store(), index_);
+  installation_ = Installation::find(context_.replica_store(), context_.staging(), index_);
   if (installation_ != nullptr) return go_on_installing(is_truncated);
   if (!is_truncated || !state_.is_complete()) return;
   state_.lose(Completeness::truncated,
@@ -79,10 +74,10 @@ void Replica::resume_installation(const ReplicaState& target) {
 void Replica::forget() {
   state_ = ReplicaState();
   state_.claim = kMaxPosition;
-  installation_ = Installation::find(context_.replica_store(), index_);
+  installation_ = Installation::find(context_.replica_store(), context_.staging(), index_);
   persist_state();
   if (installation_ == nullptr) return;
-  // Finish it: a value may span batches, and its first part already has the version of the whole.
+  // Finish it: releases before 0.4.0 split a value of one version over several batches.
   resume_installation(state_);
 }
 
@@ -120,8 +115,7 @@ void Replica::leave_resync() {
   resync_.reset();
   tombstones_.reset();
   next_results_.reset();
-  deferred_changes_.clear();
-  deferred_bytes_ = 0;
+  deferred_changes_.reset();
   if (installation_ == nullptr) return;
   is_late_ = installation_->is_promised();
   if (!is_late_) give_up_installation();
@@ -263,8 +257,8 @@ bool Replica::is_held_up() {
 void Replica::on_change(Change&& change, NodeNumber primary) {
   if (is_late_ || is_held_up()) return;
   if (resync_ != nullptr) return change_in_resync(change, primary);
-  if (installation_ != nullptr || !deferred_changes_.empty())
-    return defer_change(std::move(change));
+  if (installation_ != nullptr || deferred_changes_ != nullptr)
+    return defer_change(std::move(change), primary);
   if (QUORIS_FAULT_POINT("data: a replica drops out of sync")) return report_position(primary);
   take_next(std::move(change), primary);
 }
@@ -285,44 +279,71 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
 }
 
 void Replica::on_changes_dropped(NodeNumber primary) {
-  if (installation_ == nullptr) return report_position(primary);
-  // Let the installation finish, then force a resync: this dummy change looks like a gap.
-  deferred_changes_.clear();
-  deferred_bytes_ = 0;
-  deferred_changes_.push_back({.where = where(), .count = kMaxPosition.count, .batch = {}});
+  if (installation_ == nullptr && deferred_changes_ == nullptr) return report_position(primary);
+  if (!is_late_) deferred_changes().end_with_gap();
 }
 
-size_t Replica::awaiting() const {
-  const size_t staged =
-      resync_ == nullptr || resync_->staged == nullptr ? 0 : resync_->staged->size();
-  return staged + deferred_bytes_ + (installation_ == nullptr ? 0 : installation_->size());
-}
-
-void Replica::defer_change(Change&& change) {
-  deferred_bytes_ += change.batch.size();
-  QUORIS_REACHED("data: a change waits for the installation of a resync");
-  if (deferred_bytes_ > QUORIS_LIMIT("data: resyncs go in tiny slices", kLaterBytesMax, 100)) {
-    // Drop the queued changes. The replica later sees the gap and asks the primary for them.
-    deferred_changes_.clear();
-    deferred_bytes_ = change.batch.size();
+DeferredChanges& Replica::deferred_changes() {
+  if (deferred_changes_ == nullptr) {
+    deferred_changes_ = std::make_unique<DeferredChanges>(context_.staging(), index_);
   }
-  deferred_changes_.push_back(std::move(change));
+  return *deferred_changes_;
+}
+
+void Replica::defer_change(Change&& change, NodeNumber primary) {
+  QUORIS_REACHED("data: a change waits for the installation of a resync");
+  if (QUORIS_FAULT_POINT("data: a deferred change is lost")) deferred_changes().end_with_gap();
+  deferred_changes().push(std::move(change));
+  // Keep pace with the primary, so that work() shortens the queue at any write rate.
+  if (installation_ == nullptr) take_deferred(primary);
+}
+
+// Applies the oldest queued change, and returns its size.
+size_t Replica::take_deferred(NodeNumber primary) {
+  std::optional<Change> change = deferred_changes_->pop();
+  if (!change) {
+    report_position(primary);
+    return 0;
+  }
+  if (deferred_changes_->empty()) deferred_changes_.reset();
+  const size_t bytes = change->batch.size();
+  take_next(std::move(*change), primary);
+  return bytes;
+}
+
+// Notes the flushes in a change. Returns false if the resync has to start again.
+bool Replica::survives_flushes(std::span<const store::Mutation> batch) {
+  for (const store::Mutation& mutation : batch) {
+    if (is_flush(mutation)) {
+      // If the only database was flushed, a new resync is faster.
+      const topology::ClusterMap& map = context_.map();
+      if (!map.uses_databases() || !supports(map, topology::Feature::staged_resyncs)) return false;
+      QUORIS_REACHED("data: a resync continues after a flush");
+      resync_->flushed.insert(mutation.db);
+    } else if (mutation.version <= resync_->newest_old && resync_->flushed.contains(mutation.db)) {
+      // A hint may restore a flushed key with its old version. The sender would not send it.
+      return false;
+    }
+  }
+  return true;
 }
 
 void Replica::change_in_resync(const Change& change, NodeNumber primary) {
   QUORIS_REACHED("data: a change arrives during a resync");
   if (change.count <= resync_->count) return;
   if (change.count != resync_->count + 1) return report_position(primary);
-  const auto covered = context_.replica_store().read(index_, change.batch, &resync_->covered);
-  if (!covered) return fail(primary);
-  // Little data is left after a flush, so restarting the resync is faster than continuing it.
-  if (std::ranges::any_of(*covered, is_flush)) return report_position(primary);
+  const auto all = context_.replica_store().read(index_, change.batch);
+  if (!all) return fail(primary);
+  if (!survives_flushes(*all)) return report_position(primary);
   resync_->count = change.count;
   std::vector<store::Mutation> applicable;
-  for (const store::Mutation& mutation : *covered) {
+  for (const store::Mutation& mutation : *all) {
+    if (!is_flush(mutation) &&
+        !resync_->covered.admit_change(context_.replica_store().hash_of(index_, mutation.key)))
+      continue;
     if (!resync_->renamed.note(mutation)) applicable.push_back(mutation);
   }
-  if (!apply_resync_batch(applicable)) fail(primary);
+  receive_batch(StagedKind::writes, applicable, primary);
 }
 
 // --- resync --------------------------------------------------------------------------------------
@@ -338,6 +359,7 @@ void Replica::on_tail(const TailChange& change) {
   if (change.count != state_.position.count + 1) return;
   // Changes from the backlog carry no results for retries. The whole table arrives at the end.
   if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
+  context_.staging().note_logged(change.batch.size());
   if (!take(change.of, change.count, change.batch)) ++request_;  // tick() requests a new resync
 }
 
@@ -349,10 +371,10 @@ void Replica::begin_resync(uint64_t count, unsigned bits) {
   if (!context_.map().uses_databases()) {
     context_.replica_store().expect(index_, keys_of_leaf << bits);
   }
-  const bool is_kept = state_.completeness != Completeness::partial &&
-                       !QUORIS_PLANTED("data: a walk changes the old copy");
-  if (is_kept)
-    resync_->staged = std::make_unique<StagedBatches>(context_.resync_sizes().bytes_at_once);
+  resync_->keeps_old_data = state_.completeness != Completeness::partial &&
+                            !QUORIS_PLANTED("data: a walk changes the old copy");
+  resync_->staged = std::make_unique<StagedBatches>(context_.staging());
+  resync_->newest_old = context_.parts().store.versions().last();
 }
 
 void Replica::on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary) {
@@ -412,6 +434,8 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
     return report_position(primary);
   }
   ReplicaStore& replica_store = context_.replica_store();
+  context_.staging().note_progress();
+  const bool is_renamed_value = resync_->covered.is_all();
   const uint32_t from = std::exchange(resync_->until, values.until);
   // Include the leaf at `until`, because the message may carry the first parts of that leaf.
   const auto behind =
@@ -420,10 +444,12 @@ void Replica::on_values(const LeafValues& values, NodeNumber primary) {
       replica_store.removal_of(index_, resync_->covered, from, behind, values.removed);
   for (uint32_t leaf = from; leaf < values.until; ++leaf) resync_->covered.add(leaf);
   const auto removed = replica_store.read(index_, removal);
-  if (!removed || !apply_resync_batch(*removed)) return fail(primary);
+  if (!removed) return fail(primary);
+  if (!receive_batch(StagedKind::removals, *removed, primary)) return;
   const auto put = replica_store.read(index_, values.batch);
-  if (!put || !apply_resync_batch(*put)) return fail(primary);
-  for (const store::Mutation& mutation : *put) resync_->renamed.note(mutation);
+  if (!put) return fail(primary);
+  if (!receive_batch(StagedKind::writes, *put, primary)) return;
+  if (is_renamed_value && !put->empty()) resync_->renamed.note_sent(put->back());
   context_.stats().resync_keys_received += put->size();
   if (divergence_ != Divergence::none)
     context_.stats().keys_repaired += removed->size() + put->size();
@@ -494,7 +520,7 @@ void Replica::note_damaged(const std::vector<std::string>& keys) {
 }
 
 void Replica::resolve_mismatch(NodeNumber primary) {
-  if (!mismatch_ || !is_in_sync_ || !deferred_changes_.empty()) return;
+  if (!mismatch_ || !is_in_sync_ || deferred_changes_ != nullptr) return;
   const bool has_grace = mismatch_->since_us != 0;
   if (has_grace && context_.now_us() < mismatch_->since_us + member::timing().mismatch_grace_us)
     return;
@@ -517,21 +543,6 @@ void Replica::drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits) {
   }
   replica_store.keep(index_, state_, context_.now_ms());
   replica_store.end();
-}
-
-// Stages a batch of the resync, or applies it at once if the old data need not be kept.
-bool Replica::apply_resync_batch(std::span<const store::Mutation> batch) {
-  if (batch.empty()) return true;
-  if (resync_->staged != nullptr) {
-    resync_->staged->add(batch);
-    return true;
-  }
-  ReplicaStore& replica_store = context_.replica_store();
-  replica_store.begin();
-  const bool is_good = replica_store.apply(batch);
-  replica_store.keep(index_, state_, context_.now_ms());
-  replica_store.end();
-  return is_good;
 }
 
 // Marks the replica as partial, and asks for a resync.
@@ -569,7 +580,12 @@ bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
     asked_us_ = 0;
     return false;
   }
-  if (!install(message)) {
+  const Result<std::vector<std::string>> first_batches = first_staged_batches(message);
+  if (!first_batches) {
+    on_disk_error(first_batches.error());
+    return false;
+  }
+  if (!install(message, *first_batches)) {
     if (installation_ == nullptr) report_position(primary);
     return false;
   }
@@ -577,113 +593,6 @@ bool Replica::on_in_sync(const InSync& message, NodeNumber primary) {
   is_in_sync_ = state_.position.synced == epoch_;
   note_repaired();
   return true;
-}
-
-// Returns true if the resync's data was applied now, and false if that failed or continues later.
-bool Replica::install(const InSync& message) {
-  ReplicaStore& replica_store = context_.replica_store();
-  if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
-  ReplicaState target = message.state;
-  target.repair();
-  // Data fetched in a takeover may lack writes that this node has acknowledged, and the takeover
-  // may never finish. So the replica stays marked as truncated until begin_epoch().
-  const bool is_fetched = target.position.synced != epoch_;
-  const Position claim = state_.is_complete() ? state_.position : state_.claim;
-  if (is_fetched && claim > target.position) target.lose(Completeness::truncated, claim);
-  std::vector<std::string> batches;
-  if (resync_ != nullptr && resync_->staged != nullptr && !message.is_empty) {
-    batches = resync_->staged->take();
-  }
-  if (resync_ != nullptr || message.is_empty) resync_sender_.forget_changes();
-  resync_.reset();
-  const std::optional<TombstoneSet> tombstones = std::exchange(tombstones_, std::nullopt);
-  // A replica has diverged if it kept writing as the primary after it had been replaced.
-  const bool ran_alone =
-      state_.completeness != Completeness::partial && !target.passed(state_.position);
-  if (ran_alone) {
-    QUORIS_REACHED("data: a replica discards changes that no quorum had");
-    context_.hint_delivery().note_given_up(index_, message.is_empty ? nullptr : &batches,
-                                           tombstones.value_or(TombstoneSet()));
-  }
-  if (batches.size() > 1) {
-    // Keep the old tombstones too, because the old data stays valid until the installation commits.
-    replica_store.begin();
-    if (tombstones) context_.hint_delivery().add_tombstones(index_, *tombstones);
-    replica_store.end();
-    if (ran_alone) tombstones_ = tombstones;
-    installation_ =
-        std::make_unique<Installation>(replica_store, index_, target, std::move(batches));
-    context_.scheduler().note_work(index_);
-    return false;
-  }
-  replica_store.begin();
-  if (message.is_empty) replica_store.clear(index_);
-  const bool is_good = batches.empty() || replica_store.apply(index_, batches.front());
-  if (is_good) {
-    state_ = target;
-  } else {
-    state_.lose(Completeness::partial, state_.position);
-  }
-  replica_store.keep(index_, state_, context_.now_ms());
-  if (tombstones) context_.hint_delivery().replace_tombstones(index_, *tombstones);
-  replica_store.end();
-  return is_good;
-}
-
-// Finishes a resync: loads the sender's result table and starts counting from the new position.
-void Replica::arrive() {
-  std::optional<ResultSnapshot> results = std::exchange(next_results_, std::nullopt);
-  if (QUORIS_PLANTED("data: a resync keeps the old result table") && results_.snapshot()) {
-    results.reset();
-  }
-  if (results) results_.load(std::move(*results));
-  ++generation_;
-  logged_ = 0;
-  is_state_durable_ = false;
-  context_.log_progress().note_written(index_, generation_, state_.position.count, true);
-  tries_ = 0;
-}
-
-Replica::Worked Replica::work(NodeNumber primary) {
-  if (installation_ != nullptr) {
-    if (context_.log_progress().room() == 0) return {};
-    const Installation::State progress = installation_->step(state_, context_.now_ms());
-    if (tombstones_ && installation_->is_promised()) {
-      // Drop the old data's tombstones. One from an unreplicated delete could reject a hint.
-      context_.replica_store().begin();
-      context_.hint_delivery().replace_tombstones(index_, *tombstones_);
-      context_.replica_store().end();
-      tombstones_.reset();
-    }
-    if (progress == Installation::State::going_on) return {.lookups = kLookupsPerBatch};
-    installation_.reset();
-    if (progress == Installation::State::through) arrive();
-    // Old data doesn't bring the replica in sync; tick() or the takeover continues from here.
-    if (std::exchange(is_late_, false)) return {.lookups = kLookupsPerBatch};
-    if (progress == Installation::State::failed) {
-      report_position(primary);
-      return {.lookups = kLookupsPerBatch};
-    }
-    is_in_sync_ = state_.position.synced == epoch_;
-    note_repaired();
-    return {.lookups = kLookupsPerBatch, .has_become_in_sync = true};
-  }
-  if (has_descent_work()) {
-    const size_t lookups = resync_->descent->work();
-    resync_->compared = resync_->descent->compared();
-    asked_us_ = context_.now_us();
-    return {.lookups = lookups};
-  }
-  if (deferred_changes_.empty()) return {.lookups = resync_sender_.work()};
-  size_t taken = 0;
-  for (; taken < kChangesAtOnce && !is_held_up() && !deferred_changes_.empty(); ++taken) {
-    Change change = std::move(deferred_changes_.front());
-    deferred_changes_.pop_front();
-    deferred_bytes_ -= change.batch.size();
-    take_next(std::move(change), primary);
-  }
-  if (deferred_changes_.empty()) deferred_changes_ = {};  // frees the array
-  return {.lookups = taken};
 }
 
 // --- the log ------------------------------------------------------------------------------------
@@ -698,6 +607,8 @@ std::optional<uint64_t> Replica::acknowledged() const {
   const bool is_safe =
       is_state_durable_ || QUORIS_PLANTED("data: an epoch is acknowledged before it is kept");
   if (!is_in_sync_ || state_.position.synced != epoch_ || !is_safe) return std::nullopt;
+  if (deferred_changes_ != nullptr && deferred_changes_->bytes() > kDeferredBytesInSync)
+    return std::nullopt;
   QUORIS_INVARIANT(state_.is_complete());
   QUORIS_INVARIANT(logged_ <= state_.position.count);
   return logged_;

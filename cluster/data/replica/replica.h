@@ -15,14 +15,15 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "base/vector_queue.h"
 #include "cluster/data/context.h"
-#include "cluster/data/resync/installation.h"
 #include "cluster/data/resync/merkle_tree.h"
 #include "cluster/data/resync/resync_sender.h"
+#include "cluster/data/staging/deferred_changes.h"
+#include "cluster/data/staging/installation.h"
 
 namespace quoris::data {
 
@@ -59,7 +60,7 @@ class Replica {
 
   // Returns true if the replica is in sync and has applied exactly `count` changes.
   [[nodiscard]] bool is_at(uint64_t count) const {
-    return is_in_sync_ && deferred_changes_.empty() && count == state_.position.count;
+    return is_in_sync_ && deferred_changes_ == nullptr && count == state_.position.count;
   }
 
   // Returns true while the replica is receiving or installing a resync.
@@ -68,8 +69,8 @@ class Replica {
   // Returns true if the primary's changes are applied as they arrive: the replica is in sync, or a
   // resync writes to it directly instead of staging the data.
   [[nodiscard]] bool applies_changes() const {
-    if (resync_ != nullptr) return resync_->staged == nullptr;
-    return is_in_sync_ && installation_ == nullptr && deferred_changes_.empty();
+    if (resync_ != nullptr) return !resync_->keeps_old_data && resync_->staged->empty();
+    return is_in_sync_ && installation_ == nullptr && deferred_changes_ == nullptr;
   }
 
   // --- epochs -----------------------------------------------------------------------------------
@@ -139,12 +140,17 @@ class Replica {
   [[nodiscard]] bool has_scrub_mismatch() const { return mismatch_.has_value(); }
 
   [[nodiscard]] bool has_work() const {
-    return installation_ != nullptr || !deferred_changes_.empty() || resync_sender_.is_sending() ||
-           has_descent_work();
+    return installation_ != nullptr || deferred_changes_ != nullptr ||
+           resync_sender_.is_sending() || has_descent_work() || has_batches_to_apply();
   }
 
-  // Returns the bytes that were received and are not applied yet.
-  [[nodiscard]] size_t awaiting() const;
+  // Returns true if the replica has old keys that a resync may still remove.
+  [[nodiscard]] bool may_shrink() const;
+
+  // Returns the name of the file that is being installed, or an empty string.
+  [[nodiscard]] std::string installation_file() const {
+    return installation_ != nullptr ? installation_->file() : std::string();
+  }
 
   [[nodiscard]] ResultTable& results() { return results_; }
 
@@ -170,10 +176,13 @@ class Replica {
 
     uint64_t count;  // the number of the last change that was applied or skipped
     Covered covered;
-    RenamedKeys renamed;                    // their values have not arrived
-    uint32_t compared = 0;                  // all leaves before this one have been compared
-    uint32_t until = 0;                     // the values of all leaves before this one have arrived
-    std::unique_ptr<StagedBatches> staged;  // null if data is applied as it arrives
+    RenamedKeys renamed;    // their values have not arrived
+    uint32_t compared = 0;  // all leaves before this one have been compared
+    uint32_t until = 0;     // the values of all leaves before this one have arrived
+    std::unique_ptr<StagedBatches> staged;
+    bool keeps_old_data = false;  // otherwise data is staged only while the log is behind
+    store::Version newest_old = store::kNoVersion;  // no old key has a higher version
+    std::set<DbIndex> flushed;
     std::unique_ptr<MerkleDescent> descent;  // null if the sender lists all leaf hashes
   };
 
@@ -193,13 +202,19 @@ class Replica {
     return resync_ != nullptr && resync_->descent != nullptr && resync_->descent->has_work();
   }
 
+  [[nodiscard]] bool has_batches_to_apply() const {
+    return resync_ != nullptr && !resync_->keeps_old_data && !resync_->staged->empty();
+  }
+
   [[nodiscard]] bool is_held_up();
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
 
   [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch);
   void take_next(Change&& change, NodeNumber primary);
-  void defer_change(Change&& change);
+  [[nodiscard]] DeferredChanges& deferred_changes();
+  void defer_change(Change&& change, NodeNumber primary);
+  size_t take_deferred(NodeNumber primary);
   // Logs the replica state. With `drops_parts`, also deletes values that a resync left half sent.
   void persist_state(bool drops_parts = false);
   void claim_unreplicated();
@@ -208,7 +223,14 @@ class Replica {
 
   void resolve_mismatch(NodeNumber primary);
   void drop_leaves(const std::vector<uint32_t>& leaves, unsigned bits);
-  [[nodiscard]] bool apply_resync_batch(std::span<const store::Mutation> batch);
+  [[nodiscard]] bool survives_flushes(std::span<const store::Mutation> batch);
+  bool receive_batch(StagedKind kind, std::span<const store::Mutation> batch, NodeNumber primary);
+  bool apply_resync_batch(std::span<const store::Mutation> batch, NodeNumber primary);
+  void apply_staged_batch(NodeNumber primary);
+  void retry_later();
+  void on_disk_error(const Error& error);
+  [[nodiscard]] Worked continue_installation(NodeNumber primary);
+  [[nodiscard]] Result<std::vector<std::string>> first_staged_batches(const InSync& message) const;
   void fail(NodeNumber primary);
   void repair(NodeNumber primary, Divergence divergence);
   void note_repaired();
@@ -217,7 +239,7 @@ class Replica {
   void go_on_installing(bool is_truncated);
   void resume_installation(const ReplicaState& target);
   void arrive();
-  [[nodiscard]] bool install(const InSync& message);
+  [[nodiscard]] bool install(const InSync& message, const std::vector<std::string>& first_batches);
 
   Context& context_;
   PartitionIndex index_;
@@ -235,12 +257,11 @@ class Replica {
   std::unique_ptr<Resync> resync_;
   std::unique_ptr<Installation> installation_;
   // Changes that wait until a resync is installed, and later changes queued behind them.
-  VectorQueue<Change> deferred_changes_;
+  std::unique_ptr<DeferredChanges> deferred_changes_;  // null if there are none
   ResyncSender resync_sender_;
 
   // The members above are used by every change. The following ones are not prefetched.
   std::optional<ScrubMismatch> mismatch_;
-  size_t deferred_bytes_ = 0;
   uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
   uint64_t asked_us_ = 0;
   std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync

@@ -200,8 +200,7 @@ void ReplicaStore::expect(PartitionIndex partition, size_t keys) {
 // --- changes ------------------------------------------------------------------------------------
 
 std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex partition,
-                                                            std::string_view batch,
-                                                            Covered* covered) {
+                                                            std::string_view batch) {
   outbox_.breath().copied(batch.size());  // by the caller, out of a message or a record
   mutations_.clear();
   if (!persistence::decode_batches(batch, mutations_)) return std::nullopt;
@@ -211,13 +210,6 @@ std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex parti
            mutation.version > kVersionMax;
   };
   if (std::ranges::any_of(mutations_, is_odd)) return std::nullopt;
-  if (covered != nullptr) {
-    const store::Keyspace& keyspace = store_.db(db_of(partition));
-    std::erase_if(mutations_, [&](const Mutation& mutation) {
-      return mutation.kind != MutationKind::flush &&
-             !covered->admit_change(keyspace.hashed(mutation.key).hash);
-    });
-  }
   return mutations_;
 }
 
@@ -322,15 +314,14 @@ ReplicaStore::LeafDifference ReplicaStore::difference(PartitionIndex partition, 
 size_t ReplicaStore::compare(PartitionIndex partition, unsigned bits, const DifferingLeaves& other,
                              size_t& next, size_t bytes, size_t value_bytes, LeafValues& values) {
   EncodedWrites encoded(values.batch, &store_.breath());
-  const auto is_longer = [value_bytes](const Stored& one) {
-    return store::ValueParts::is_longer(*one.entry, value_bytes);
-  };
   size_t sent = 0;
   for (; next < other.leaves.size(); ++next) {
     values.until = other.leaves[next].leaf;
     if (values.batch.size() >= bytes) return sent;
     const LeafDifference leaf = difference(partition, bits, other.leaves[next]);
-    if (std::ranges::any_of(leaf.lacking, is_longer)) return sent;
+    size_t lacking_bytes = 0;
+    for (const Stored& one : leaf.lacking) lacking_bytes += one.entry->memory();
+    if (lacking_bytes > value_bytes) return sent;
     for (const auto& [db, entry] : leaf.lacking) encoded.add(*entry, db, entry->version());
     sent += leaf.lacking.size();
     std::ranges::copy(leaf.removed, std::back_inserter(values.removed));

@@ -160,12 +160,10 @@ class ReplicaStore {
 
   [[nodiscard]] std::optional<std::string> note(PartitionIndex partition, uint64_t number);
 
-  // Decodes a batch. The result has views into it, and is valid until the next call. With
-  // `covered`, only flushes and the mutations in covered leaves are returned. Returns nothing if
-  // the batch is not a valid change of this partition.
+  // Decodes a batch. The result has views into it, and is valid until the next call. Returns
+  // nothing if the batch is not a valid change of this partition.
   [[nodiscard]] std::optional<std::span<const store::Mutation>> read(PartitionIndex partition,
-                                                                     std::string_view batch,
-                                                                     Covered* covered = nullptr);
+                                                                     std::string_view batch);
 
   // Returns the hashes of the leaves from `from` up to `until`.
   [[nodiscard]] std::vector<uint64_t> leaf_hashes(PartitionIndex partition, unsigned bits,
@@ -187,9 +185,13 @@ class ReplicaStore {
   [[nodiscard]] uint64_t value_hash(PartitionIndex partition, DbIndex number, std::string_view key,
                                     size_t parts);
 
+  [[nodiscard]] uint64_t hash_of(PartitionIndex partition, std::string_view key) const {
+    return store_.db(db_of(partition)).hashed(key).hash;
+  }
+
   // Returns the key's leaf in the finest Merkle tree, which has 2^kLeafBitsMax leaves.
   [[nodiscard]] uint32_t smallest_leaf_of(PartitionIndex partition, std::string_view key) const {
-    return leaf_of(store_.db(db_of(partition)).hashed(key).hash, kLeafBitsMax);
+    return leaf_of(hash_of(partition, key), kLeafBitsMax);
   }
 
   struct Stored {
@@ -208,7 +210,7 @@ class ReplicaStore {
                                           const KeysOfLeaf& other);
 
   // Fills `values` with what the other replica lacks from other.leaves[next] on, up to about
-  // `bytes`, and advances `next`. Stops before a leaf with a value longer than `value_bytes`.
+  // `bytes`, and advances `next`. Stops before a leaf that lacks more than `value_bytes`.
   // Returns the number of keys that it has added.
   size_t compare(PartitionIndex partition, unsigned bits, const DifferingLeaves& other,
                  size_t& next, size_t bytes, size_t value_bytes, LeafValues& values);

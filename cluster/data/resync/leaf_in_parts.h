@@ -6,8 +6,10 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/data/hints/whole_writes.h"
@@ -18,6 +20,9 @@ namespace quoris::data {
 
 class LeafInParts {
  public:
+  // A value whose transfer has restarted more often than this is sent in one piece.
+  static constexpr size_t kStartsMax = 2;
+
   struct Sizes {
     size_t bytes = 0;  // the approximate size of a message
     size_t value = 0;  // a longer value is sent in parts
@@ -53,6 +58,8 @@ class LeafInParts {
  private:
   [[nodiscard]] std::vector<store::ValueParts>::iterator find(DbIndex db, std::string_view key);
   [[nodiscard]] store::ValueParts& parts_of(DbIndex db, const store::Entry& entry);
+  [[nodiscard]] bool goes_in_parts(DbIndex db, const store::Entry& entry, size_t value_bytes);
+  void on_flush(DbIndex db);
 
   ReplicaStore& replica_store_;
   PartitionIndex partition_;
@@ -62,6 +69,7 @@ class LeafInParts {
   std::string batch_;  // the encoded writes of the next message
   EncodedWrites writes_;
   size_t renames_ = 0;  // that have ended the transfer of a value
+  std::map<std::pair<DbIndex, std::string>, size_t> overwrites_;  // of strings in transit
   size_t keys_ = 0;
   size_t elements_ = 0;
 };

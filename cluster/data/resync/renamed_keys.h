@@ -25,12 +25,27 @@ class RenamedKeys {
       return true;
     }
     if (keys_.empty()) return false;
+    if (mutation.kind == store::MutationKind::flush) {
+      std::erase_if(keys_, [&](const auto& key) { return key.first == mutation.db; });
+      return false;
+    }
     const auto found = keys_.find({mutation.db, std::string(mutation.key)});
     if (found == keys_.end()) return false;
     if (store::is_delta(mutation.kind)) return true;
     keys_.erase(found);
     return false;
   }
+
+  // Notes the last mutation of a message with a renamed value. The key stays until its last part.
+  void note_sent(const store::Mutation& mutation) {
+    if (store::is_part_version(mutation.version)) {
+      keys_.emplace(mutation.db, mutation.key);
+    } else {
+      erase({mutation.db, std::string(mutation.key)});
+    }
+  }
+
+  void erase(const Keys::value_type& key) { keys_.erase(key); }
 
   [[nodiscard]] const Keys& keys() const { return keys_; }
 

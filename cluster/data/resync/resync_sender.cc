@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -28,12 +30,22 @@ constexpr size_t kTailChangeOverhead = 128;
 constexpr size_t kBytesPerLookup = 128;
 constexpr size_t kLookupsPerValue = 30;
 
-// The most bytes of changes that may queue behind a partly sent value. Beyond this limit the
-// receiver is too slow, so the resync is abandoned and the receiver requests a new one.
-constexpr size_t kLeafPendingMax = size_t{64} << 20;
+// The backlog's records link backwards. One step follows this many links.
+constexpr uint64_t kTailRunChanges = 8'192;
 
-// The most renamed values that are left for the end of a resync, where all are sent in one turn.
+// Changes may queue behind a partly sent value up to `replication-buffer-limit`, or this size.
+// Beyond that the receiver is too slow, so the resync is abandoned and it requests a new one.
+constexpr size_t kLeafPendingMin = size_t{16} << 20;
+
+// The most renamed values that are left for the end of a resync.
 constexpr size_t kRenamedKeysMax = 8;
+
+// How long an installation holds up the next resync to its node. Without a wait, more data would
+// spill. The wait must end, because the installation may need the memory that the next one frees.
+constexpr uint64_t kInstallationWaitUs = 100'000;
+
+// A shorter string has an encoding that a transfer in parts would change.
+constexpr size_t kPartedValueBytesMin = 64;
 
 }  // namespace
 
@@ -57,19 +69,66 @@ void ResyncSender::remember(Epoch epoch, std::string_view batch) {
 
 void ResyncSender::forget_changes() {
   newest_ = Backlog::Offset{0};
-  for (auto& [to, tail] : tails_) tail.next.clear();
+  for (auto& [to, tail] : tails_) {
+    tail.next.clear();
+    tail.later.clear();
+  }
 }
 
 void ResyncSender::note_change(std::string_view batch) {
   const auto mutations = context_.replica_store().read(index_, batch);
   if (!mutations) return;
+  // The receiver stages the changes too. So that they stay in proportion to the data, each one
+  // lets the resync do half as much work as sending it would take.
+  const size_t credit = (mutations->size() * kLookupsPerValue + batch.size() / kBytesPerLookup) / 2;
   for (auto& [to, resync] : resyncs_) {
-    for (const store::Mutation& mutation : *mutations) resync.renamed.note(mutation);
+    for (const store::Mutation& mutation : *mutations) {
+      resync.renamed.note(mutation);
+      if (resync.renamed_value != nullptr && !resync.renamed_value->on_change(mutation)) {
+        resync.renamed_value.reset();
+      }
+    }
     if (resync.leaf != nullptr) resync.leaf->on_change(*mutations);
+    resync.credit += credit;
+    hold_if_congested(to, resync, batch);
   }
-  std::erase_if(resyncs_, [](const auto& outgoing) {
-    return outgoing.second.leaf != nullptr && outgoing.second.leaf->pending() > kLeafPendingMax;
-  });
+  std::erase_if(resyncs_, [this](const auto& one) { return is_too_far_behind(one.second); });
+}
+
+bool ResyncSender::is_too_far_behind(const Resync& resync) const {
+  const size_t pending_max = std::max(context_.parts().waiting_bytes_max, kLeafPendingMin);
+  return (resync.leaf != nullptr && resync.leaf->pending() > pending_max) ||
+         (resync.renamed_value != nullptr && resync.renamed_value->pending() > pending_max) ||
+         // Starting again is cheaper than sending more changes than the resync has sent values.
+         (resync.held != nullptr && resync.held->bytes() > pending_max + resync.bytes);
+}
+
+void ResyncSender::hold_if_congested(NodeNumber to, Resync& resync, std::string_view batch) {
+  if (resync.held == nullptr) {
+    // Earlier changes of the running request are not sent yet, and would be left out.
+    if (context_.parts().disk == nullptr || !context_.held_changes().ends.empty()) return;
+    const bool is_congested =
+        context_.peers().at(to).pipe.change_bytes() > context_.parts().waiting_bytes_max / 2;
+    if (!is_congested && !QUORIS_FAULT_POINT("data: a resync holds changes back")) return;
+    resync.held = std::make_unique<DeferredChanges>(context_.staging(), index_);
+  }
+  resync.held->push(
+      {.where = where(), .count = state_.position.count, .batch = std::string(batch)});
+  ++resync.held_count;
+}
+
+std::optional<size_t> ResyncSender::send_held(NodeNumber to, Resync& resync) {
+  size_t bytes = 0;
+  while (!resync.held->empty() && bytes < context_.resync_sizes().bytes_at_once) {
+    const std::optional<Change> change = resync.held->pop();
+    if (!change) return std::nullopt;
+    context_.peers().send(to, *change);
+    bytes += change->batch.size() + kTailChangeOverhead;
+    --resync.held_count;
+  }
+  if (resync.held->empty()) resync.held.reset();
+  resync.at_us = context_.now_us();
+  return bytes / kBytesPerLookup;
 }
 
 bool ResyncSender::has_many_renamed() const {
@@ -79,28 +138,36 @@ bool ResyncSender::has_many_renamed() const {
   });
 }
 
-std::optional<size_t> ResyncSender::find_changes(Tail& tail) const {
-  size_t bytes = 0;
-  Backlog::Offset offset = newest_;
-  for (uint64_t count = state_.position.count; count > tail.count; --count) {
-    const std::optional<Backlog::Record> record = context_.backlog().find(offset);
-    if (!record || record->count != count) return std::nullopt;
-    tail.next.push_back(std::exchange(offset, record->previous));
-    bytes += record->batch.size() + kTailChangeOverhead;
+bool ResyncSender::find_changes(Tail& tail) const {
+  if (tail.later.empty()) tail.later.push_back({.count = state_.position.count, .offset = newest_});
+  const uint64_t run = QUORIS_LIMIT("data: resyncs go in tiny slices", kTailRunChanges, 4);
+  Checkpoint at = tail.later.back();
+  for (; at.count > tail.count && tail.next.size() < run; --at.count) {
+    const std::optional<Backlog::Record> record = context_.backlog().find(at.offset);
+    if (!record || record->count != at.count) return false;
+    tail.next.push_back(std::exchange(at.offset, record->previous));
   }
-  return bytes;
-}
-
-bool ResyncSender::has_tail(NodeNumber to, Tail& tail) const {
-  if (tail.count >= state_.position.count) return true;
-  // Give up early if even the overhead of the missing changes would not fit into the send queue.
-  const uint64_t missing = state_.position.count - tail.count;
-  if (!context_.peers().fits(to, missing * kTailChangeOverhead)) return false;
-  const std::optional<size_t> bytes = find_changes(tail);
-  return bytes && context_.peers().fits(to, *bytes);
+  if (at.count > tail.count) {
+    tail.next.clear();
+    tail.later.push_back(at);
+  } else {
+    tail.later.pop_back();
+  }
+  return true;
 }
 
 // --- other replicas ------------------------------------------------------------------------------
+
+bool ResyncSender::stages_on_disk(NodeNumber node) const {
+  const topology::Member* const member = context_.map().find(node);
+  return member != nullptr && supports(*member, topology::Feature::staged_resyncs);
+}
+
+bool ResyncSender::resyncs_with(NodeNumber node) const {
+  const auto installing = installing_.find(node);
+  return resyncs_.contains(node) ||
+         (installing != installing_.end() && context_.now_us() < installing->second);
+}
 
 void ResyncSender::bring_in_sync(NodeNumber to, uint64_t request, const ReplicaState& state,
                                  uint64_t keys) {
@@ -112,7 +179,7 @@ void ResyncSender::bring_in_sync(NodeNumber to, uint64_t request, const ReplicaS
   const bool is_prefix = is_sound && state_.passed(state.position);
   Tail tail{.request = request, .count = state.position.count, .keys = keys};
   const bool gets_tail =
-      is_prefix && has_tail(to, tail) && !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
+      is_prefix && find_changes(tail) && !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
   context_.debug_log(LogTopic::repair,
                      "partition {}: resyncing the replica on node {} from offset {} to {}, {}",
                      raw(index_), raw(to), state.position.count, state_.position.count,
@@ -203,29 +270,44 @@ size_t ResyncSender::work() {
     }
     return done + 1;
   }
-  // Resyncs are throttled in favour of clients, except when a takeover is waiting for this one.
-  const bool can_rest = state_.position.synced == epoch_;
-  if (can_rest && !context_.scheduler().may_resync()) return 0;
-  for (auto resync = resyncs_.begin(); resync != resyncs_.end(); ++resync) {
-    const size_t done = continue_resync(resync->first, resync->second);
+  for (auto outgoing = resyncs_.begin(); outgoing != resyncs_.end(); ++outgoing) {
+    auto& [to, resync] = *outgoing;
+    if (resync.held != nullptr) {
+      if (!context_.peers().has_room(to)) continue;
+      const std::optional<size_t> done = send_held(to, resync);
+      if (!done) resyncs_.erase(outgoing);
+      return done.value_or(1);
+    }
+    const bool is_throttled =
+        !is_urgent_ && resync.credit < context_.resync_sizes().lookups_per_turn;
+    if (is_throttled && !context_.scheduler().may_resync()) continue;
+    const size_t done = continue_resync(to, resync);
     if (done == 0) continue;
-    if (can_rest) context_.scheduler().note_resync_work(done);
-    if (resync->second.through == uint32_t{1} << resync->second.bits) {
-      send_renamed(resync->first, resync->second);
-      context_.hint_delivery().send_tombstones(resync->first, where(), resync->second.request);
-      send_end(resync->first, resync->second.request);
-      // Track a large resync until it is installed. Skip a new primary, which won't report that.
-      const bool is_much = resync->second.bytes > context_.resync_sizes().bytes_at_once;
-      if (is_much && state_.position.synced == epoch_) installing_.insert(resync->first);
-      resyncs_.erase(resync);
+    if (is_throttled) context_.scheduler().note_resync_work(done);
+    resync.credit -= std::min(resync.credit, done);
+    const bool has_renamed =
+        !resync.renamed.keys().empty() && !QUORIS_PLANTED("data: a resync skips renames");
+    if (resync.through == uint32_t{1} << resync.bits && !has_renamed) {
+      end_resync(to, resync);
+      resyncs_.erase(outgoing);
     }
     return done;
   }
   return 0;
 }
 
+void ResyncSender::end_resync(NodeNumber to, const Resync& resync) {
+  context_.hint_delivery().send_tombstones(to, where(), resync.request);
+  send_end(to, resync.request);
+  // Track a large resync until it is installed. Skip a new primary, which won't report that.
+  if (resync.bytes > context_.resync_sizes().bytes_at_once && state_.position.synced == epoch_) {
+    installing_[to] = stages_on_disk(to) ? context_.now_us() + kInstallationWaitUs : UINT64_MAX;
+  }
+}
+
 size_t ResyncSender::continue_tail(NodeNumber to, Tail& tail) {
   if (tail.next.empty() && !find_changes(tail)) return 0;
+  if (tail.next.empty()) return kTailRunChanges;
   size_t bytes = 0;
   for (; !tail.next.empty() && bytes < context_.resync_sizes().bytes_at_once;
        tail.next.pop_back()) {
@@ -267,6 +349,15 @@ void ResyncSender::on_differing(NodeNumber from, const DifferingLeaves& message)
 
 size_t ResyncSender::continue_resync(NodeNumber to, Resync& resync) {
   if (!context_.peers().has_room(to)) return 0;
+  if (resync.through == uint32_t{1} << resync.bits) {
+    size_t lookups = 1;
+    // Values that go in one piece go together, so that further renames can't delay the end.
+    while (!resync.renamed.keys().empty()) {
+      lookups += send_renamed(to, resync);
+      if (resync.renamed_value != nullptr) break;
+    }
+    return lookups;
+  }
   // Hash the next segment first, so that its round trips overlap with sending earlier values.
   if (resync.descends && resync.hashed < uint32_t{1} << resync.bits &&
       resync.hashed - resync.through < kSegmentsAhead << segment_height(resync)) {
@@ -328,7 +419,7 @@ void ResyncSender::send_tree_hashes(NodeNumber to, Resync& resync, const TreeNod
     resync.at_us = context_.now_us();
     return context_.peers().send(to, TreeHashes{.where = where(),
                                                 .request = resync.request,
-                                                .count = state_.position.count,
+                                                .count = state_.position.count - resync.held_count,
                                                 .nodes = nodes,
                                                 .hashes = std::move(*hashes)});
   }
@@ -360,23 +451,45 @@ size_t ResyncSender::send_values(NodeNumber to, Resync& resync) {
   return lookups;
 }
 
-void ResyncSender::send_renamed(NodeNumber to, const Resync& resync) {
-  if (QUORIS_PLANTED("data: a resync skips renames")) return;
-  for (const auto& [db, key] : resync.renamed.keys()) {
-    const DbIndex number = context_.replica_store().layout().number_of(db);
-    const store::Entry* const entry = context_.replica_store().find(index_, number, key);
-    if (entry == nullptr) continue;  // it was flushed, which restarts the resync
-    QUORIS_REACHED("data: a resync ends with a renamed value");
-    LeafValues values{.where = where(),
-                      .request = resync.request,
-                      .count = state_.position.count,
-                      .removed = {},
-                      .batch = {}};
-    values.until = resync.through;
+// Sends a renamed value, or its next part.
+size_t ResyncSender::send_renamed(NodeNumber to, Resync& resync) {
+  QUORIS_REACHED("data: a resync ends with a renamed value");
+  std::unique_ptr<RenamedValue>& value = resync.renamed_value;
+  const auto [db, key] = value != nullptr ? std::pair(value->parts().db(), value->parts().key())
+                                          : *resync.renamed.keys().begin();
+  const DbIndex number = context_.replica_store().layout().number_of(db);
+  const store::Entry* const entry = context_.replica_store().find(index_, number, key);
+  QUORIS_ASSERT(entry != nullptr);  // a removal or a flush takes the key out of `renamed`
+  const size_t bytes = context_.scheduler().slice_bytes();
+  if (value == nullptr && stages_on_disk(to) &&
+      store::ValueParts::is_longer(*entry, std::max(bytes, kPartedValueBytesMin)) &&
+      ++resync.renamed_starts <= kRenamedKeysMax + LeafInParts::kStartsMax) {
+    QUORIS_REACHED("data: a renamed value is sent in parts");
+    value = std::make_unique<RenamedValue>(db, *entry);
+  }
+  LeafValues values{.where = where(),
+                    .request = resync.request,
+                    .count = state_.position.count,
+                    .until = resync.through,
+                    .removed = {},
+                    .batch = {}};
+  const bool is_part = value != nullptr && value->parts().starts() <= LeafInParts::kStartsMax;
+  size_t elements = 0;
+  if (is_part) {
+    const size_t before = value->parts().elements();
+    values.batch = value->next(*entry, bytes);
+    elements = value->parts().elements() - before;
+  } else {
     EncodedWrites(values.batch, &context_.parts().outbox.breath())
         .add(*entry, db, entry->version());
-    context_.peers().send(to, values);
   }
+  if (!is_part || value->parts().is_through(*entry)) {
+    value.reset();
+    resync.renamed.erase({db, key});
+  }
+  context_.peers().send(to, values);
+  resync.at_us = context_.now_us();
+  return elements + values.batch.size() / kBytesPerLookup;
 }
 
 // Fills one message with values that the receiver lacks.
@@ -392,7 +505,10 @@ ResyncSender::Filled ResyncSender::fill_values(Resync& resync, LeafValues& value
     resync.leaf = std::make_unique<LeafInParts>(context_.replica_store(), index_, resync.bits,
                                                 differing.leaves[resync.next]);
   }
-  const bool is_through = resync.leaf->fill({.bytes = bytes, .value = value_bytes}, values);
+  // The values that don't go in parts all go in the leaf's last message.
+  const size_t whole_bytes =
+      std::max(value_bytes / context_.resync_sizes().keys_of_leaf, kPartedValueBytesMin);
+  const bool is_through = resync.leaf->fill({.bytes = bytes, .value = whole_bytes}, values);
   const Filled filled{.keys = is_through ? resync.leaf->keys() : 0,
                       .elements = resync.leaf->elements()};
   if (is_through) {

@@ -21,12 +21,15 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <set>
+#include <optional>
+#include <vector>
 
 #include "cluster/data/context.h"
 #include "cluster/data/resync/leaf_in_parts.h"
 #include "cluster/data/resync/merkle_tree.h"
 #include "cluster/data/resync/renamed_keys.h"
+#include "cluster/data/resync/renamed_value.h"
+#include "cluster/data/staging/deferred_changes.h"
 
 namespace quoris::data {
 
@@ -75,9 +78,19 @@ class ResyncSender {
   void tick();
 
   // Returns true if a resync to the node is running, or the node is still installing one.
-  [[nodiscard]] bool resyncs_with(NodeNumber node) const {
-    return resyncs_.contains(node) || installing_.contains(node);
+  [[nodiscard]] bool resyncs_with(NodeNumber node) const;
+
+  // Returns true while new changes for the node are queued here, so that the caller must not send
+  // them. They would overflow the send queue, which would restart the resync.
+  [[nodiscard]] bool holds_changes_for(NodeNumber node) const {
+    if (resyncs_.empty()) [[likely]]
+      return false;
+    const auto resync = resyncs_.find(node);
+    return resync != resyncs_.end() && resync->second.held != nullptr;
   }
+
+  // Urgent resyncs are not throttled, because clients are waiting for them.
+  void set_urgent(bool is_urgent) { is_urgent_ = is_urgent; }
 
   [[nodiscard]] size_t resync_count() const { return resyncs_.size(); }
 
@@ -91,11 +104,17 @@ class ResyncSender {
   size_t work();
 
  private:
+  struct Checkpoint {
+    uint64_t count = 0;
+    Backlog::Offset offset{0};
+  };
+
   struct Tail {
     uint64_t request = 0;
     uint64_t count = 0;  // the number of the last change that was sent
     uint64_t keys = 0;
-    std::vector<Backlog::Offset> next = {};  // the changes still to send, the newest first
+    std::vector<Backlog::Offset> next = {};  // the next changes to send, the newest first
+    std::vector<Checkpoint> later = {};      // the ends of the runs after those, the newest first
   };
 
   struct Asked {
@@ -118,14 +137,20 @@ class ResyncSender {
     bool descends = false;
     std::deque<MerkleSegment> segments = {};  // hashed subtrees that the receiver may still query
     RenamedKeys renamed = {};
+    std::unique_ptr<RenamedValue> renamed_value = nullptr;  // the one being sent
+    size_t renamed_starts = 0;
+    std::unique_ptr<DeferredChanges> held = nullptr;  // no data is read until these are sent
+    uint64_t held_count = 0;
+    size_t credit = 0;  // work that is exempt from the throttle, in key lookups
   };
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
 
-  // Fills `tail.next`, and returns the size of those changes. Returns nothing if one is missing.
-  [[nodiscard]] std::optional<size_t> find_changes(Tail& tail) const;
-  // Fills `tail.next`. Returns false unless the changes all exist and fit into the send queue.
-  [[nodiscard]] bool has_tail(NodeNumber to, Tail& tail) const;
+  // Follows the backlog's links for a bounded time, to fill `tail.next` or add a checkpoint.
+  // Returns false if a change is missing.
+  [[nodiscard]] bool find_changes(Tail& tail) const;
+  [[nodiscard]] bool stages_on_disk(NodeNumber node) const;
+  void end_resync(NodeNumber to, const Resync& resync);
   void request_resync(NodeNumber to, const Asked& asked);
   void begin_resync(NodeNumber to, const Asked& asked);
   size_t continue_tail(NodeNumber to, Tail& tail);
@@ -143,7 +168,11 @@ class ResyncSender {
 
   [[nodiscard]] Filled fill_values(Resync& resync, LeafValues& values);
   void note_change(std::string_view batch);
-  void send_renamed(NodeNumber to, const Resync& resync);
+  void hold_if_congested(NodeNumber to, Resync& resync, std::string_view batch);
+  // Returns the cost, or nothing if a change was lost.
+  [[nodiscard]] std::optional<size_t> send_held(NodeNumber to, Resync& resync);
+  [[nodiscard]] bool is_too_far_behind(const Resync& resync) const;
+  size_t send_renamed(NodeNumber to, Resync& resync);
   void send_end(NodeNumber to, uint64_t request, bool is_empty = false);
 
   Context& context_;
@@ -155,8 +184,9 @@ class ResyncSender {
   std::map<NodeNumber, Resync> resyncs_;
   std::map<NodeNumber, Tail> tails_;
   std::map<NodeNumber, Asked> asked_;  // resyncs that are queued in ResyncScheduler
-  // Replicas that have received a large resync, and hold it in memory while they install it.
-  std::set<NodeNumber> installing_;
+  // Replicas that are installing a large resync, and until when that holds up further resyncs.
+  std::map<NodeNumber, uint64_t> installing_;
+  bool is_urgent_ = false;
 };
 
 }  // namespace quoris::data

@@ -2,10 +2,15 @@
 // it, because its settings define how durable a change has to be.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 
 namespace quoris::member {
+
+// How much data of incoming resyncs may wait in memory, and how much may wait for the log's fsync.
+// With less, resyncs write more to disk and need more fsyncs.
+inline constexpr size_t kDefaultStagingBytes = size_t{8} << 20;
 
 class Journal {
  public:

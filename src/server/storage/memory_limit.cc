@@ -114,13 +114,21 @@ MemoryLimit::Outcome MemoryLimit::free_some() {
   // What is gone already comes first: it frees memory and costs nobody a key.
   if (storage_.store().free_some(kFreeStep) > 0) return Outcome::running;
   member::RemoteEviction* const others = remote_eviction();
-  if (others != nullptr) others->note_excess(storage_.memory_excess());
   auto rule = rule_of(runtime_);
+  const auto sampler = [this, &rule](const std::function<bool(DbIndex)>& includes,
+                                     uint64_t wanted) {
+    if (!rule) return std::vector<store::ColdBytes>();
+    rule->may_evict = includes;
+    return store::sample_cold_bytes(storage_.store(), *rule, wanted, runtime_.env().rng,
+                                    runtime_.now_ms());
+  };
+  if (others != nullptr) others->note_excess(storage_.memory_excess(), sampler);
   if (!rule) return Outcome::stuck;
   if (others != nullptr && others->own_share() == 0) return Outcome::shared;
   rule->may_evict = [this](DbIndex db) { return storage_.owns(db); };
   const auto victim = pick(evictor_, *rule);
   if (!victim) {
+    if (others != nullptr && !has_met_locked_key_) others->note_own_stuck();
     const bool helps = has_met_locked_key_ || (others != nullptr && others->awaits_others());
     return helps ? Outcome::shared : Outcome::stuck;
   }
@@ -169,7 +177,7 @@ void MemoryLimit::evict_for_copies() {
       if (!evict_for(*node)) {
         // A locked key can be evicted in a later turn.
         if (has_met_locked_key_) break;
-        others.note_stuck(*node);
+        others.note_stuck(*node, rule_of(runtime_).has_value());
       }
       if (keys % kKeysPerLook != 0) continue;
       if ((runtime_.env().clock.monotonic_ns() - started) / 1000 < limit_us) continue;

@@ -26,7 +26,77 @@ uint64_t score_of(const Entry& entry, EvictionOrder order, const AccessPolicy& a
   return 0;
 }
 
+size_t evictable_keys(Keyspace& keyspace, const EvictionRule& rule) {
+  const size_t keys = rule.expiring_only ? keyspace.expiring() : keyspace.size();
+  return keys - std::min<size_t>(keys, link_markers_in(keyspace));
+}
+
+struct ColdnessSample {
+  std::pair<uint64_t, uint64_t> rank;  // the score, and a random number that breaks ties
+  double share = 0;                    // of all keys
+  ColdBytes cold;
+};
+
+// Samples each database in proportion to its keys, and at least once.
+std::vector<ColdnessSample> sample_coldness(Store& store, const EvictionRule& rule, Rng& rng,
+                                            int64_t now_ms) {
+  constexpr size_t kSampledKeys = 512;
+  std::vector<std::pair<DbIndex, size_t>> databases;
+  size_t all = 0;
+  for (const DbIndex db : store.created()) {
+    const size_t keys = evictable_keys(store.db(db), rule);
+    if (keys > 0 && rule.fits(db)) all += databases.emplace_back(db, keys).second;
+  }
+  std::vector<ColdnessSample> samples;
+  if (all == 0) return samples;
+  std::vector<const Entry*> entries;
+  for (const auto& [db, keys] : databases) {
+    Keyspace& keyspace = store.db(db);
+    const size_t wanted = keys * kSampledKeys / all + 1;
+    entries.clear();
+    keyspace.sample(rng, wanted, rule.expiring_only, [&](Entry& one) { entries.push_back(&one); });
+    // The keyspace returns whole buckets, in which a key's place depends on its age.
+    const size_t count = std::min(wanted, entries.size());
+    const size_t first = rng.below(entries.size() + 1);
+    for (size_t i = 0; i < count; ++i) {
+      const Entry& entry = *entries[(first + i) % entries.size()];
+      if (rule.is_protected(db, entry.key())) continue;
+      samples.push_back(
+          {.rank = {score_of(entry, rule.order, store.access(), now_ms), rng.next()},
+           .share = static_cast<double>(keys) / static_cast<double>(count * all),
+           .cold = {.db = db,
+                    .bytes = std::min(entry.memory() * keys / count, keyspace.memory())}});
+    }
+  }
+  return samples;
+}
+
 }  // namespace
+
+std::vector<ColdBytes> sample_cold_bytes(Store& store, const EvictionRule& rule, uint64_t wanted,
+                                         Rng& rng, int64_t now_ms) {
+  // A smaller share follows the order more exactly, but rests on fewer samples.
+  constexpr double kColdShare = 1.0 / 16;
+  std::vector<ColdnessSample> samples = sample_coldness(store, rule, rng, now_ms);
+  std::ranges::sort(samples, std::greater(), &ColdnessSample::rank);
+  std::vector<ColdBytes> cold;
+  double share = 0;
+  uint64_t bytes = 0;
+  for (ColdnessSample& sample : samples) {
+    if (share >= kColdShare) {
+      if (bytes >= wanted) break;
+      sample.cold.bytes = std::min(sample.cold.bytes, wanted - bytes);
+    }
+    share += sample.share;
+    bytes += cold.emplace_back(sample.cold).bytes;
+  }
+  if (cold.empty()) return cold;
+  // One large key says little about its neighbours, so it must not outweigh the other samples.
+  std::ranges::stable_sort(cold, {}, &ColdBytes::bytes);
+  const uint64_t bytes_max = std::max(wanted, 4 * cold[(cold.size() - 1) / 2].bytes);
+  for (ColdBytes& one : cold) one.bytes = std::min(one.bytes, bytes_max);
+  return cold;
+}
 
 std::optional<Victim> Evictor::pick(Store& store, const EvictionRule& rule, Rng& rng,
                                     int64_t now_ms) {
@@ -67,8 +137,7 @@ size_t Evictor::look_around(Store& store, const EvictionRule& rule, Rng& rng, in
   for (size_t i = 0; i < store.created().size() && sampled < kDatabasesMax; ++i) {
     const DbIndex db = store.created()[next_db_++ % store.created().size()];
     Keyspace& keyspace = store.db(db);
-    const size_t fitting = rule.expiring_only ? keyspace.expiring() : keyspace.size();
-    if (fitting <= link_markers_in(keyspace) || !rule.fits(db)) continue;
+    if (evictable_keys(keyspace, rule) == 0 || !rule.fits(db)) continue;
     ++sampled;
     keyspace.sample(rng, rule.samples, rule.expiring_only, [&](Entry& entry) {
       ++seen;

@@ -15,8 +15,10 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/env.h"
+#include "store/keyspace/cold_bytes.h"
 #include "store/link_marker_key.h"
 #include "store/store.h"
 
@@ -51,6 +53,11 @@ struct Victim {
   DbIndex db{0};
   Entry* entry = nullptr;
 };
+
+// Estimates from a sample where the coldest keys are: a sixteenth of the keys that fit the rule, or
+// more if those have fewer than `wanted` bytes. The result is empty if no key fits.
+[[nodiscard]] std::vector<ColdBytes> sample_cold_bytes(Store& store, const EvictionRule& rule,
+                                                       uint64_t wanted, Rng& rng, int64_t now_ms);
 
 class Evictor {
  public:

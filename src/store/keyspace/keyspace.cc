@@ -399,7 +399,9 @@ Entry& Keyspace::resize_string(const HashedKey& key, Entry& entry, size_t size, 
     if (size_class(layout.size) != memory) entry.flags_ |= Entry::kSlack;
   } else {
     has_zeros = size - text.size() >= kZerosMin;
-    changed = rebuild(entry, layout, std::min(size, kSlackMax), has_zeros);
+    // A resync gives a string its final length at once, so spare capacity would be wasted.
+    const bool is_final = is_part_version(version) && size - text.size() > text.size() / 8;
+    changed = rebuild(entry, layout, is_final ? 0 : std::min(size, kSlackMax), has_zeros);
     std::memcpy(changed->at(layout.value_offset), text.data(), text.size());
   }
   changed->set_layout(layout, key_length, size);

@@ -44,7 +44,7 @@ Status TestNode::start() {
        .log = log_,
        .directory = kDirectory,
        .identity = identity_,
-       .program = "0.3.0",
+       .program = world_.program,
        .on_fatal = [this](const std::string& why) { fatal = why; }},
       world_.options, config);
   if (!opened) return opened.error();

@@ -118,6 +118,7 @@ class ControlWorld {
   [[nodiscard]] sim::SimNetwork& network() { return network_; }
 
   Options options;
+  std::string program = "0.3.0";
 
  private:
   sim::EventQueue queue_;

@@ -16,32 +16,32 @@ constexpr size_t kMembers = 3;
 }  // namespace
 
 Bench::Bench(uint16_t partitions, size_t backlog_bytes, size_t waiting_bytes,
-             const ResyncSizes& resyncs)
+             const ResyncSizes& resyncs, Disk* disk)
     : store(databases_of(partitions), HashSecret{.seed = 7}, kSelf),
       partitions_(partitions),
       rng_(1) {
   outbox.add_listener(*this);
-  replicator.emplace(
-      Replicator::Parts{
-          .now_us = [this] { return now_us += us_of_look; },
-          .now_ms =
-              [this] { return kStartMs + clock_off_ms + static_cast<int64_t>(now_us / 1000); },
-          .lease_until_us = [] { return 0; },
-          .report_move = [this](PartitionIndex, Epoch) { ++moved; },
-          .report_drained = [this](PartitionIndex, Epoch) { ++drained; },
-          .log = [](std::string_view) {},
-          .store = store,
-          .outbox = outbox,
-          .journal = *this,
-          .network = *this,
-          .executor = *this,
-          .self = kSelf,
-          .boot = BootNumber{1},
-          .lease_us = 1'000,
-          .backlog_bytes_max = backlog_bytes,
-          .waiting_bytes_max = waiting_bytes,
-          .resyncs = resyncs},
-      partitions);
+  parts.emplace(Replicator::Parts{
+      .now_us = [this] { return now_us += us_of_look; },
+      .now_ms = [this] { return kStartMs + clock_off_ms + static_cast<int64_t>(now_us / 1000); },
+      .lease_until_us = [] { return 0; },
+      .report_move = [this](PartitionIndex, Epoch) { ++moved; },
+      .report_drained = [this](PartitionIndex, Epoch) { ++drained; },
+      .log = [](std::string_view) {},
+      .store = store,
+      .outbox = outbox,
+      .journal = *this,
+      .network = *this,
+      .executor = *this,
+      .self = kSelf,
+      .boot = BootNumber{1},
+      .lease_us = 1'000,
+      .backlog_bytes_max = backlog_bytes,
+      .waiting_bytes_max = waiting_bytes,
+      .resyncs = resyncs,
+      .disk = disk,
+      .directory = "data"});
+  replicator.emplace(*parts, partitions);
   for (uint16_t i = 1; i <= kMembers; ++i) {
     topology::Member member;
     member.number = NodeNumber{i};
@@ -116,6 +116,11 @@ void Bench::give_up(NodeNumber member) {
   remove(member);
   set_given_up(map_, member);
   declare_down(member);  // applies the map again
+}
+
+void Bench::set_release(const std::string& release) {
+  for (topology::Member& member : map_.members) member.program = release;
+  map_.settings.push_back({.name = std::string(topology::kDatabasesSetting), .value = "yes"});
 }
 
 // --- talk ----------------------------------------------------------------------------------------

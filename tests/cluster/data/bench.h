@@ -27,7 +27,8 @@ inline const std::vector<NodeNumber> kAll = {kSelf, kSecond, kThird};
 class Bench final : public store::BatchListener, Journal, Network, Executor {
  public:
   explicit Bench(uint16_t partitions = 1, size_t backlog_bytes = size_t{1} << 20,
-                 size_t waiting_bytes = Pipe::kWaitingMax, const ResyncSizes& resyncs = {});
+                 size_t waiting_bytes = Pipe::kWaitingMax, const ResyncSizes& resyncs = {},
+                 Disk* disk = nullptr);
 
   // --- the cluster -------------------------------------------------------------------------------
   // The next epoch of all partitions. The map is applied here.
@@ -46,6 +47,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   void remove(NodeNumber member);
   // The same with FORCE.
   void give_up(NodeNumber member);
+  // From the next map on, all members run this release and may use numbered databases.
+  void set_release(const std::string& release);
 
   // --- talk --------------------------------------------------------------------------------------
   // False: it made no sense.
@@ -102,6 +105,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   bool names_keys = false;  // keys_of() knows the keys of "GET key..."
   store::Store store;
   store::Outbox outbox;
+  std::optional<ReplicatorParts> parts;
   std::optional<Replicator> replicator;
 
  private:

@@ -305,7 +305,7 @@ TEST_CASE("members: a change above the limit of memory is not remembered", "[dat
   CHECK(bench.heard<LeafHashes>(kThird).back().request == 2);
 }
 
-TEST_CASE("members: a tail that would be dropped on its way is not sent", "[data]") {
+TEST_CASE("members: a tail may be longer than the limit of the send queue", "[data]") {
   Bench bench(1, size_t{1} << 20, 30'000);
   lead(bench);
   const ReplicaState before = bench.replica().state();
@@ -317,7 +317,8 @@ TEST_CASE("members: a tail that would be dropped on its way is not sent", "[data
   REQUIRE(bench.heard<ChangesDropped>(kThird).size() == 1);
   bench.report_position(kThird, before, 2);
   CHECK(bench.heard<ChangesDropped>(kThird).empty());
-  CHECK(bench.heard<LeafHashes>(kThird).back().request == 2);
+  CHECK(bench.heard<TailChange>(kThird).size() == 50);
+  CHECK(bench.heard<InSync>(kThird).back().request == 2);
 }
 
 TEST_CASE("members: a database may be flushed during a walk", "[data]") {

@@ -98,7 +98,7 @@ TEST_CASE("relief: where nothing may go, partitions don't grow while the node is
   RemoteEviction& remote_eviction = bench.replicator->remote_eviction();
   bench.say(kSecond, EvictionRequest{.round = 1, .is_full = true, .bytes = 500});
   CHECK(remote_eviction.may_grow(PartitionIndex{0}));
-  remote_eviction.note_stuck(kSecond);
+  remote_eviction.note_stuck(kSecond, false);
   remote_eviction.answer();
   bench.turn();
   const std::vector<EvictionReply> eviction_reply = bench.heard<EvictionReply>(kSecond);
@@ -110,6 +110,24 @@ TEST_CASE("relief: where nothing may go, partitions don't grow while the node is
   bench.link(kSecond, true);
   CHECK_FALSE(remote_eviction.may_grow(PartitionIndex{0}));
   bench.say(kSecond, EvictionRequest{.round = 2, .is_full = false});
+  CHECK(remote_eviction.may_grow(PartitionIndex{0}));
+}
+
+TEST_CASE("relief: a primary without cold keys leaves refusals to the full node", "[data]") {
+  const std::string release = GENERATE("0.3.0", "0.4.0");
+  Bench bench;
+  bench.set_release(release);
+  lead(bench);
+  RemoteEviction& remote_eviction = bench.replicator->remote_eviction();
+  bench.say(kSecond, EvictionRequest{.round = 1, .is_full = true, .bytes = 500});
+  remote_eviction.note_stuck(kSecond, true);
+  // An older release would never tell it to refuse.
+  CHECK(remote_eviction.may_grow(PartitionIndex{0}) == (release == "0.4.0"));
+  bench.say(kSecond, EvictionRequest{.is_full = true, .bytes = 0});
+  CHECK_FALSE(remote_eviction.may_grow(PartitionIndex{0}));
+  bench.say(kSecond, EvictionRequest{.round = 2, .is_full = true, .bytes = 500});
+  CHECK_FALSE(remote_eviction.may_grow(PartitionIndex{0}));
+  remote_eviction.note_evicted(PartitionIndex{0}, 500);
   CHECK(remote_eviction.may_grow(PartitionIndex{0}));
 }
 

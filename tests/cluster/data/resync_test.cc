@@ -4,7 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/field_codec.h"
-#include "cluster/data/resync/installation.h"
+#include "cluster/data/staging/installation.h"
 #include "persistence/mutation_codec.h"
 #include "tests/cluster/data/bench.h"
 
@@ -95,7 +95,9 @@ struct Found {
     }
     state = state_scanner.replica_states()[0];
     ReplicaStore replica_store(store, outbox, 1);
-    const auto rest = Installation::find(replica_store, PartitionIndex{0});
+    const Bench other;
+    StagingArea area(*other.parts);
+    const auto rest = Installation::find(replica_store, area, PartitionIndex{0});
     while (rest != nullptr && rest->step(state, kResyncMs) == Installation::State::going_on) {
     }
   }
@@ -119,19 +121,22 @@ TEST_CASE("walk: a large value is kept aside in batches of a bounded size", "[da
                               .version = store::Version{uint64_t{1} << 40},
                               .key = "large",
                               .value = elements};
-  const std::vector<store::Mutation> pieces(100, piece);
-  StagedBatches staged(1'000);
-  staged.add(pieces);
-  const size_t bytes = staged.size();
-  size_t all = 0;
+  std::vector<store::Mutation> pieces(100, piece);
+  // Pieces with the version of the whole value must stay together.
+  const bool are_parts = GENERATE(false, true);
+  for (size_t i = 0; are_parts && i < pieces.size(); ++i)
+    pieces[i].version = store::Version{2 * i + 1};
+  const Bench bench(1, kBytes, kBytes, {.bytes_at_once = 1'000});
+  StagingArea area(*bench.parts);
+  StagedBatches staged(area);
+  REQUIRE(staged.add(StagedKind::writes, pieces));
   std::vector<store::Mutation> read;
-  for (const std::string& batch : staged.take()) {
-    CHECK(batch.size() < 2'000);
-    all += batch.size();
-    REQUIRE(persistence::decode_batches(batch, read));
-  }
-  CHECK(all == bytes);
+  size_t batches = 0;
+  for (; !staged.empty(); ++batches)
+    REQUIRE(persistence::decode_batches(staged.pop()->bytes, read));
+  CHECK(batches == (are_parts ? 50 : 1));
   CHECK(read.size() == pieces.size());
+  CHECK(area.memory() == 0);
 }
 
 struct Brought {

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "cluster/data/resync/installation.h"
+#include "cluster/data/staging/installation.h"
 #include "tests/cluster/data/bench.h"
 
 namespace quoris::data::testing {
@@ -108,9 +108,14 @@ TEST_CASE("removals: a key that a resync in slices discards leaves no tombstone"
   REQUIRE(replica_store.apply(PartitionIndex{0}, put));
   replica_store.end();
 
-  const std::string discard = bench.batch_of(removal_of("a", 20));
-  const std::string other = bench.batch_of(put_of("b", 10, "x"));
-  Installation installation(replica_store, PartitionIndex{0}, ReplicaState(), {discard, other});
+  StagingArea area(*bench.parts);
+  area.note_excess(GENERATE(0U, 1U << 30));  // a full node removes keys ahead of their turn
+  area.set_may_shrink(false);
+  auto batches = std::make_unique<StagedBatches>(area);
+  REQUIRE(batches->add(StagedKind::removals, std::vector{removal_of("a", 20)}));
+  REQUIRE(batches->add(StagedKind::writes, std::vector{put_of("b", 10, "x")}));
+  Installation installation(replica_store, area, PartitionIndex{0}, ReplicaState(),
+                            std::move(batches));
   ReplicaState state;
   Installation::State progress = Installation::State::going_on;
   while (progress == Installation::State::going_on) progress = installation.step(state, 0);

@@ -11,8 +11,10 @@ class ThreeMembers : public Members {
   static constexpr uint16_t kPartitions = 8;
 
   // `spare`: nodes that join later, if at all.
-  explicit ThreeMembers(size_t spare = 0, uint16_t partitions = kPartitions)
+  explicit ThreeMembers(size_t spare = 0, uint16_t partitions = kPartitions,
+                        std::string_view release = {})
       : Members(3 + spare, partitions) {
+    if (!release.empty()) world.program = release;
     REQUIRE(begin_life(0));
     for (const size_t newcomer : {1, 2}) static_cast<void>(begin_life(newcomer));
     REQUIRE(run_until([this] { return is_settled(); }, 60'000));

@@ -1,0 +1,210 @@
+// Replica: how the data of a resync is staged and installed.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "cluster/data/hints/hint_delivery.h"
+#include "cluster/data/replica/replica.h"
+
+namespace quoris::data {
+
+namespace {
+
+// How many bytes of a resync are searched for discarded writes to put in the conflict log. A larger
+// limit reports more of them, but blocks the event loop for longer.
+constexpr size_t kSearchedBytesMax = size_t{1} << 20;
+
+// The pause before a resync is repeated that the disk has failed.
+constexpr uint64_t kStagingRetryUs = 2'000'000;
+
+// The number of queued changes that one call of work() applies.
+constexpr size_t kChangesAtOnce = 1'000;
+
+// The cost of installing one batch, in key lookups.
+constexpr size_t kLookupsPerBatch = 8'000;
+
+}  // namespace
+
+// Stages or applies mutations of the resync. Returns false if that has ended the resync.
+bool Replica::receive_batch(StagedKind kind, std::span<const store::Mutation> batch,
+                            NodeNumber primary) {
+  if (batch.empty()) return true;
+  if (applies_changes() && context_.staging().has_log_room())
+    return apply_resync_batch(batch, primary);
+  if (const Status staged = resync_->staged->add(kind, batch); !staged) {
+    on_disk_error(staged.error());
+    return false;
+  }
+  if (has_batches_to_apply()) context_.scheduler().note_work(index_);
+  return true;
+}
+
+bool Replica::apply_resync_batch(std::span<const store::Mutation> batch, NodeNumber primary) {
+  ReplicaStore& replica_store = context_.replica_store();
+  replica_store.begin();
+  const bool is_good = replica_store.apply_borrowed(batch);
+  replica_store.keep(index_, state_, context_.now_ms());
+  replica_store.end();
+  context_.staging().note_logged(persistence::MutationEncoder::size_max(batch));
+  if (!is_good) fail(primary);
+  return is_good;
+}
+
+void Replica::apply_staged_batch(NodeNumber primary) {
+  QUORIS_REACHED("data: a resync of a partial replica waits for the log");
+  const Result<StagedBatch> batch = resync_->staged->pop();
+  if (!batch) return on_disk_error(batch.error());
+  const auto mutations = context_.replica_store().read(index_, batch->bytes);
+  if (!mutations) return fail(primary);
+  apply_resync_batch(*mutations, primary);
+}
+
+// Abandons the resync. After a pause, tick() or the takeover requests another one.
+void Replica::retry_later() {
+  leave_resync();
+  ++request_;
+  asked_us_ = context_.now_us() + kStagingRetryUs;
+}
+
+void Replica::on_disk_error(const Error& error) {
+  context_.staging().note_failure(index_, error);
+  retry_later();
+}
+
+// Returns all batches of a small resync, and the first ones of a large resync.
+Result<std::vector<std::string>> Replica::first_staged_batches(const InSync& message) const {
+  if (resync_ == nullptr || message.is_empty) return std::vector<std::string>();
+  StagedBatches& staged = *resync_->staged;
+  // On a full node even a small resync needs an Installation, which can wait for memory.
+  if (!staged.is_small() || context_.staging().awaits_memory()) {
+    if (const Status closed = staged.close(); !closed) return closed.error();
+  }
+  return staged.peek(kSearchedBytesMax);
+}
+
+// Returns true if the resync's data was applied now, and false if that failed or continues later.
+bool Replica::install(const InSync& message, const std::vector<std::string>& first_batches) {
+  ReplicaStore& replica_store = context_.replica_store();
+  if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
+  ReplicaState target = message.state;
+  target.repair();
+  // Data fetched in a takeover may lack writes that this node has acknowledged, and the takeover
+  // may never finish. So the replica stays marked as truncated until begin_epoch().
+  const bool is_fetched = target.position.synced != epoch_;
+  const Position claim = state_.is_complete() ? state_.position : state_.claim;
+  if (is_fetched && claim > target.position) target.lose(Completeness::truncated, claim);
+  std::unique_ptr<StagedBatches> staged;
+  if (resync_ != nullptr && !message.is_empty) staged = std::move(resync_->staged);
+  if (resync_ != nullptr || message.is_empty) resync_sender_.forget_changes();
+  resync_.reset();
+  const std::optional<TombstoneSet> tombstones = std::exchange(tombstones_, std::nullopt);
+  // A replica has diverged if it kept writing as the primary after it had been replaced.
+  const bool ran_alone =
+      state_.completeness != Completeness::partial && !target.passed(state_.position);
+  if (ran_alone) {
+    QUORIS_REACHED("data: a replica discards changes that no quorum had");
+    context_.hint_delivery().note_given_up(index_, message.is_empty ? nullptr : &first_batches,
+                                           tombstones.value_or(TombstoneSet()));
+  }
+  if (staged != nullptr && !staged->is_small()) {
+    // Keep the old tombstones too, because the old data stays valid until the installation commits.
+    replica_store.begin();
+    if (tombstones) context_.hint_delivery().add_tombstones(index_, *tombstones);
+    replica_store.end();
+    if (ran_alone || state_.completeness == Completeness::partial) tombstones_ = tombstones;
+    installation_ = std::make_unique<Installation>(replica_store, context_.staging(), index_,
+                                                   target, std::move(staged));
+    context_.scheduler().note_work(index_);
+    return false;
+  }
+  replica_store.begin();
+  if (message.is_empty) replica_store.clear(index_);
+  const bool is_good = std::ranges::all_of(first_batches, [&](const std::string& batch) {
+    context_.staging().note_logged(batch.size());
+    return replica_store.apply(index_, batch);
+  });
+  if (is_good) {
+    state_ = target;
+  } else {
+    state_.lose(Completeness::partial, state_.position);
+  }
+  replica_store.keep(index_, state_, context_.now_ms());
+  if (tombstones) context_.hint_delivery().replace_tombstones(index_, *tombstones);
+  replica_store.end();
+  return is_good;
+}
+
+// Finishes a resync: loads the sender's result table and starts counting from the new position.
+void Replica::arrive() {
+  std::optional<ResultSnapshot> results = std::exchange(next_results_, std::nullopt);
+  if (QUORIS_PLANTED("data: a resync keeps the old result table") && results_.snapshot()) {
+    results.reset();
+  }
+  if (results) results_.load(std::move(*results));
+  ++generation_;
+  logged_ = 0;
+  is_state_durable_ = false;
+  context_.log_progress().note_written(index_, generation_, state_.position.count, true);
+  tries_ = 0;
+}
+
+bool Replica::may_shrink() const {
+  if (installation_ != nullptr) return installation_->has_removals();
+  const bool is_new = state_.position == Position();
+  return !is_in_sync_ && !is_new && !context_.replica_store().is_empty(index_);
+}
+
+Replica::Worked Replica::continue_installation(NodeNumber primary) {
+  const Installation::State progress = installation_->step(state_, context_.now_ms());
+  if (progress == Installation::State::waiting) return {};
+  if (tombstones_ && installation_->is_promised()) {
+    // Drop the old data's tombstones. One from an unreplicated delete could reject a hint.
+    context_.replica_store().begin();
+    context_.hint_delivery().replace_tombstones(index_, *tombstones_);
+    context_.replica_store().end();
+    tombstones_.reset();
+  }
+  if (progress == Installation::State::going_on) return {.lookups = kLookupsPerBatch};
+  if (!std::exchange(installation_, nullptr)->is_promised()) {
+    retry_later();
+    return {.lookups = kLookupsPerBatch};
+  }
+  if (progress == Installation::State::through) arrive();
+  // Old data doesn't bring the replica in sync; tick() or the takeover continues from here.
+  if (std::exchange(is_late_, false)) return {.lookups = kLookupsPerBatch};
+  if (progress == Installation::State::failed) {
+    report_position(primary);
+    return {.lookups = kLookupsPerBatch};
+  }
+  is_in_sync_ = state_.position.synced == epoch_;
+  note_repaired();
+  return {.lookups = kLookupsPerBatch, .has_become_in_sync = true};
+}
+
+Replica::Worked Replica::work(NodeNumber primary) {
+  if (installation_ != nullptr) return continue_installation(primary);
+  if (has_descent_work()) {
+    const size_t lookups = resync_->descent->work();
+    resync_->compared = resync_->descent->compared();
+    asked_us_ = context_.now_us();
+    return {.lookups = lookups};
+  }
+  if (has_batches_to_apply() && context_.staging().has_log_room()) {
+    apply_staged_batch(primary);
+    return {.lookups = kLookupsPerBatch};
+  }
+  if (deferred_changes_ == nullptr) return {.lookups = resync_sender_.work()};
+  if (is_held_up() || !context_.staging().has_log_room()) return {};
+  const size_t bytes_max = context_.resync_sizes().bytes_at_once;
+  size_t taken = 0;
+  size_t bytes = 0;
+  for (; taken < kChangesAtOnce && bytes < bytes_max && deferred_changes_ != nullptr; ++taken) {
+    bytes += take_deferred(primary);
+  }
+  context_.staging().note_logged(bytes);
+  return {.lookups = deferred_changes_ == nullptr ? taken : kLookupsPerBatch};
+}
+
+}  // namespace quoris::data
