@@ -150,6 +150,10 @@ class Replicator final : public store::BatchListener {
 
   void set_timeouts(member::Timeouts timeouts) { context_.set_timeouts(timeouts); }
 
+  void set_staging_limit(size_t bytes) { context_.set_staging_limit(bytes); }
+
+  [[nodiscard]] size_t staging_memory() const { return context_.staging().memory(); }
+
   void set_transaction_limit(size_t bytes) { context_.set_transaction_limit(bytes); }
 
   // --- the turn ---------------------------------------------------------------------------------
@@ -244,7 +248,6 @@ class Replicator final : public store::BatchListener {
   uint16_t next_anti_entropy_ = 0;
   bool is_anti_entropy_paused_ = false;
   uint64_t ticks_ = 0;
-  size_t awaiting_ = 0;  // the sum of Replica::awaiting() at the last tick
 };
 
 }  // namespace quoris::data
