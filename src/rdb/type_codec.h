@@ -61,8 +61,6 @@ struct TypeCodec {
   // first bytes, and returns the encoder of the rest, which includes a module's end mark.
   std::unique_ptr<ValueEncoder> (*begin_encoding)(const store::Entry& entry, Spool& spool,
                                                   std::string& out) = nullptr;
-  // Only for a type whose large values are sparse in memory: returns their full size.
-  uint64_t (*dense_bytes)(const store::Entry& entry) = nullptr;
 };
 
 // Returns null unless the type is a known record type. It is defined in src/types/all.cc.

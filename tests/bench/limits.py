@@ -134,7 +134,7 @@ STEPS = {"fill": Cache.fill, "snapshot": Cache.snapshot, "backup": Cache.backup,
 def report(limit_mb, partitions):
     """Prints one row, and returns whether it meets the goal."""
     with contextlib.ExitStack() as stack:
-        cluster = Cluster("--memory-limit", f"{limit_mb}mb", "--maxmemory", str((limit_mb << 20) * 3 // 4),
+        cluster = Cluster("--memory-limit", f"{limit_mb}mb", "--maxmemory", "75%",
                           "--maxmemory-policy", "allkeys-lru", "--partitions", str(partitions),
                           "--restore-retention", "0")
         stack.callback(cluster.remove)

@@ -199,11 +199,7 @@ class MemberEncoder final : public ValueEncoder {
 
 bool needs_encoder(const store::Entry& entry, const Spool& spool) {
   if (entry.type() == store::Type::string) return entry.string().bytes.size() > spool.piece_bytes();
-  if (!entry.is_large()) return false;
-  if (entry.large().memory() > spool.piece_bytes()) return true;
-  const TypeCodec* const codec = find_type_codec(entry.type());
-  return codec != nullptr && codec->dense_bytes != nullptr &&
-         codec->dense_bytes(entry) > spool.piece_bytes();
+  return entry.is_large() && entry.large().memory() > spool.piece_bytes();
 }
 
 }  // namespace

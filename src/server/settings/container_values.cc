@@ -50,7 +50,7 @@ void read_secret_file(Assignment& assignment, std::span<const Assignment> all,
 }
 
 // Leaves Redis's notation and malformed values to the setting's own parser.
-void resolve_size(Assignment& assignment, const ConfigFiles& files) {
+void resolve_size(Assignment& assignment, uint64_t memory_limit) {
   const SettingRow* const row = find_setting(assignment.name);
   if (row == nullptr || assignment.words.size() != 1) return;
   if (!std::holds_alternative<MemorySize>(row->kind) && row->name != "maxmemory-clients") return;
@@ -64,7 +64,7 @@ void resolve_size(Assignment& assignment, const ConfigFiles& files) {
   std::string unit = to_lower(std::string_view(parsed.ptr, end));
   double bytes = 0;
   if (unit == "%" && row->name == "maxmemory") {
-    bytes = number * static_cast<double>(usable_memory(files)) / 100;
+    bytes = number * static_cast<double>(memory_limit) / 100;
     if (bytes < 1) assignment.problem = "cannot read /proc/meminfo; give a size instead";
     if (number <= 0 || number > 100)
       assignment.problem = "a percentage must be above 0 and at most 100";
@@ -82,9 +82,17 @@ void resolve_size(Assignment& assignment, const ConfigFiles& files) {
 }  // namespace
 
 void resolve_container_values(std::span<Assignment> assignments, const ConfigFiles& files) {
+  uint64_t limit = 0;
+  for (Assignment& assignment : assignments) {
+    if (!equals_ignoring_case(assignment.name, "memory-limit") || assignment.words.empty())
+      continue;
+    resolve_size(assignment, 0);
+    limit = parse_memory_size(assignment.words.front()).value_or(0);
+  }
+  if (limit == 0) limit = usable_memory(files);
   for (Assignment& assignment : assignments) {
     read_secret_file(assignment, assignments, files);
-    resolve_size(assignment, files);
+    resolve_size(assignment, limit);
   }
 }
 

@@ -210,8 +210,7 @@ const TypeModule& type_module() {
                                                             .version = kRdbVersion,
                                                             .load = &load_rdb,
                                                             .save = &save_rdb},
-                                                 .begin_encoding = &begin_encoding,
-                                                 .dense_bytes = &dense_bytes},
+                                                 .begin_encoding = &begin_encoding},
                                          .http = {.command = "BF.INFO"}};
   return kModule;
 }

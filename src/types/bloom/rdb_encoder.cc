@@ -137,8 +137,4 @@ std::unique_ptr<rdb::ValueEncoder> begin_encoding(const store::Entry& entry, rdb
   return std::make_unique<FilterEncoder>(filter, spool);
 }
 
-uint64_t dense_bytes(const store::Entry& entry) {
-  return store::record_value<Filter>(entry).bytes();
-}
-
 }  // namespace quoris::types::bloom

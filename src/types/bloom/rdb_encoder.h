@@ -11,6 +11,5 @@ namespace quoris::types::bloom {
 [[nodiscard]] std::unique_ptr<rdb::ValueEncoder> begin_encoding(const store::Entry& entry,
                                                                 rdb::Spool& spool,
                                                                 std::string& out);
-[[nodiscard]] uint64_t dense_bytes(const store::Entry& entry);
 
 }  // namespace quoris::types::bloom
