@@ -15,6 +15,8 @@ namespace {
 // pool. Shorter: healthy disks pay for jobs now and then. Longer: clients see more of the stalls.
 constexpr uint64_t kSlowWriteNs = 5'000'000;
 constexpr uint64_t kSlowForNs = 1'000'000'000;
+// A larger write would be slow on any disk.
+constexpr uint64_t kInlineWriteBytesMax = uint64_t{4} << 20;
 
 // Under `always`, after a job: the next waits for the writers that were just answered as long as
 // they keep coming, looking every so often. Longer: who is slow to come back is waited for.
@@ -119,7 +121,8 @@ void AppendLog::pump() {
     if (has_bytes && !write_in_flight_ && !sync_in_flight_ && !is_held_back()) submit_write(true);
   } else if (has_bytes && !write_in_flight_) {
     const bool is_quick = slow_until_ns_ == 0 || clock_.monotonic_ns() >= slow_until_ns_;
-    if (is_quick && !sync_in_flight_) {
+    const bool is_small = distance(written_, buffer_.sealed()) <= kInlineWriteBytesMax;
+    if (is_quick && is_small && !sync_in_flight_) {
       write_inline();
     } else {
       submit_write(false);

@@ -104,6 +104,11 @@ class AppendLog {
     ++batches_;
   }
 
+  void append_shared(const SharedBytes& payload) {
+    buffer_.append_shared(payload);
+    ++batches_;
+  }
+
   // Gives what was appended its place in the log, and writes it or sees to it that it is written.
   void finish_turn();
 
@@ -122,9 +127,11 @@ class AppendLog {
   // False while the disk fails or too much waits for it: commands that write are to be refused.
   [[nodiscard]] bool accepts() const { return !failed_ && room() > 0; }
 
-  // Bytes that may still wait for the disk, be it well or not.
+  // Bytes that may still wait for the disk, be it well or not. One large batch is not counted,
+  // because it may exceed the limit on a healthy disk.
   [[nodiscard]] uint64_t room() const {
-    return options_.buffer_bytes_max - std::min(options_.buffer_bytes_max, buffer_.retained());
+    const uint64_t limit = options_.buffer_bytes_max + buffer_.largest_batch();
+    return limit - std::min(limit, buffer_.retained());
   }
 
   // Heap that is taken by what waits for the disk.

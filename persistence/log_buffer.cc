@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstring>
+#include <memory>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -11,6 +13,12 @@ class LogBuffer::Chunk {
  public:
   // Not std::string or make_unique: they would write zeros over it first.
   explicit Chunk(size_t capacity) : data_(new char[capacity]), capacity_(capacity) {}
+
+  // A read-only chunk, whose bytes are a part of `owner`.
+  Chunk(SharedBytes owner, std::string_view part)
+      : owner_(std::move(owner)), shared_(part.data()), capacity_(part.size()) {}
+
+  [[nodiscard]] bool is_reusable() const { return capacity_ == kChunkBytes && owner_ == nullptr; }
 
   [[nodiscard]] char* data() { return data_.get(); }
 
@@ -31,11 +39,14 @@ class LogBuffer::Chunk {
 
   // REQUIRES: begin() <= from <= to <= end().
   [[nodiscard]] std::string_view view(LogPosition from, LogPosition to) const {
-    return {data_.get() + distance(begin_, from), distance(from, to)};
+    return {(owner_ != nullptr ? shared_ : data_.get()) + distance(begin_, from),
+            distance(from, to)};
   }
 
  private:
   std::unique_ptr<char[]> data_;
+  SharedBytes owner_;
+  const char* shared_ = nullptr;
   size_t capacity_;
   LogPosition begin_{0};
   size_t size_ = 0;  // sealed
@@ -43,12 +54,44 @@ class LogBuffer::Chunk {
 
 void LogBuffer::append(std::span<const store::Mutation> batch) {
   const size_t size_max = MutationEncoder::size_max(batch);
+  if (size_max > kFramePayloadMax) return append_shared(encode_shared(batch));
   const bool fits = frame_ != nullptr && room() >= size_max &&
                     static_cast<size_t>(write_ - frame_) + size_max <= kFrameMax;
   if (!fits) begin_frame(size_max);
   write_ = encoder_.encode(batch, write_);
-  // Nothing is added to a frame that is too large already: no other batch may be in its parts.
-  if (static_cast<size_t>(write_ - frame_) > kFrameMax) seal_open_frame();
+}
+
+// Each frame becomes two chunks: its header, and a view of its part of the payload.
+void LogBuffer::append_shared(const SharedBytes& payload) {
+  if (frame_ != nullptr) seal_open_frame();
+  write_ = limit_ = nullptr;
+  Chunk frame(kFrameMax);  // the checksum needs the header and the payload in one piece
+  for (size_t offset = 0; offset < payload->size(); offset += kFramePayloadMax) {
+    if (offset > 0) breathe_in_copy();
+    const std::string_view part = std::string_view(*payload).substr(offset, kFramePayloadMax);
+    part.copy(frame.data() + kFrameHeaderSize, part.size());
+    seal_frame(frame.data(), part.size(),
+               {.part = {.begins_earlier = offset > 0,
+                         .continues = offset + part.size() < payload->size()},
+                .at = sealed_,
+                .synced = synced_});
+    auto header = std::make_shared<Chunk>(kFrameHeaderSize);
+    std::memcpy(header->data(), frame.data(), kFrameHeaderSize);
+    add_sealed(std::move(header));
+    add_sealed(std::make_shared<Chunk>(payload, part));
+  }
+  said_ = synced_;
+  batches_end_ = sealed_;
+  while (!largest_.empty() && largest_.back().bytes <= payload->size()) largest_.pop_back();
+  largest_.push_back({.end = sealed_, .bytes = payload->size()});
+}
+
+void LogBuffer::add_sealed(ChunkPtr chunk) {
+  chunk->begin_at(sealed_);
+  chunk->grow(chunk->capacity());
+  sealed_ = chunk->end();
+  memory_ += chunk->capacity();
+  chunks_.push_back(std::move(chunk));
 }
 
 void LogBuffer::finish_turn(LogPosition synced) {
@@ -66,8 +109,7 @@ void LogBuffer::mark(LogPosition synced) {
 
 void LogBuffer::begin_frame(size_t room_wanted) {
   if (frame_ != nullptr) seal_open_frame();
-  const size_t headers = 1 + room_wanted / kFramePayloadMax;
-  const size_t wanted = headers * kFrameHeaderSize + room_wanted;
+  const size_t wanted = kFrameHeaderSize + room_wanted;
   if (room() < wanted) add_chunk(std::max(kChunkBytes, wanted));
   frame_ = write_;
   write_ += kFrameHeaderSize;
@@ -91,11 +133,7 @@ void LogBuffer::add_chunk(size_t capacity) {
 
 void LogBuffer::seal_open_frame() {
   const auto payload = static_cast<size_t>(write_ - frame_) - kFrameHeaderSize;
-  if (payload > kFramePayloadMax) {
-    seal_in_parts(frame_, payload);
-  } else {
-    seal_frame(frame_, payload, {.at = sealed_, .synced = synced_});
-  }
+  seal_frame(frame_, payload, {.at = sealed_, .synced = synced_});
   const auto size = static_cast<size_t>(write_ - frame_);
   chunks_.back()->grow(size);
   sealed_ = sealed_ + size;
@@ -104,30 +142,12 @@ void LogBuffer::seal_open_frame() {
   frame_ = nullptr;
 }
 
-// Makes room for a header before each part but the first, which has one: from the last on, so that
-// every byte is moved once.
-void LogBuffer::seal_in_parts(char* frame, size_t payload) {
-  const size_t parts = (payload + kFramePayloadMax - 1) / kFramePayloadMax;
-  for (size_t part = parts; part-- > 0;) {
-    const size_t begin = part * kFramePayloadMax;
-    const size_t size = std::min(kFramePayloadMax, payload - begin);
-    char* const at = frame + part * kFrameMax;
-    std::memmove(at + kFrameHeaderSize, frame + kFrameHeaderSize + begin, size);
-    seal_frame(at, size,
-               {.part = {.begins_earlier = part > 0, .continues = part + 1 < parts},
-                .at = sealed_ + part * kFrameMax,
-                .synced = synced_});
-  }
-  write_ = frame + payload + parts * kFrameHeaderSize;
-  QUORIS_ASSERT(write_ <= limit_);
-}
-
 void LogBuffer::pieces(LogPosition from, LogPosition to, Pieces& out) const {
   QUORIS_ASSERT(released_ <= from && from <= to && to <= sealed_);
   out.views.clear();
   out.chunks.clear();
   for (auto chunk = chunks_.rbegin(); chunk != chunks_.rend() && (*chunk)->end() > from; ++chunk) {
-    if ((*chunk)->begin() >= to) continue;
+    if ((*chunk)->begin() >= std::min(to, (*chunk)->end())) continue;
     out.views.push_back(
         (*chunk)->view(std::max(from, (*chunk)->begin()), std::min(to, (*chunk)->end())));
     out.chunks.push_back(*chunk);
@@ -138,11 +158,12 @@ void LogBuffer::pieces(LogPosition from, LogPosition to, Pieces& out) const {
 void LogBuffer::release(LogPosition to) {
   QUORIS_ASSERT(released_ <= to && to <= sealed_);
   released_ = to;
+  while (!largest_.empty() && largest_.front().end <= to) largest_.pop_front();
   while (!chunks_.empty() && chunks_.front()->end() <= to) {
     ChunkPtr& front = chunks_.front();
     const bool is_last = chunks_.size() == 1;
     if (is_last && frame_ != nullptr) return;
-    if (is_last && front.use_count() == 1 && front->capacity() == kChunkBytes) {
+    if (is_last && front.use_count() == 1 && front->is_reusable()) {
       // Nobody looks at it any more: begin it again.
       front->begin_at(sealed_);
       write_ = front->data();
@@ -155,7 +176,7 @@ void LogBuffer::release(LogPosition to) {
 
 void LogBuffer::drop_first_chunk() {
   ChunkPtr& front = chunks_.front();
-  if (front.use_count() == 1 && front->capacity() == kChunkBytes && spare_.size() < kSpareMax) {
+  if (front.use_count() == 1 && front->is_reusable() && spare_.size() < kSpareMax) {
     spare_.push_back(std::move(front));
   } else {
     memory_ -= front->capacity();

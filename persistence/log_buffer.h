@@ -45,6 +45,8 @@ class LogBuffer {
       : released_(begin), sealed_(begin), said_(begin), batches_end_(begin) {}
 
   void append(std::span<const store::Mutation> batch);
+  // Appends and seals a batch from encode_shared(), without copying it.
+  void append_shared(const SharedBytes& payload);
 
   // Seals what was appended. `synced`: the position known to be fsynced, which frames say from now
   // on.
@@ -66,6 +68,11 @@ class LogBuffer {
 
   [[nodiscard]] uint64_t retained() const { return distance(released_, sealed_); }
 
+  // The size of the largest retained batch from append_shared().
+  [[nodiscard]] uint64_t largest_batch() const {
+    return largest_.empty() ? 0 : largest_.front().bytes;
+  }
+
   // Heap that the chunks take, those kept for reuse included.
   [[nodiscard]] uint64_t memory() const { return memory_; }
 
@@ -76,16 +83,22 @@ class LogBuffer {
   void release(LogPosition to);
 
  private:
+  struct LargeBatch {
+    LogPosition end{0};
+    uint64_t bytes = 0;
+  };
+
   void begin_frame(size_t room);
   void add_chunk(size_t capacity);
   void drop_first_chunk();
   void seal_open_frame();
-  void seal_in_parts(char* frame, size_t payload);
+  void add_sealed(ChunkPtr chunk);
 
   [[nodiscard]] size_t room() const { return static_cast<size_t>(limit_ - write_); }
 
   std::deque<ChunkPtr> chunks_;
   std::vector<ChunkPtr> spare_;
+  std::deque<LargeBatch> largest_;  // the retained batches that are larger than all later ones
   uint64_t memory_ = 0;
   MutationEncoder encoder_;
   LogPosition released_;

@@ -3,6 +3,9 @@
 #include <array>
 #include <cstring>
 #include <limits>
+#include <memory>
+#include <string>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/planted.h"
@@ -86,7 +89,7 @@ uint64_t expiry_difference(int64_t expire_at_ms, Version version) {
 
 char* put_bytes(char* out, std::string_view bytes) {
   out = put_varint(out, bytes.size());
-  if (!bytes.empty()) std::memcpy(out, bytes.data(), bytes.size());
+  copy_bytes(out, bytes);
   return out + bytes.size();
 }
 
@@ -239,8 +242,28 @@ size_t MutationEncoder::size_max(std::span<const Mutation> batch) {
 
 char* MutationEncoder::encode(std::span<const Mutation> batch, char* out) {
   out = put_varint(out, batch.size());
-  for (const Mutation& mutation : batch) out = encode_one(mutation, out);
+  const char* slice = out;
+  for (const Mutation& mutation : batch) {
+    out = encode_one(mutation, out);
+    if (static_cast<size_t>(out - slice) <= kCopySliceBytes) [[likely]]
+      continue;
+    breathe_in_copy();
+    slice = out;
+  }
   return out;
+}
+
+SharedBytes encode_shared(std::span<const Mutation> batch) {
+  std::string bytes;
+  grow_in_slices(bytes, MutationEncoder::size_max(batch));
+  bytes.resize(static_cast<size_t>(MutationEncoder().encode(batch, bytes.data()) - bytes.data()));
+  // The estimate is far too high for a batch of many small mutations.
+  if (bytes.size() < bytes.capacity() / 2) {
+    std::string exact;
+    append_bytes(exact, bytes);
+    bytes.swap(exact);
+  }
+  return std::make_shared<const std::string>(std::move(bytes));
 }
 
 char* MutationEncoder::encode_one(const Mutation& mutation, char* out) {

@@ -27,6 +27,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/large_bytes.h"
 #include "store/mutation.h"
 
 namespace quoris::persistence {
@@ -60,6 +61,9 @@ class MutationEncoder {
 
   CodecState state_;
 };
+
+// Returns a large batch as a payload of its own.
+[[nodiscard]] SharedBytes encode_shared(std::span<const store::Mutation> batch);
 
 // Appends the mutations of all batches of a payload to `out`, with views into the payload. False
 // if it is none; `out` has some of them then, which are not to be used. `batch_sizes`, if given,

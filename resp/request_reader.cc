@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/free_list.h"
+#include "base/large_bytes.h"
 #include "base/text.h"
 
 namespace quoris::resp {
@@ -110,15 +111,14 @@ struct RequestReader::Work {
     QUORIS_ASSERT(wanted >= size - start);
     const auto old_data = reinterpret_cast<uintptr_t>(data);
     char* fresh = nullptr;
-    if (start == 0) {
-      // Big blocks grow in place or by remapping pages.
+    if (start == 0 && size <= kCopySliceBytes) {
       fresh = static_cast<char*>(std::realloc(data, wanted));
       if (fresh == nullptr) throw std::bad_alloc();
     } else {
       QUORIS_ASSERT(data != nullptr);
       fresh = static_cast<char*>(std::malloc(wanted));
       if (fresh == nullptr) throw std::bad_alloc();
-      std::memcpy(fresh, data + start, size - start);
+      copy_bytes(fresh, {data + start, size - start});
       std::free(data);
     }
     data = fresh;

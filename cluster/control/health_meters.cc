@@ -34,6 +34,16 @@ void LinkMeter::on_echo(uint64_t sent_us, uint64_t now_us) {
   }
 }
 
+void LinkMeter::on_transfer() {
+  on_progress();
+  std::optional<uint64_t> best_us;
+  for (Probe& probe : probes_) {
+    const uint64_t answered_us = probe.answered_us.value_or(probe.sent_us + best_us.value_or(0));
+    probe.answered_us = answered_us;
+    best_us = std::min(best_us.value_or(UINT64_MAX), answered_us - probe.sent_us);
+  }
+}
+
 size_t LinkMeter::unanswered() const {
   return static_cast<size_t>(
       std::ranges::count_if(probes_, [](const Probe& probe) { return !probe.answered_us; }));

@@ -24,6 +24,9 @@ class LinkMeter {
   // The send queue has become shorter, or a large message has arrived.
   void on_progress() { idle_probes_ = 0; }
 
+  // The open probes wait behind a large item, so they repeat the best recent round trip.
+  void on_transfer();
+
   void on_link_down() {
     probes_.clear();
     idle_probes_ = 0;

@@ -241,6 +241,12 @@ void HealthMonitor::note_data(NodeNumber from, size_t bytes) {
   peer->second.message_bytes = std::clamp(bytes, peer->second.message_bytes, kProbeBytesMax);
 }
 
+void HealthMonitor::note_transfer(NodeNumber member) {
+  if (QUORIS_PLANTED("large: a transfer counts as a slow link")) return;
+  const auto peer = peers_.find(member);
+  if (peer != peers_.end()) peer->second.meter.on_transfer();
+}
+
 void HealthMonitor::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
   syncs_ = {.count = count,
             .last_us = last_us,

@@ -44,6 +44,8 @@ class HealthMonitor {
 
   // Called for each message of the data path, so that probes can be of a similar size.
   void note_data(NodeNumber from, size_t bytes);
+  // Called while a large item advances on the member's data link.
+  void note_transfer(NodeNumber member);
 
   // Called periodically with the number of the log's fsyncs so far, and the time of the last one.
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);

@@ -1,5 +1,7 @@
 #include "cluster/data/context.h"
 
+#include <algorithm>
+
 namespace quoris::data {
 
 Context::Context(const ReplicatorParts& parts, uint16_t count, const Partitions& partitions,
@@ -40,9 +42,12 @@ bool Context::is_silent(PartitionIndex partition, uint64_t for_us) const {
   return known->primary.node != parts_.self && peers_.is_silent(known->primary.node, for_us);
 }
 
-uint64_t Context::paused_us(PartitionIndex partition) const {
-  const topology::Partition* known = busy_.is_any_busy() ? entry(partition) : nullptr;
-  return known == nullptr ? 0 : busy_.paused_us(*known, is_current(known->primary));
+uint64_t Context::paused_us(PartitionIndex partition, Level level) const {
+  const bool may_pause = busy_.is_any_busy() || transfers_.is_any_active();
+  const topology::Partition* known = may_pause ? entry(partition) : nullptr;
+  if (known == nullptr) return 0;
+  return std::max(busy_.paused_us(*known, is_current(known->primary)),
+                  transfers_.paused_us(*known, level));
 }
 
 bool Context::is_blocked(PartitionIndex partition, Level level) const {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -23,6 +24,7 @@
 #include "cluster/data/transactions/records.h"
 #include "cluster/data/transport/busy_watch.h"
 #include "cluster/data/transport/peers.h"
+#include "cluster/data/transport/transfer_watch.h"
 #include "cluster/topology/cluster_map.h"
 
 namespace quoris::data {
@@ -60,7 +62,8 @@ struct Mailbox {
 struct HeldChanges {
   std::string batches;
   std::vector<size_t> ends;
-  Results results;  // a reused buffer for what the last change carries
+  std::map<size_t, SharedBytes> large;  // by index in `ends`; these take no room in `batches`
+  Results results;                      // a reused buffer for what the last change carries
 };
 
 class Context {
@@ -172,8 +175,16 @@ class Context {
   [[nodiscard]] bool is_current(const topology::Primary& primary) const;
   // Returns true if the partition's primary is unknown or has sent nothing for `for_us`.
   [[nodiscard]] bool is_silent(PartitionIndex partition, uint64_t for_us) const;
-  // These forward to the BusyWatch methods of the same names, for the partition's map entry.
-  [[nodiscard]] uint64_t paused_us(PartitionIndex partition) const;
+
+  // Returns false if a write request of this size has to wait for earlier large changes.
+  [[nodiscard]] bool has_room_for_write(PartitionIndex partition, size_t request_bytes) const {
+    const topology::Partition* const known =
+        transfers_.may_lack_room() ? entry(partition) : nullptr;
+    return known == nullptr || transfers_.has_room(*known, request_bytes);
+  }
+
+  // These ask BusyWatch and TransferWatch about the partition's map entry.
+  [[nodiscard]] uint64_t paused_us(PartitionIndex partition, Level level = Level::quorum) const;
   [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const;
 
   // --- messages that may go to this node itself -------------------------------------------------
@@ -231,6 +242,10 @@ class Context {
 
   [[nodiscard]] const BusyWatch& busy() const { return busy_; }
 
+  [[nodiscard]] TransferWatch& transfers() { return transfers_; }
+
+  [[nodiscard]] const TransferWatch& transfers() const { return transfers_; }
+
   [[nodiscard]] ReadRounds& rounds() { return rounds_; }
 
   // Returns the nodes that have lately read from their own replicas, sorted. LocalReads sets them.
@@ -278,6 +293,7 @@ class Context {
   Records records_{parts_.store, parts_.outbox, count_};
   Peers peers_{parts_};
   BusyWatch busy_{parts_, map_, peers_};
+  TransferWatch transfers_{parts_, map_, peers_, busy_};
   ReadRounds rounds_;
   std::vector<NodeNumber> readers_;
   LogProgress log_progress_;

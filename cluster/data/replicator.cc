@@ -282,6 +282,8 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
     if (message.version > raw(kVersionMax)) return false;
     if (QUORIS_PLANTED("data: a clock doesn't pass what it hears")) return true;
     context_.parts().store.versions().observe(store::Version{message.version});
+  } else if constexpr (std::is_same_v<Message, TransferNotice>) {
+    context_.transfers().on_notice(from, message);
   } else if constexpr (std::is_same_v<Message, Floor>) {
     hint_delivery_.on_floor(from, message);
   } else if constexpr (std::is_same_v<Message, EvictionRequest>) {
@@ -314,7 +316,8 @@ bool Replicator::on_item(NodeNumber from, std::string_view bytes) {
   }
   FieldReader reader(bytes);
   uint64_t ordinal = 0;
-  if (bytes.size() > ReusedMessages::kItemBytesMax || !reader.get(ordinal)) {
+  if (bytes.size() > ReusedMessages::kItemBytesMax || !reader.get(ordinal) ||
+      context_.peers().at(from).pipe.has_begun_item()) {
     return on_any_item(from, bytes);
   }
   switch (ordinal) {
@@ -359,6 +362,7 @@ bool Replicator::on_any_item(NodeNumber from, std::string_view bytes) {
   std::optional<Item> decoded = decode_fields<Item>(bytes);
   if (!decoded) return false;
   Item& item = *decoded;
+  context_.peers().at(from).pipe.move_payload_to(item);
   return std::visit([&](auto& message) { return this->on(from, message, item); }, item);
 }
 
@@ -402,6 +406,8 @@ void Replicator::admit(NodeNumber from, Request&& request) {
 
 void Replicator::on_batch(std::span<const store::Mutation> batch) {
   hint_delivery_.on_batch(batch);
+  const size_t bytes = context_.parts().outbox.open_bytes();
+  if (bytes > kLargeItemBytes) context_.transfers().on_large_batch(bytes);
   const store::PartitionLayout& layout = context_.replica_store().layout();
   const PartitionIndex first = layout.partition_of(batch.front().db);
   bool is_one_partition = true;
@@ -424,6 +430,20 @@ void Replicator::on_batch(std::span<const store::Mutation> batch) {
   for (const auto& [partition, mutations] : by_partition) on_own_change(partition, mutations);
 }
 
+std::string_view Replicator::encode_change(std::span<const store::Mutation> batch) {
+  const size_t size_max = persistence::MutationEncoder::size_max(batch);
+  if (size_max > kLargeItemBytes) [[unlikely]] {
+    // The log has usually encoded the same batch. No later listener needs that encoding.
+    store::Outbox& outbox = context_.parts().outbox;
+    if (outbox.encoding() == nullptr || batch.data() != outbox.open_batch().data()) {
+      outbox.encoding() = persistence::encode_shared(batch);
+    }
+    return *outbox.encoding();
+  }
+  if (encoded_.size() < size_max) encoded_.resize(size_max);
+  return {encoded_.data(), persistence::MutationEncoder().encode(batch, encoded_.data())};
+}
+
 void Replicator::on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch) {
   if (raw(partition) >= count()) return;  // an internal database, which is not replicated
   invalidations_.note(batch);
@@ -433,11 +453,7 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
     QUORIS_REACHED("data: a rename during a resync sends the value");
     batch = expanded.emplace(context_.parts().store, batch).mutations();
   }
-  const size_t size_max = persistence::MutationEncoder::size_max(batch);
-  if (encoded_.size() < size_max) encoded_.resize(size_max);
-  persistence::MutationEncoder encoder;
-  const char* const end = encoder.encode(batch, encoded_.data());
-  const std::string_view bytes(encoded_.data(), static_cast<size_t>(end - encoded_.data()));
+  const std::string_view bytes = encode_change(batch);
   context_.parts().outbox.breath().copied(bytes.size());
   at(partition).on_own_change(batch, bytes);
   if (context_.is_debug_logged(LogTopic::replication)) {
@@ -446,7 +462,7 @@ void Replicator::on_own_change(PartitionIndex partition, std::span<const store::
                        raw(partition), at(partition).replica().state().position.count, bytes.size(),
                        raw(at(partition).entry().epoch), format_keys(batch));
   }
-  if (encoded_.size() > kEncodedKept) encoded_ = std::string();
+  if (encoded_.size() > kEncodedKept) std::string().swap(encoded_);
   context_.touched().add(partition);
 }
 
@@ -458,13 +474,15 @@ bool Replicator::is_silent(PartitionIndex partition) const {
 
 void Replicator::tick() {
   context_.busy().tick();
+  context_.transfers().tick();
   context_.refresh_lease();
   context_.scheduler().tick();
   const bool is_new_second = ++ticks_ % member::ticks_in(1'000'000) == 0;
   awaiting_ = 0;
   for (uint16_t i = 0; i < count(); ++i) {
     // Requests don't time out while their primary is busy, so their results must stay too.
-    if (is_new_second && !context_.busy().is_busy(partitions_[i]->entry().primary.node)) {
+    if (is_new_second && !context_.busy().is_busy(partitions_[i]->entry().primary.node) &&
+        !context_.transfers().is_active(partitions_[i]->entry().primary.node)) {
       partitions_[i]->replica().results().age(context_.timeouts().idle_result_us());
     }
     if (partitions_[i]->is_at_rest()) continue;
@@ -544,6 +562,7 @@ void Replicator::on_turn_end() {
   Journal& journal = context_.parts().journal;
   if (hint_delivery_.take_log(journal.appended(), journal.synced())) journal.request_sync();
   context_.log_progress().end_turn(context_.touched());
+  context_.transfers().end_turn();
   const uint64_t now_us = context_.now_us();
   context_.touched().take([&](PartitionIndex index) {
     at(index).end_turn(now_us);
@@ -561,6 +580,7 @@ void Replicator::on_turn_end() {
     coordinator_.on_replica_read_reply(from, std::move(answer));
   }
   order_.advance();
+  coordinator_.send_large_requests();
   invalidations_.end_turn();
   send_map_check(now_us);
   if (context_.is_open()) context_.peers().flush(context_.map().version);

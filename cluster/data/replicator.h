@@ -119,6 +119,8 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] const Peers& peers() const { return context_.peers(); }
 
+  [[nodiscard]] const TransferWatch& transfers() const { return context_.transfers(); }
+
   [[nodiscard]] HintDelivery& hint_delivery() { return hint_delivery_; }
 
   [[nodiscard]] RemoteEviction& remote_eviction() { return remote_eviction_; }
@@ -217,6 +219,8 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] bool on_acknowledgements(NodeNumber from, const Acknowledgements& message);
   void admit(NodeNumber from, Request&& request);
   void on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch);
+  // The result is valid until the next call, or the end of the outbox's batch.
+  [[nodiscard]] std::string_view encode_change(std::span<const store::Mutation> batch);
   void run_next_anti_entropy();
   void handle_own_messages();
   void handle_answers();
@@ -229,7 +233,7 @@ class Replicator final : public store::BatchListener {
   Invalidations invalidations_{context_};
   BatchedReads batched_reads_{context_, partitions_};
   Sequencer sequencer_{context_, partitions_};
-  Admission admission_{context_, partitions_, batched_reads_, sequencer_};
+  Admission admission_{context_, partitions_, batched_reads_, sequencer_, &coordinator_};
   ConnectionOrder order_{context_, &coordinator_};
   Forwarder forwarder_{context_, admission_, invalidations_, order_};
   Coordinator coordinator_{forwarder_, member::sequencer_of(context_.partitions())};

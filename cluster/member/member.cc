@@ -216,6 +216,8 @@ void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
   control_->health().note_syncs(count, last_us, are_awaited);
 }
 
+void Member::note_transfer(NodeNumber peer) { control_->health().note_transfer(peer); }
+
 void Member::set_behind(LogIndex map_version, uint32_t partitions) {
   control_->set_behind({.map_version = map_version, .partitions = partitions});
 }

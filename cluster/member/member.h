@@ -200,6 +200,8 @@ class Member final : public TurnHandler {
   void set_load(const NodeLoad& load);
   // Reports the log's fsyncs for the judgement of this node's health (control/health_monitor.h).
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
+  // Reports that a large item is advancing on the data link to or from `peer`.
+  void note_transfer(NodeNumber peer);
 
   // Sets how many partitions led by this node have a replica out of sync, as of `map_version`.
   void set_behind(LogIndex map_version, uint32_t partitions);

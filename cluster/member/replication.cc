@@ -310,6 +310,8 @@ void Replication::receive() {
   }
   if (std::exchange(is_tick_due_, false)) {
     replicator_->tick();
+    for (const NodeNumber peer : replicator_->transfers().moving_links())
+      parts_.member.note_transfer(peer);
     if (++ticks_ % kTicksBetweenScans == 0) {
       const data::Replicator::Behind behind = replicator_->behind();
       parts_.member.set_behind(behind.map, behind.partitions);

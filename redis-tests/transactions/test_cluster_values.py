@@ -186,6 +186,37 @@ class Pins(FiveNodes):
         self.assertEqual(self.transaction(("DEL", queue)), [b":1\r\n"])
 
 
+class PlainCommands(FiveNodes):
+    """No node has room for a pin."""
+
+    def fill_memory(self):
+        for node in self.nodes.up:
+            node.call("CONFIG", "SET", "maxmemory", 1)
+            self.addCleanup(node.call, "CONFIG", "SET", "maxmemory", 0)
+
+    def test_a_large_hash_with_field_ttls_is_deleted_without_its_value(self):
+        key = self.new_key()
+        self.client.pipeline([("HSET", key, "large", "x" * 2 * MIB), ("SET", "other", 1)])
+        self.client.call("HEXPIRE", key, 3600, "FIELDS", 1, "large")
+        self.fill_memory()
+        before = self.counter("borrowed_bytes"), self.counter("pinned_partitions")
+        self.assertEqual(self.client.call("UNLINK", key, "other"), 2)
+        self.assertEqual((self.counter("borrowed_bytes"), self.counter("pinned_partitions")),
+                         before)
+
+    def test_commands_between_transactions_may_exceed_the_limit(self):
+        text, queue = self.new_key(), self.new_key(is_local=True)
+        self.client.pipeline([("SET", text, "x" * 2 * MIB), ("RPUSH", queue, "x" * 2 * MIB)])
+        around = ("DEL", "a", "b")
+        move = ("LMOVE", queue, f"{{{queue}}}next", "LEFT", "LEFT")
+        before = self.counter("requests")
+        self.assertEqual(len(self.client.pipeline([around, move, around])[1].value), 2 * MIB)
+        self.fill_memory()
+        replies = self.client.pipeline([around, ("STRLEN", text), around])
+        self.assertEqual(replies[1].plain(), 2 * MIB)
+        self.assertEqual(self.counter("requests") - before, 6)
+
+
 class HangUp(FiveNodes):
     def test_workers_that_give_up_during_the_move_take_no_job(self):
         queue = self.remote_list(2 * MIB)

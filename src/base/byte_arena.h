@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/large_bytes.h"
+
 namespace quoris {
 
 class ByteArena {
@@ -21,7 +23,7 @@ class ByteArena {
     if (bytes.empty()) return {};
     if (bytes.size() > left_) add_chunk(bytes.size());
     char* const copied = next_;
-    std::memcpy(copied, bytes.data(), bytes.size());
+    copy_bytes(copied, bytes);
     next_ += bytes.size();
     left_ -= bytes.size();
     return {copied, bytes.size()};

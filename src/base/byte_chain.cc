@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/chain_cap.h"
 #include "base/free_list.h"
+#include "base/large_bytes.h"
 
 namespace quoris {
 
@@ -119,7 +120,8 @@ void ByteChain::append_slow(std::string_view bytes) {
   bytes.remove_prefix(first);
   if (bytes.empty()) return;
   add_block(bytes.size());
-  copy_in(bytes);
+  copy_bytes(write_, bytes);
+  commit(bytes.size());
 }
 
 ByteChain::Gap ByteChain::gap() {
@@ -213,8 +215,9 @@ void ByteChain::pieces(std::vector<std::string_view>& out, size_t limit) const {
 }
 
 void ByteChain::copy_to(std::string& out) const {
+  if (size_ > kLargeItemBytes) out.reserve(out.size() + size_);
   for (const Chunk* chunk = head_; chunk != nullptr; chunk = chunk->next) {
-    out.append(chunk->begin, held(chunk));
+    append_bytes(out, {chunk->begin, held(chunk)});
   }
 }
 

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/large_bytes.h"
 #include "base/units.h"
 #include "cluster/control/control.h"
 #include "net/crash_report.h"
@@ -52,7 +53,9 @@ Server::~Server() {
 }
 
 int Server::run() {
+  set_copy_breather(this);
   loop_->run();
+  set_copy_breather(nullptr);
   log().write(LogLevel::notice, "the server has stopped");
   return exit_status_;
 }

@@ -315,6 +315,25 @@ TEST_CASE("append log: what waits for the disk is bounded", "[persistence]") {
   REQUIRE(bench.log->accepts());
 }
 
+TEST_CASE("append log: one batch may exceed the bound, and is read back", "[persistence]") {
+  LogBench bench;
+  bench.options.buffer_bytes_max = 100'000;
+  bench.start();
+  bench.append(1);
+  const std::string small = std::exchange(bench.value, std::string(2 * kFramePayloadMax + 5, 'v'));
+  bench.turn();
+  CHECK(bench.log->accepts());
+  bench.append(1);
+  bench.value = small;
+  bench.turn();
+  CHECK_FALSE(bench.log->accepts());
+  bench.advance_ms(3'000);
+  CHECK(bench.log->room() == 100'000);
+  CHECK(bench.log->memory() < kFramePayloadMax);
+  bench.crash();
+  CHECK(bench.start().keys == 4);
+}
+
 TEST_CASE("append log: segments follow one another, and old ones go", "[persistence]") {
   for (const SyncPolicy policy :
        {SyncPolicy::always, SyncPolicy::every_second, SyncPolicy::never}) {

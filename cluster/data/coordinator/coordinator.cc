@@ -7,6 +7,7 @@
 
 #include "base/fault_point.h"
 #include "base/invariant.h"
+#include "base/large_bytes.h"
 #include "base/planted.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
@@ -83,10 +84,28 @@ void Coordinator::submit(Command&& command, Ended&& ended) {
       QUORIS_FAULT_POINT(kEarlyAgreementPoint) || (entry != nullptr && is_slow_move(*entry));
   // Under fault injection, delay the send so that the replicas can answer before the primary.
   if (is_early && may_agree(lane)) request.not_before_us = now_us + member::timing().retry_delay_us;
+  if (request.command.content.size() > kLargeItemBytes && !is_batched(request)) [[unlikely]] {
+    request.not_before_us = UINT64_MAX;
+    large_requests_.push_back(request.id);
+  }
   pump(lane, now_us);
   // A batched read is never sent later, because its connection's next one could overtake it.
   if (is_batched(request) && !request.is_sent()) request.lower(Demand::given_up);
   if (is_early) ask_replicas(*lane.first, now_us);
+}
+
+void Coordinator::send_large_requests() {
+  for (const uint64_t id : std::exchange(large_requests_, {})) {
+    OpenRequest* const request = lanes_.find(id);
+    if (request == nullptr) continue;
+    request->not_before_us = 0;
+    pump(*request->lane);
+  }
+}
+
+std::string* Coordinator::content_of(uint64_t id) {
+  OpenRequest* const request = lanes_.find(id);
+  return request == nullptr ? nullptr : &request->command.content;
 }
 
 Coordinator::Order Coordinator::order_of(PartitionIndex partition, uint64_t connection,

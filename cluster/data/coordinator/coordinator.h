@@ -88,6 +88,11 @@ class Coordinator {
 
   // --- requests ---------------------------------------------------------------------------------
   void submit(Command&& command, Ended&& ended);
+  // Sends the large requests of this turn. They have waited until their clients' query buffers were
+  // freed, because sending makes another copy.
+  void send_large_requests();
+  // Returns the content of an open request, or null.
+  [[nodiscard]] std::string* content_of(uint64_t id);
 
   enum class Order : uint8_t {
     first,    // the connection has no open request in the partition
@@ -212,6 +217,7 @@ class Coordinator {
   Delegate& delegate_;
   PartitionIndex sequencer_;
   Lanes lanes_;
+  std::vector<uint64_t> large_requests_;
   topology::Primary lock_taker_;     // as of the last tick
   bool has_new_lock_taker_ = false;  // it has changed in this tick
   // The oldest request that each primary has completed since the last tick.

@@ -55,7 +55,14 @@ uint64_t Forwarder::send(NodeNumber to, const Request& request) {
                      "partition {}: forwarding request {} to node {}, epoch {}",
                      raw(where.partition), request.id, raw(to), raw(where.epoch));
   if (to == context_.self()) {
-    context_.mailbox().requests.emplace_back(request);
+    Request own = request.without_content();
+    own.is_abridged =
+        request.content.size() > kLargeItemBytes && !context_.is_sequencer(where.partition);
+    constexpr size_t kHeaderBytesMax = 4096;  // enough for Executor::client_of()
+    append_bytes(
+        own.content,
+        std::string_view(request.content).substr(0, own.is_abridged ? kHeaderBytesMax : SIZE_MAX));
+    context_.mailbox().requests.emplace_back(std::move(own));
     return request.id;
   }
   invalidations_.tell(to);

@@ -26,7 +26,7 @@ bool says_all(MutationKind kind) {
 void EncodedWrites::emit(const Mutation& mutation) {
   const size_t before = out_.size();
   const std::span one(&mutation, 1);
-  out_.resize(before + persistence::MutationEncoder::size_max(one));
+  grow_in_slices(out_, persistence::MutationEncoder::size_max(one));
   const char* const end = encoder_.encode(one, out_.data() + before);
   out_.resize(static_cast<size_t>(end - out_.data()));
   if (breath_ != nullptr) breath_->copied(mutation.value.size());

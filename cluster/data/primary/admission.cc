@@ -6,6 +6,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/data/coordinator/coordinator.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/data/partition.h"
 #include "cluster/data/request_faults.h"
@@ -36,6 +37,9 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   if (is_late_write(request.id, request.is_read) && holds_late_writes(context_.now_us())) {
     return false;
   }
+  const size_t bytes = request.is_abridged ? SIZE_MAX : request.content.size();
+  if (!request.is_read && !context_.has_room_for_write(request.where.partition, bytes))
+    return false;
   return has_room_for_reply(context_, partition.leadership().gate(), from);
 }
 
@@ -66,7 +70,15 @@ void Admission::admit(NodeNumber from, Request&& request) {
   }
 }
 
-void Admission::pass_on(NodeNumber from, const Request& request) {
+void Admission::pass_on(NodeNumber from, Request& request) {
+  if (std::exchange(request.is_abridged, false)) [[unlikely]] {
+    // Borrow the coordinator's copy. The request cannot end meanwhile, because answers are queued.
+    std::string* const content = coordinator_->content_of(request.id);
+    if (content == nullptr) return;
+    request.content.swap(*content);
+    pass_on(from, request);
+    return request.content.swap(*content);
+  }
   if (!request.batched.empty() && !is_outdated(request)) return batched_reads_.run(from, request);
   partition_of(request).on_request(from, request);
   context_.touched().add(request.where.partition);
@@ -81,7 +93,7 @@ bool Admission::can_run_in_place(PartitionIndex partition, Level write) const {
       led.locks() != nullptr && !QUORIS_PLANTED("transactions: a command in place ignores locks");
   return led.is_led_here() && !is_locked && !follows_hint && deferred_.empty() &&
          has_room_for_reply(context_, led.leadership().gate(), context_.self()) &&
-         led.leadership().queue().can_run(write);
+         context_.has_room_for_write(partition, 0) && led.leadership().queue().can_run(write);
 }
 
 void Admission::serve_deferred() {
@@ -96,6 +108,10 @@ void Admission::serve_deferred() {
         return unanswered - std::min(before, unanswered);
       },
       now_us);
+  if (context_.transfers().is_any_active()) excused_us_ = context_.busy().working_us();
+  if (excused_us_ != 0 &&
+      context_.busy().working_us() < excused_us_ + context_.timeouts().stalled_queue_us())
+    return;
   for (const auto& stalled :
        deferred_.take_stalled(now_us, context_.timeouts().stalled_queue_us())) {
     QUORIS_REACHED("data: a request has waited for room in vain");

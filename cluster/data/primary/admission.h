@@ -14,6 +14,7 @@
 
 namespace quoris::data {
 
+class Coordinator;
 class Sequencer;
 
 // Requests wait while a buffer exceeds replication-buffer-limit divided by its share: unanswered
@@ -30,12 +31,14 @@ inline constexpr size_t kPeerShare = 8;
 
 class Admission {
  public:
+  // The constructor only stores `coordinator`, so it may be built later.
   Admission(Context& context, const Partitions& partitions, BatchedReads& batched_reads,
-            Sequencer& sequencer)
+            Sequencer& sequencer, Coordinator* coordinator)
       : context_(context),
         partitions_(partitions),
         batched_reads_(batched_reads),
-        sequencer_(sequencer) {}
+        sequencer_(sequencer),
+        coordinator_(coordinator) {}
 
   void admit(NodeNumber from, Request&& request);
   // Refuses a request instead of admitting it.
@@ -65,13 +68,15 @@ class Admission {
   [[nodiscard]] bool is_outdated(const Request& request) const;
   [[nodiscard]] bool has_room_for(NodeNumber from, const Request& request) const;
   void drop_earlier_reply(NodeNumber from, const Request& request);
-  void pass_on(NodeNumber from, const Request& request);
+  void pass_on(NodeNumber from, Request& request);
 
   Context& context_;
   const Partitions& partitions_;
   BatchedReads& batched_reads_;
   Sequencer& sequencer_;
+  Coordinator* coordinator_;
   DeferredRequests deferred_;
+  uint64_t excused_us_ = 0;  // when a transfer last explained why requests wait
 };
 
 }  // namespace quoris::data

@@ -139,7 +139,8 @@ bool Progress::is_stuck(NodeNumber node) const {
   const ReplicaProgress& replica_progress = of(node);
   return replica_progress.acknowledged <= replica_.state().position.count &&
          context_.now_us() > replica_progress.awaited_since_us + member::timing().ack_timeout_us &&
-         (node == context_.self() || context_.peers().has_room(node));
+         (node == context_.self() || context_.peers().has_room(node)) &&
+         !context_.transfers().is_active(node);
 }
 
 bool Progress::is_available(NodeNumber node) const {

@@ -147,8 +147,10 @@ void ReplyGate::tick() {
     has_round = has_round || reply.round != 0;
   }
   const auto since_us = [this] { return std::max(replies_.front().since_us, progress_us_); };
-  progress_us_ =
-      has_progressed ? now_us : std::min(now_us, since_us() + context_.paused_us(index_));
+  progress_us_ = has_progressed
+                     ? now_us
+                     : std::min(now_us, since_us() + context_.paused_us(
+                                                         index_, replies_.front().condition.level));
   while (!replies_.empty() && now_us > since_us() + context_.timeouts().request_us) {
     give_up(replies_.front(), outcome_of_unconfirmed(replies_.front()));
     replies_.pop_front();

@@ -62,7 +62,8 @@ void RequestQueue::enqueue(NodeNumber from, const Request& request, bool is_hint
   const bool fits =
       is_hint ? limit_.is_below(queued, kHintLimitFactor) : limit_.admit(from, request, queued);
   if (!fits) return context_.refuse(from, request);
-  waiting_.push_back({.from = from, .request = request, .is_hint = is_hint});
+  waiting_.push_back({.from = from, .request = request.without_content(), .is_hint = is_hint});
+  append_bytes(waiting_.back().request.content, request.content);
   waiting_bytes_ += request.content.size();
 }
 
@@ -105,7 +106,10 @@ void RequestQueue::serve_waiting() {
   for (const Waiting& one : waiting) {
     // Check again that the reply has buffer space, because the request may have waited for long.
     const bool is_next = is_open_ && !one.is_hint && !held_up_.contains(one.from);
-    if (is_next && !has_room_for_reply(context_, gate_, one.from)) {
+    const Request& request = one.request;
+    if (is_next && !(has_room_for_reply(context_, gate_, one.from) &&
+                     (request.is_read || context_.has_room_for_write(request.where.partition,
+                                                                     request.content.size())))) {
       held_up_.insert(one.from);
       waits_for_room_ = true;
     }

@@ -1,9 +1,11 @@
 #include "cluster/data/primary/request_runner.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/fault_point.h"
 #include "base/invariant.h"
@@ -22,6 +24,23 @@ constexpr size_t kChangeWeightMax = size_t{8} << 20;
 
 // The buffer for held changes is freed when it has grown past this.
 constexpr size_t kHeldBytesKept = size_t{64} << 10;
+
+template <class... Fields>
+Bytes encode_piece(const Fields&... fields) {
+  std::string bytes;
+  (append_fields(bytes, fields), ...);
+  return std::make_shared<const std::string>(std::move(bytes));
+}
+
+// Encodes a Change, or a ChangeWithResults, around a batch that is not copied.
+std::vector<Bytes> pieces_of_change(PartitionEpoch where, uint64_t count, const Bytes& batch,
+                                    const Results* results) {
+  const uint64_t ordinal =
+      results != nullptr ? ordinal_of<ChangeWithResults>() : ordinal_of<Change>();
+  std::vector<Bytes> pieces{encode_piece(ordinal, where, count, batch->size()), batch};
+  if (results != nullptr) pieces.push_back(encode_piece(true, *results));
+  return pieces;
+}
 
 Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
   const bool has_survived = state.passed({.synced = run.epoch, .count = run.last});
@@ -223,9 +242,15 @@ void RequestRunner::on_change(std::string_view batch) {
   last_change_bytes_ = std::min(batch.size(), kChangeWeightMax);
   if (!attached_.empty()) [[unlikely]]
     return send_commit(number, batch);
-  if (!holds_changes_) return send_change(number, batch, nullptr);
+  const SharedBytes large =
+      batch.size() > kLargeItemBytes ? context_.parts().outbox.encoding() : nullptr;
+  if (!holds_changes_) return send_change(number, batch, large, nullptr);
   HeldChanges& held = context_.held_changes();
-  held.batches += batch;
+  if (large != nullptr) {
+    held.large[held.ends.size()] = large;
+  } else {
+    held.batches += batch;
+  }
   held.ends.push_back(held.batches.size());
 }
 
@@ -256,6 +281,7 @@ void RequestRunner::send_held_changes(const Results* results) {
   for (size_t i = 0; i < held.ends.size(); begin = held.ends[i++]) {
     const bool is_last = i + 1 == held.ends.size();
     send_change(count() + i + 1 - held.ends.size(), batches.substr(begin, held.ends[i] - begin),
+                held.large.contains(i) ? std::move(held.large.extract(i).mapped()) : nullptr,
                 is_last || !partial ? results : &*partial);
   }
   held.ends.clear();
@@ -290,7 +316,8 @@ void RequestRunner::send_commit(uint64_t count, std::string_view batch) {
 }
 
 // Sends a change to the replicas, encoded as a Change or ChangeWithResults without a batch copy.
-void RequestRunner::send_change(uint64_t count, std::string_view batch, const Results* results) {
+void RequestRunner::send_change(uint64_t count, std::string_view batch, const SharedBytes& large,
+                                const Results* results) {
   progress_.note_sent(count);
   const PartitionEpoch where{.partition = index_, .epoch = entry_.epoch};
   Peers& peers = context_.peers();
@@ -298,6 +325,12 @@ void RequestRunner::send_change(uint64_t count, std::string_view batch, const Re
     return results != nullptr && peers.is_after_first_release(node) &&
            !QUORIS_PLANTED("data: a change carries no result");
   };
+  if (large != nullptr) [[unlikely]] {
+    return progress_.for_each_other_replica([&](NodeNumber node) {
+      peers.at(node).pipe.add_large_change(
+          pieces_of_change(where, count, large, gets_results(node) ? results : nullptr));
+    });
+  }
   bool is_plain_needed = false;
   bool are_results_needed = false;
   progress_.for_each_other_replica(

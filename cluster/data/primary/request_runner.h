@@ -54,6 +54,7 @@ class RequestRunner {
   void keep_reply(NodeNumber from, const Request& request, std::string_view reply);
 
   // Replicates a change that a command, expiry or eviction has made on this node.
+  // A large `batch` is the outbox's encoding().
   void on_change(std::string_view batch);
 
  private:
@@ -72,7 +73,9 @@ class RequestRunner {
   void send_held_changes(const Results* results);
   void send_commit(uint64_t count, std::string_view batch);
   void record(const Origin& origin, const Request& request, std::string_view reply);
-  void send_change(uint64_t count, std::string_view batch, const Results* results);
+  // `large` replaces `batch` unless it is null.
+  void send_change(uint64_t count, std::string_view batch, const SharedBytes& large,
+                   const Results* results);
 
   Context& context_;
   PartitionIndex index_;

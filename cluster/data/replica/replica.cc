@@ -219,8 +219,9 @@ void Replica::claim_unreplicated() {
 }
 
 // Applies the next change, which was made in epoch `of`. Returns false if that fails.
-bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
+bool Replica::take(Epoch of, uint64_t count, const std::string& batch, const SharedBytes& owner) {
   QUORIS_INVARIANT(count == state_.position.count + 1);
+  const bool may_share = owner != nullptr && !context_.parts().outbox.is_open();
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();
   // Reject an empty batch: it would leave no log record, so recovery would miscount the changes.
@@ -235,6 +236,7 @@ bool Replica::take(Epoch of, uint64_t count, const std::string& batch) {
   }
   // Log the state if its epoch or completeness changed. Recovery counts the other changes itself.
   if (is_new_epoch || !is_good) replica_store.keep(index_, state_, context_.now_ms());
+  if (may_share && is_good && !is_new_epoch) context_.parts().outbox.encoding() = owner;
   replica_store.end();
   if (context_.is_debug_logged(LogTopic::replication)) {
     context_.debug_log(
@@ -274,8 +276,11 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
                                      QUORIS_PLANTED("data: a copy out of line takes changes"));
   if (!takes || change.count <= state_.position.count) return;
   const bool has_gap = change.count != state_.position.count + 1;
+  SharedBytes large;
+  if (change.batch.size() > kLargeItemBytes)
+    large = std::make_shared<const std::string>(std::exchange(change.batch, {}));
   if ((has_gap && !QUORIS_PLANTED("data: a gap is passed over")) ||
-      !take(change.where.epoch, change.count, change.batch)) {
+      !take(change.where.epoch, change.count, large != nullptr ? *large : change.batch, large)) {
     return report_position(primary);
   }
   if (change.results) results_.add(std::move(*change.results), context_.result_limits());

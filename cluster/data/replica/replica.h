@@ -197,7 +197,9 @@ class Replica {
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
 
-  [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch);
+  // `owner` is null, or holds `batch` so that the log can share it.
+  [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch,
+                          const SharedBytes& owner = nullptr);
   void take_next(Change&& change, NodeNumber primary);
   void defer_change(Change&& change);
   // Logs the replica state. With `drops_parts`, also deletes values that a resync left half sent.

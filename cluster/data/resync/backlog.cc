@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/large_bytes.h"
 #include "store/keyspace/prefetch.h"
 
 namespace quoris::data {
@@ -39,7 +40,7 @@ Backlog::Offset Backlog::add(const Record& record) {
                             .count = record.count,
                             .batch_bytes = record.batch.size()};
   std::memcpy(start, &header, sizeof(header));
-  record.batch.copy(start + sizeof(header), record.batch.size());
+  copy_bytes(start + sizeof(header), record.batch);
   // The blocks are reused only after all others, so they are not in the cache.
   const size_t ahead = bytes + kPrefetchedAheadBytes;
   if (used + ahead < block.capacity) store::prefetch_head(start + ahead, store::kCacheLine);

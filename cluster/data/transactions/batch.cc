@@ -119,7 +119,8 @@ void Batch::advance() {
   }
   if (!drop_cancelled()) return;
   if (std::exchange(needs_early_run_, false)) run_early();
-  if (locks_.bytes() + fetcher_.unplanned_bytes() > context_.parts().transaction_bytes_max) {
+  if (locks_.bytes() + fetcher_.unplanned_bytes() > context_.parts().transaction_bytes_max &&
+      (requests_.size() > 1 || !requests_.front().is_exempt_from_limit())) {
     return exceed_limit(TransactionFailure::too_large);
   }
   if (request_locks()) return;
@@ -374,7 +375,8 @@ Batch::Run Batch::run(Workspace& workspace) {
     if (transaction.needs.keys.size() > known_keys) predictor_.remember(transaction);
     reply_bytes += transaction.reply.size();
     if (!workspace.is_speculative()) {
-      result.is_too_large = outbox.open_bytes() > context_.parts().transaction_bytes_max;
+      result.is_too_large = outbox.open_bytes() > context_.parts().transaction_bytes_max &&
+                            (result.kept > 0 || !transaction.is_exempt_from_limit());
       if (result.is_too_large) break;
       ++result.kept;
       kept_mutations = outbox.open_batch().size();

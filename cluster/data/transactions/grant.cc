@@ -1,11 +1,13 @@
 #include "cluster/data/transactions/grant.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/text.h"
 #include "cluster/data/hints/whole_writes.h"
+#include "store/collections/hash/hash_value.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::data {
@@ -55,13 +57,40 @@ bool add_changes(Context& context, const Replica& replica, DbIndex db, const sto
   return true;
 }
 
-KeyMetadata metadata_of(const store::Entry* entry) {
-  if (entry == nullptr) return {};
-  return {.type = entry->type(),
-          .expire_at_ms = entry->expire_at_ms(),
-          .bytes = entry->memory(),
-          .has_field_times = entry->has_field_times()};
-}
+// Describes the keys of one grant.
+//
+// A hash with field TTLs exists until its last field expires. The sequencer fetches small ones to
+// find that out. For the others the time of the grant decides, so that DEL never needs a large value.
+class KeyDescriber {
+ public:
+  KeyDescriber(Context& context, PartitionIndex partition, const LockStep& step, int64_t now_ms)
+      : context_(context),
+        partition_(partition),
+        now_ms_(now_ms),
+        fetched_bytes_left_(step.bytes_max / 2 / context.partitions()) {}
+
+  KeyMetadata describe(const store::Entry* entry) {
+    if (entry == nullptr) return {};
+    KeyMetadata metadata{
+        .type = entry->type(), .expire_at_ms = entry->expire_at_ms(), .bytes = entry->memory()};
+    if (!entry->has_field_times()) return metadata;
+    if (metadata.bytes <= fetched_bytes_left_) {
+      fetched_bytes_left_ -= metadata.bytes;
+      metadata.has_field_times = true;
+    } else if (store::HashView(*entry, now_ms_).is_empty()) {
+      // While the cluster follows a source, only the source decides on expiry.
+      metadata.has_field_times = !context_.transactions().link_state(partition_).empty();
+      if (!metadata.has_field_times) metadata.expire_at_ms = now_ms_;
+    }
+    return metadata;
+  }
+
+ private:
+  Context& context_;
+  PartitionIndex partition_;
+  int64_t now_ms_;
+  uint64_t fetched_bytes_left_;
+};
 
 // Returns true if the grant has room for the whole value of the step's key `index`.
 bool fits_grant(const LockStep& step, size_t index, size_t bytes, const Grant& grant) {
@@ -98,6 +127,7 @@ Grant make_grant(Context& context, PartitionIndex partition, const Replica& repl
   const store::PartitionLayout& layout = context.replica_store().layout();
   Grant grant{.now_ms = context.now_ms()};
   EncodedWrites values(grant.values, &store.breath());
+  KeyDescriber describer(context, partition, step, grant.now_ms);
   grant.versions.reserve(step.keys.size());
   if (!step.fetches.empty()) {
     grant.metadata =
@@ -109,7 +139,7 @@ Grant make_grant(Context& context, PartitionIndex partition, const Replica& repl
     const store::Entry* const entry =
         context.replica_store().find(partition, key.database, key.name);
     grant.versions.push_back(entry == nullptr ? 0 : raw(entry->version()));
-    if (grant.metadata) grant.metadata->keys.push_back(metadata_of(entry));
+    if (grant.metadata) grant.metadata->keys.push_back(describer.describe(entry));
     const bool is_wanted =
         grant.metadata ? step.fetches[i] != ValueFetch::never : step.needs_values;
     if (entry == nullptr || !is_wanted) continue;
@@ -136,7 +166,8 @@ Grant make_grant(Context& context, PartitionIndex partition, const Replica& repl
 std::string encode_grant(const Grant& grant) {
   std::string bytes;
   bytes.reserve(fields_size_max(grant) + fields_size_max(grant.metadata));
-  append_fields(bytes, grant);
+  SlicedAppender out(bytes);
+  append_fields(out, grant);
   if (grant.metadata) append_fields(bytes, *grant.metadata);
   return bytes;
 }

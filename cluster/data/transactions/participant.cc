@@ -105,6 +105,7 @@ void Participant::on(const Call& call, LockStep& step) {
 
 void Participant::serve_waiting() {
   if (!waiting_ || locks_.is_held() || !queue_.is_open()) return;
+  if (!context_.has_room_for_write(index_, 0)) return;
   const Waiting next = *std::exchange(waiting_, std::nullopt);
   if (locks_nothing(next.step)) return answer(next.call, Level::quorum);
   if (next.step.level == Level::all && !progress_.can_write_all()) {
@@ -274,7 +275,7 @@ void Participant::tend_waiting_requests() {
   // Any busy node may be one that the batch waits for.
   const BusyWatch& busy = context_.busy();
   const bool was_busy_here = std::exchange(busy_us_, busy.busy_us()) != busy.busy_us();
-  if (!was_busy_here && !busy.is_any_busy()) return;
+  if (!was_busy_here && !busy.is_any_busy() && !context_.transfers().is_any_active()) return;
   if (!context_.is_current(entry->primary) && !busy.is_busy(entry->primary.node)) return;
   if (!PendingNotices::is_progress_possible(context_)) return;
   noticed_us_ = now_us;
@@ -295,8 +296,11 @@ void Participant::tick() {
     return on({.batch = locks_.batch()}, abort);
   }
   const topology::Partition* const entry = context_.entry(kSequencerPartition);
-  // A long script keeps its locks, or it could never finish.
+  // A long script or a large transfer keeps its locks, or it could never finish.
   if (entry != nullptr && context_.busy().is_busy(entry->primary.node)) heard_us_ = now_us;
+  if (context_.transfers().is_any_active() && entry != nullptr &&
+      context_.transfers().is_responsive(entry->primary.node))
+    heard_us_ = now_us;
   const bool is_abandoned =
       queue_.waits_for_locks() && now_us > heard_us_ + context_.timeouts().abandoned_lock_us();
   if (is_outdated(locks_.batch()) || is_abandoned || is_broken_ ||

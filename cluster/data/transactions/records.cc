@@ -128,6 +128,7 @@ void Records::put(PartitionIndex partition, std::string_view name, std::string_v
   outbox_.breath().copied(value.size());
   const bool is_stored = store::apply(store_, mutation);
   QUORIS_ASSERT(is_stored);
+  const store::Outbox::Loan loan(outbox_, value);
   outbox_.begin();
   outbox_.emit(mutation);
   outbox_.end();

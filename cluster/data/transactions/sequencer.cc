@@ -38,6 +38,8 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
   member::Footprint& footprint = context_.footprint();
   context_.transactions().find_footprint(transaction.request.content, footprint);
   transaction.script = footprint.script;
+  transaction.names_keys = !footprint.keys.empty();
+  transaction.is_splittable = footprint.is_splittable;
   transaction.needs.is_whole = footprint.is_whole;
   transaction.needs.keys.reserve(footprint.keys.size());
   for (const member::Footprint::Key& key : footprint.keys) {
@@ -207,8 +209,8 @@ void Sequencer::report_pending() {
   const uint64_t now_us = context_.now_us();
   if (now_us < noticed_us_ + member::timing().pending_notice_interval_us) return;
   const uint64_t runs = context_.transaction_stats().batches + context_.transaction_stats().reruns;
-  if (std::exchange(runs_, runs) == runs && !context_.busy().is_any_busy() && !pins_.has_requests())
-    return;
+  const bool is_delayed = context_.busy().is_any_busy() || context_.transfers().is_any_active();
+  if (std::exchange(runs_, runs) == runs && !is_delayed && !pins_.has_requests()) return;
   if (!context_.transactions().is_supported()) return;
   if (!PendingNotices::is_progress_possible(context_)) return;
   noticed_us_ = now_us;

@@ -4,6 +4,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/topology/slot.h"
 
 namespace quoris::data {
 
@@ -25,6 +26,14 @@ bool has_earlier_round(const Transaction& one, const Transaction& other) {
 }
 
 }  // namespace
+
+bool Transaction::is_exempt_from_limit() const {
+  if (!names_keys || needs.is_whole || needs.keys.empty()) return false;
+  const Slot slot = topology::slot_of(needs.keys.front().name);
+  return is_splittable || std::ranges::all_of(needs.keys, [slot](const Needs::Key& key) {
+           return topology::slot_of(key.name) == slot;
+         });
+}
 
 void TransactionQueue::add(Transaction&& transaction) {
   bytes_ += transaction.request.content.size();

@@ -46,6 +46,8 @@ struct Transaction {
   bool has_run = false;
   bool runs_alone = false;  // a batch with this request has exceeded a limit
   bool is_cancelled = false;
+  bool names_keys = false;
+  bool is_splittable = false;  // from member::Footprint
   std::optional<member::TransactionFailure> failure = {};
 
   [[nodiscard]] std::pair<NodeNumber, uint64_t> connection() const {
@@ -57,6 +59,10 @@ struct Transaction {
     if (trace != 0) [[unlikely]]
       runner.trace(trace, event, detail);
   }
+
+  // Returns true if the request would also work without the sequencer, so that
+  // `transaction-size-limit` must not fail it.
+  [[nodiscard]] bool is_exempt_from_limit() const;
 
   // A batch runs at QUORUM, or at ALL.
   [[nodiscard]] Level level() const {

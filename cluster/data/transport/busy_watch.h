@@ -29,6 +29,9 @@ class BusyWatch {
     return parts_.busy == nullptr ? 0 : parts_.busy->busy_us();
   }
 
+  // Returns the time between the last two ticks.
+  [[nodiscard]] uint64_t tick_us() const { return tick_us_; }
+
   [[nodiscard]] bool is_any_busy() const;
   // Returns true if the node is running a long command and has not lost its partitions.
   [[nodiscard]] bool is_busy(NodeNumber node) const;

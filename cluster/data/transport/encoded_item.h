@@ -6,16 +6,20 @@
 
 #include <array>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "base/field_codec.h"
+#include "base/large_bytes.h"
 
 namespace quoris::data {
 
-// Bytes that several owners share.
-using Bytes = std::shared_ptr<const std::string>;
+using Bytes = SharedBytes;
+
+// A large item in pieces, so that the log can share one of them. No piece is empty.
+using ItemPieces = std::span<const Bytes>;
 
 class EncodedItem {
  public:
@@ -54,7 +58,8 @@ class EncodedItem {
       bytes.resize(static_cast<size_t>(writer.end() - bytes.data()));
     } else {
       bytes.reserve(size_max);
-      (append_fields(bytes, fields), ...);
+      SlicedAppender out(bytes);
+      (append_fields(out, fields), ...);
     }
     large_ = std::make_shared<const std::string>(std::move(bytes));
   }

@@ -274,6 +274,12 @@ struct Request {
   std::optional<RetryInfo> retry = {};
   Attachments attachments = {};              // encoded only as RequestWithAttachments::indexes
   std::vector<PartitionIndex> batched = {};  // the partitions of a batched read
+  // A large request of this node itself has only the beginning of `content` until it runs.
+  bool is_abridged = false;
+
+  [[nodiscard]] Request without_content() const {
+    return {where, id, attempt, read, write, is_read, {}, retry, attachments, batched};
+  }
 
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content>
@@ -662,16 +668,24 @@ struct RequestWithAttachments : Request {
       kFields{};
 };
 
-using Item =
-    std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync,
-                 LeafHashes, DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest,
-                 MapCheckReply, Hint, ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply,
-                 Digest, NewestVersion, EvictionRequest, EvictionReply, ScrubHashes,
-                 InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
-                 ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor, DescentStart,
-                 TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
-                 ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
-                 Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery>;
+// --- large transfers (transfer_watch.h) ----------------------------------------------------------
+
+// The sender is moving a large item, which may delay requests. Needs Feature::large_transfers.
+struct TransferNotice {
+  bool awaits_disk = false;  // the sender takes no large item until its log has caught up
+
+  static constexpr FieldList<&TransferNotice::awaits_disk> kFields{};
+};
+
+using Item = std::variant<
+    Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync, LeafHashes,
+    DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest, MapCheckReply, Hint,
+    ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply, Digest, NewestVersion,
+    EvictionRequest, EvictionReply, ScrubHashes, InvalidationSubscription, ChangedKeys,
+    AccessClocks, Cancellation, ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor,
+    DescentStart, TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
+    ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
+    Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery, TransferNotice>;
 
 // Returns the number that identifies a message type on the wire: its index in the Item variant.
 template <class Message, size_t kFrom = 0, class Variant = Item>

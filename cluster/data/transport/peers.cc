@@ -141,6 +141,7 @@ void Peers::hold(NodeNumber from, Frame frame) {
 void Peers::receive(NodeNumber from, LogIndex map, const Receiver& receiver) {
   Peer& peer = at(from);
   while (!peer.held.empty() && peer.held.front().map <= map && peer.delay_ticks == 0) {
+    if (holds_large_items_ && peer.pipe.has_begun_item()) return;
     const bool is_long = parts_.store.breath().total() > work_before_turn_ + kStoreWorkOfTurn;
     if (peer.received_bytes > kPeerBytesOfTurn || (is_long && peer.received_bytes > 0)) {
       has_work_ = true;

@@ -25,7 +25,7 @@ inline constexpr std::string_view kLateFramesPoint = "data: one peer's frames ar
 class Peers {
  public:
   struct Peer {
-    explicit Peer(size_t waiting_max) : pipe(waiting_max) {}
+    explicit Peer(size_t waiting_max) : pipe(waiting_max) { pipe.separate_payloads(); }
 
     Pipe pipe;
     AttachmentDictionary sent_attachments;
@@ -95,6 +95,12 @@ class Peers {
   void receive(NodeNumber from, LogIndex map, const Receiver& receiver);
   void receive_all(LogIndex map, const Receiver& receiver);
 
+  // While this is set, a peer's frames wait from the first part of its next large item on.
+  void hold_large_items(bool holds) {
+    if (holds_large_items_ && !holds) has_work_ = true;
+    holds_large_items_ = holds;
+  }
+
   // --- the turn ---------------------------------------------------------------------------------
   void begin_turn() { has_work_ = false; }
 
@@ -129,6 +135,7 @@ class Peers {
   std::vector<Peer*> by_number_;   // an index of `peers_`
   std::string frame_parts_;        // a reused buffer for the frame that is being sent
   uint64_t work_before_turn_ = 0;  // the store's work counter when this turn began
+  bool holds_large_items_ = false;
   bool has_work_ = false;
   bool has_ticked_ = false;  // tick() has run since the last flush()
 };

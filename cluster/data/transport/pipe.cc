@@ -9,6 +9,7 @@
 #include "base/fault_point.h"
 #include "base/field_codec.h"
 #include "base/invariant.h"
+#include "base/planted.h"
 
 namespace quoris::data {
 
@@ -24,6 +25,11 @@ constexpr unsigned kFlagBits = 2;
 constexpr std::string_view kDroppedChange = "c";
 
 constexpr size_t kPipeBlockBytes = size_t{16} << 10;
+// The window for large items is this share of the limit, within these bounds. A larger window fills
+// a link with a longer round trip, but takes memory at both ends and delays Pub/Sub messages.
+constexpr size_t kLargeWindowShare = 16;
+constexpr size_t kLargeWindowMin = size_t{1} << 20;
+constexpr size_t kLargeWindowMax = size_t{16} << 20;
 
 // Removes the first part from `parts`. Returns false if it is malformed.
 bool take_part(std::string_view& parts, uint64_t& head, std::string_view& bytes) {
@@ -54,18 +60,59 @@ void Pipe::add_change(const EncodedItem& item) {
     return;
   }
   append(item, true);
-  // Only changes count toward the limit, or a large value in flight would trigger a resync.
-  if (changes_ > waiting_max_ || QUORIS_FAULT_POINT("data: a send queue overflows")) drop_changes();
+  // Only small changes count here, or a large value in flight would trigger a resync.
+  if (changes_ - large_changes_ > waiting_max_ ||
+      QUORIS_FAULT_POINT("data: a send queue overflows"))
+    drop_changes();
+}
+
+void Pipe::add_large_change(ItemPieces pieces) {
+  if (lost_at_ > acknowledged_) {
+    for (const Bytes& piece : pieces) lost_ += piece->size();
+    return;
+  }
+  append_large(pieces, true);
+  if (changes_ > waiting_max_ && QUORIS_PLANTED("large: a change above the limit is dropped"))
+    drop_changes();
+}
+
+void Pipe::append_large(ItemPieces pieces, bool is_change) {
+  const size_t before = waiting_;
+  for (const Bytes& piece : pieces) {
+    const auto buffer = buffers_.insert(buffers_.end(), {.large = piece, .block = {}});
+    for (std::string_view rest = *piece; !rest.empty();) {
+      Part& part = append(buffer, rest.substr(0, kLargePartBytes), is_change);
+      rest.remove_prefix(part.size);
+      part.is_last = false;
+      part.is_large = true;
+      large_parts_.push_back(last_added());
+    }
+  }
+  parts_.back().is_last = true;
+  const size_t bytes = waiting_ - before;
+  large_ += bytes;
+  if (!is_change) return;
+  largest_change_ = has_large_change() ? std::max(largest_change_, bytes) : bytes;
+  large_changes_ += bytes;
+}
+
+void Pipe::forget_large(Part& part) {
+  if (!std::exchange(part.is_large, false)) return;
+  large_ -= part.size + kPartOverhead;
+  if (part.is_change) large_changes_ -= part.size + kPartOverhead;
+}
+
+bool Pipe::has_window() const {
+  const size_t window =
+      std::clamp(waiting_max_ / kLargeWindowShare, kLargeWindowMin, kLargeWindowMax) /
+      kLargePartBytes;
+  return large_parts_.size() <= window || acknowledged_ + sent_ + 1 < large_parts_[window];
 }
 
 void Pipe::append(const EncodedItem& item, bool is_change) {
   if (const Bytes& large = item.large()) {
-    const auto buffer = buffers_.insert(buffers_.end(), {.large = large, .block = {}});
-    for (std::string_view rest = *large; !rest.empty();) {
-      Part& part = append(buffer, rest.substr(0, kFrameBytes), is_change);
-      rest.remove_prefix(part.size);
-      part.is_last = rest.empty();
-    }
+    if (large->size() > kFrameBytes) return append_large({&large, 1}, is_change);
+    append(buffers_.insert(buffers_.end(), {.large = large, .block = {}}), *large, is_change);
     return;
   }
   const std::string_view bytes = item.small();
@@ -103,6 +150,7 @@ void Pipe::release(BufferRef buffer) {
 
 // Frees a part's data. The part keeps its number, so the receiver sees no gap in the sequence.
 void Pipe::drop(Part& part) {
+  forget_large(part);
   if (std::exchange(part.bytes, nullptr) != nullptr) release(part.buffer);
   part.head_size = 0;
   waiting_ -= std::exchange(part.size, 0U);
@@ -147,6 +195,7 @@ bool Pipe::next(Frame& frame) {
     const size_t size = frame.parts.size() + run.size();
     if (size != 0 && size + part->size > kFrameBytes) break;
     if (part->head_size == 0) {
+      if (part->is_large && (size >= kLargePartBytes || !has_window())) break;
       frame.parts += std::exchange(run, {});
       append_fields(frame.parts, part->head());
       frame.parts += part->content();
@@ -178,7 +227,11 @@ void Pipe::note_time(uint64_t now_us) {
 
 void Pipe::on_acknowledged(uint64_t number) {
   while (acknowledged_ < number && !parts_.empty()) {
-    const Part& part = parts_.front();
+    Part& part = parts_.front();
+    if (large_ > 0) {
+      has_progressed_ = true;
+      forget_large(part);
+    }
     waiting_ -= part.size + kPartOverhead;
     if (part.bytes != nullptr) {
       if (part.is_change) changes_ -= part.size + kPartOverhead;
@@ -189,6 +242,7 @@ void Pipe::on_acknowledged(uint64_t number) {
     if (sent_ > 0) --sent_;
   }
   if (acknowledged_ >= lost_at_) lost_ = 0;
+  while (!large_parts_.empty() && large_parts_.front() <= acknowledged_) large_parts_.pop_front();
   while (!ages_.empty() && ages_.front().last <= acknowledged_) ages_.pop_front();
 }
 
@@ -225,10 +279,12 @@ bool Pipe::receive_part(uint64_t number, uint64_t head, std::string_view bytes,
   }
   const bool is_last = (head & kLast) != 0;
   if (is_last && item_.empty()) return handle(bytes);
-  item_ += bytes;
+  item_.add(bytes, separates_payloads_);
+  has_progressed_ = true;
   if (!is_last) return true;
-  const std::string item = std::exchange(item_, {});
-  return handle(item);
+  const bool is_good = !item_.is_truncated() && handle(item_.item());
+  item_.clear();
+  return is_good;
 }
 
 void Pipe::restart() {
@@ -238,6 +294,8 @@ void Pipe::restart() {
   buffers_.clear();
   change_block_ = other_block_ = buffers_.end();
   ages_.clear();
+  large_parts_.clear();
+  large_ = large_changes_ = 0;
   acknowledged_ = 0;
   sent_ = 0;
   waiting_ = 0;

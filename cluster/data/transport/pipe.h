@@ -9,6 +9,9 @@
 // dropped, and ChangesDropped makes the receiver ask for a resync. Requests and answers stay
 // queued, so they can pass the lost changes (has_gap()); is_full() tells their senders to stop.
 //
+// A large item may exceed the limit, and TransferWatch decides whether to drop it. Only a window of
+// its parts is in flight, so that the links' buffers never hold a second copy.
+//
 // Pure. docs/protocol.md, "Fence".
 #pragma once
 
@@ -22,8 +25,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "cluster/data/transport/encoded_item.h"
+#include "cluster/data/transport/item_assembler.h"
 #include "cluster/data/transport/messages.h"
 
 namespace quoris::data {
@@ -35,7 +40,9 @@ inline constexpr std::string_view kStalledSendPoint = "data: the queue of a stal
 class Pipe {
  public:
   // The payload limit of a frame. A larger item is split, so that no single frame takes long.
-  static constexpr size_t kFrameBytes = size_t{256} << 10;
+  static constexpr size_t kFrameBytes = kLargeItemBytes;
+  // A large item has one such part per frame, so that progress shows even on a slow link.
+  static constexpr size_t kLargePartBytes = size_t{64} << 10;
   // The default for how many bytes of changes may be queued before they are dropped.
   static constexpr size_t kWaitingMax = size_t{64} << 20;
 
@@ -49,6 +56,7 @@ class Pipe {
   // --- sending -----------------------------------------------------------------------------------
   // Queues a change. It is dropped if the peer falls behind, since a replica can ask for it again.
   void add_change(const EncodedItem& item);
+  void add_large_change(ItemPieces pieces);
 
   void add(const EncodedItem& item) { append(item, false); }
 
@@ -67,11 +75,11 @@ class Pipe {
   // Fills `frame` with unsent data and the acknowledgement. Returns false if nothing is to be sent.
   [[nodiscard]] bool next(Frame& frame);
 
-  [[nodiscard]] bool has_more() const { return sent_ < parts_.size() || needs_ack_; }
+  [[nodiscard]] bool has_more() const { return can_send() || needs_ack_; }
 
   // Returns true if a frame would carry only an acknowledgement that the peer doesn't need soon.
   [[nodiscard]] bool may_delay() const {
-    return sent_ == parts_.size() && unreported_ < std::min(kUnreportedMax, waiting_max_ / 64);
+    return !can_send() && unreported_ < std::min(kUnreportedMax, waiting_max_ / 64);
   }
 
   // Undoes the last next(), whose frame surely was not sent.
@@ -83,12 +91,25 @@ class Pipe {
   // Returns true if the peer has acknowledged everything.
   [[nodiscard]] bool is_idle() const { return parts_.empty(); }
 
-  [[nodiscard]] bool is_full() const { return waiting_ > waiting_max_; }
+  [[nodiscard]] bool is_full() const { return waiting_ - large_ > waiting_max_; }
 
   [[nodiscard]] size_t waiting_bytes() const { return waiting_; }
 
   // Returns the bytes of queued changes, including the overhead per part.
   [[nodiscard]] size_t change_bytes() const { return changes_; }
+
+  [[nodiscard]] bool has_large_change() const { return large_changes_ > 0; }
+
+  // Returns change_bytes() without the largest change.
+  [[nodiscard]] size_t other_change_bytes() const {
+    return changes_ - std::min(large_changes_, largest_change_);
+  }
+
+  // Returns true while a large item is on its way in either direction.
+  [[nodiscard]] bool is_transferring() const { return large_ > 0 || has_begun_item(); }
+
+  // Returns true if a large item has advanced since the last call.
+  [[nodiscard]] bool take_progress() { return std::exchange(has_progressed_, false); }
 
   // Returns change_bytes() plus the dropped changes that the peer doesn't know of yet.
   [[nodiscard]] size_t untaken_bytes() const { return changes_ + lost_; }
@@ -102,7 +123,9 @@ class Pipe {
   }
 
   // Returns the queued bytes, including the overhead per part.
-  [[nodiscard]] size_t memory() const { return waiting_ + parts_.size() * kPartOverhead; }
+  [[nodiscard]] size_t memory() const {
+    return waiting_ + parts_.size() * kPartOverhead + item_.memory();
+  }
 
   // --- receiving ---------------------------------------------------------------------------------
   using Handle = std::function<bool(std::string_view item)>;
@@ -112,6 +135,11 @@ class Pipe {
 
   // Calls `handle` for each item not seen before. Returns false if the frame is malformed.
   [[nodiscard]] bool receive(const Frame& frame, const Handle& handle, const Preview& preview = {});
+
+  // From now on `handle` gets a large item without its payload, and calls move_payload_to().
+  void separate_payloads() { separates_payloads_ = true; }
+
+  void move_payload_to(Item& message) { item_.move_payload_to(message); }
 
   // Returns true while a large item has arrived only in part.
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
@@ -154,6 +182,7 @@ class Pipe {
     uint32_t size = 0;
     bool is_last = true;  // true if this part ends its item
     bool is_change = false;
+    bool is_large = false;
     uint8_t head_size = 0;  // the size of the header in front of `bytes`; 0 if there is none
 
     // These return the part's header and content in a frame.
@@ -168,6 +197,15 @@ class Pipe {
   };
 
   void append(const EncodedItem& item, bool is_change);
+  void append_large(ItemPieces pieces, bool is_change);
+
+  // Returns true if the next part exists, and fits the window.
+  [[nodiscard]] bool can_send() const {
+    return sent_ < parts_.size() && (!parts_[sent_].is_large || has_window());
+  }
+
+  [[nodiscard]] bool has_window() const;
+  void forget_large(Part& part);
   Part& append(BufferRef buffer, std::string_view bytes, bool is_change);
   void release(BufferRef buffer);
   void drop(Part& part);
@@ -196,7 +234,14 @@ class Pipe {
   bool has_gap_ = false;
   bool needs_ack_ = false;  // the peer has not been told `received_`
   size_t unreported_ = 0;   // the bytes received since the last acknowledgement
-  std::string item_;        // the parts received so far of a split item
+  ItemAssembler item_;
+  bool separates_payloads_ = false;
+
+  size_t large_ = 0;                  // the bytes of `waiting_` that belong to large items
+  size_t large_changes_ = 0;          // the same of `changes_`
+  size_t largest_change_ = 0;         // since `large_changes_` was 0
+  std::deque<uint64_t> large_parts_;  // the numbers of the unacknowledged parts of large items
+  bool has_progressed_ = false;
 };
 
 }  // namespace quoris::data

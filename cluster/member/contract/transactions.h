@@ -39,6 +39,7 @@ struct Footprint {
   std::vector<Key> keys;
   bool is_open_ended = false;  // the request may also use keys that it does not name
   bool is_whole = false;       // the sequencer must lock all partitions for it
+  bool is_splittable = false;  // a read or delete, such as MGET or DEL, that could run key by key
   uint64_t script = 0;         // identifies the request's scripts and functions; 0 if it has none
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/large_bytes.h"
+
 namespace quoris::server {
 
 QueuedCommand::QueuedCommand(const command::Command& queued,
@@ -12,7 +14,7 @@ QueuedCommand::QueuedCommand(const command::Command& queued,
   bytes.reserve(size);
   lengths.reserve(arguments.size());
   for (const std::string_view argument : arguments) {
-    bytes += argument;
+    append_bytes(bytes, argument);
     lengths.push_back(static_cast<uint32_t>(argument.size()));
   }
 }
@@ -29,6 +31,14 @@ void Transaction::add(const command::Command& command, std::span<const std::stri
                       uint32_t flags) {
   const QueuedCommand& queued = queue.emplace_back(command, arguments);
   bytes += sizeof(QueuedCommand) + queued.bytes.size() + arguments.size() * sizeof(uint32_t);
+  flags_of_all |= flags;
+}
+
+void Transaction::add_borrowed(const command::Command& command,
+                               std::span<const std::string_view> arguments, uint32_t flags) {
+  queue.emplace_back().command = &command;
+  borrowed.insert(borrowed.end(), arguments.begin(), arguments.end());
+  borrowed_counts.push_back(arguments.size());
   flags_of_all |= flags;
 }
 

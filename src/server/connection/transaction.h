@@ -42,14 +42,26 @@ struct Transaction {
   std::vector<QueuedCommand> queue;
   // At the primary of a cluster, where the queue has no SELECT: the keyspace of each command.
   std::vector<DbIndex> keyspaces = {};
+  // From add_borrowed(): the arguments of all commands, and how many each command has.
+  std::vector<std::string_view> borrowed = {};
+  std::vector<size_t> borrowed_counts = {};
 
   // `flags`: the command's, as Scripts::flags_of() has them.
   void add(const command::Command& command, std::span<const std::string_view> arguments,
            uint32_t flags);
+  // Like add(), but copies no bytes. REQUIRES: they outlive this object; add() is not used.
+  void add_borrowed(const command::Command& command, std::span<const std::string_view> arguments,
+                    uint32_t flags);
 
   // Calls `run` with each command and its arguments, in their order.
   template <class Run>
   void for_each(const Run& run) const {
+    std::span<const std::string_view> rest = borrowed;
+    for (size_t i = 0; i < borrowed_counts.size(); ++i) {
+      run(*queue[i].command, rest.first(borrowed_counts[i]));
+      rest = rest.subspan(borrowed_counts[i]);
+    }
+    if (!borrowed.empty()) return;
     std::vector<std::string_view> arguments;
     for (const QueuedCommand& queued : queue) {
       arguments.clear();

@@ -119,6 +119,10 @@ void CommandBatches::execute() {
     session.last_active_ms = runtime_.now_ms();
     const uint64_t began_ns = dispatcher.clock_ns();
     running_ = &session;
+    // The arguments lie in the session's query buffer, in order.
+    const std::string_view last = planned.arguments.back();
+    const store::Outbox::Loan loan(storage_.outbox(),
+                                   {planned.arguments.front().data(), last.data() + last.size()});
     if (!dispatcher.execute(planned)) {
       if (session.is_waiting()) {
         session.progress.planned = session.progress.executed;

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "base/large_bytes.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/replication.h"
@@ -89,6 +90,25 @@ class RemoteClientRuns {
   bool is_told_;
 };
 
+// Encodes a TransactionAnswer. `ends` has the end of the array header and of each reply in `bytes`,
+// or nothing if the transaction has not run.
+std::string encode_transaction_answer(ByteChain&& bytes, const std::vector<size_t>& ends) {
+  std::string text;
+  bytes.copy_to(text);
+  bytes.clear();
+  std::vector<std::string_view> replies;
+  for (size_t i = 1; i < ends.size(); ++i) {
+    replies.push_back(std::string_view(text).substr(ends[i - 1], ends[i] - ends[i - 1]));
+  }
+  if (ends.empty()) replies.emplace_back(text);
+  std::string answer;
+  answer.reserve(1 + fields_size_max(replies));
+  SlicedAppender out(answer);
+  append_fields(out, !ends.empty());
+  append_fields(out, replies);
+  return answer;
+}
+
 bool is_stamped(RemoteRequestKind kind) {
   return kind == RemoteRequestKind::from_link || kind == RemoteRequestKind::link_transaction;
 }
@@ -144,6 +164,7 @@ void Executor::breathe() {
 
 void Executor::execute(PartitionIndex partition, std::string_view content, std::string& reply) {
   breathe();
+  const store::Outbox::Loan loan(storage_.outbox(), content);
   RemoteRequestReader request(content);
   const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
   const member::Replication& replication = *runtime_.replication();
@@ -433,7 +454,7 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
     if (command == nullptr) break;
     needs_databases = needs_databases || command::needs_databases(*command->spec, arguments_);
     transaction.keyspaces.push_back(caller.db);
-    transaction.add(*command, arguments_, exec_.scripts().flags_of(*command, arguments_));
+    transaction.add_borrowed(*command, arguments_, exec_.scripts().flags_of(*command, arguments_));
   }
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
@@ -452,14 +473,7 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
     reply = member::kRedirectReply;
     return;
   }
-  std::string text;
-  bytes.copy_to(text);
-  TransactionAnswer answer{.ran = !ends.empty(), .replies = {}};
-  for (size_t i = 1; i < ends.size(); ++i) {
-    answer.replies.push_back(text.substr(ends[i - 1], ends[i] - ends[i - 1]));
-  }
-  if (!answer.ran) answer.replies.push_back(std::move(text));
-  reply = encode_fields(answer);
+  reply = encode_transaction_answer(std::move(bytes), ends);
 }
 
 void Executor::take_writes(RemoteRequestReader& request, PartitionIndex partition,

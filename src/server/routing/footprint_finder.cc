@@ -28,6 +28,8 @@ void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const 
   if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
   if (!keys) return;
   footprint.script += script_id(*command, words_);
+  footprint.is_splittable =
+      command->spec->split == command::Split::by_key && !command->has(command::denyoom);
   for (const command::FoundKey& key : *keys) {
     footprint.keys.push_back({.database = database,
                               .name = words_[key.position],
@@ -38,7 +40,7 @@ void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const 
 void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   using Kind = RemoteRequestKind;
   footprint.keys.clear();
-  footprint.is_open_ended = false;
+  footprint.is_open_ended = footprint.is_splittable = false;
   footprint.script = 0;
   RemoteRequestReader request(content);
   const bool is_link_transaction = request.kind() == Kind::link_transaction;
@@ -47,6 +49,8 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
     request = RemoteRequestReader(request.word());
   }
   add_request(request, footprint);
+  if (request.kind() != Kind::command) footprint.is_splittable = false;
+
   // The link must know beforehand in which partitions a request takes its place in the order.
   footprint.is_whole = is_link_transaction && footprint.is_open_ended;
 }

@@ -5,6 +5,7 @@
 
 #include "access/user.h"
 #include "base/field_codec.h"
+#include "base/large_bytes.h"
 #include "store/partition_layout.h"
 
 namespace quoris::server {
@@ -79,13 +80,17 @@ void RemoteRequestWriter::number(uint64_t value) { append_fields(bytes_, value);
 
 void RemoteRequestWriter::word(std::string_view bytes) {
   number(bytes.size());
-  bytes_ += bytes;
+  append_bytes(bytes_, bytes);
 }
 
 void RemoteRequestWriter::words(std::span<const std::string_view> all) {
   number(all.size());
   size_t size = 0;
   for (const std::string_view one : all) size += varint_size(one.size()) + one.size();
+  if (bytes_.size() + size > kCopySliceBytes) [[unlikely]] {
+    for (const std::string_view one : all) word(one);
+    return;
+  }
   bytes_.resize(bytes_.size() + size);
   FieldWriter writer(bytes_.data() + bytes_.size() - size);
   for (const std::string_view one : all) append_fields(writer, one);
@@ -97,6 +102,7 @@ std::string encode_command(const Caller& caller, std::span<const std::string_vie
   for (const std::string_view word : words) size_max += fields_size_max(word);
   if (user != nullptr || size_max > kSmallCommandBytes) {
     RemoteRequestWriter request(RemoteRequestKind::command, caller, user);
+    request.reserve(size_max);
     request.words(words);
     return request.take();
   }

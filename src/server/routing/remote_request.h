@@ -96,6 +96,9 @@ class RemoteRequestWriter {
   RemoteRequestWriter(RemoteRequestKind kind, const Caller& caller,
                       const access::User* user = nullptr);
 
+  // Makes room for this many more bytes, so that a large request is not copied while it grows.
+  void reserve(size_t bytes) { bytes_.reserve(bytes_.size() + bytes); }
+
   void number(uint64_t value);
   void word(std::string_view bytes);
 

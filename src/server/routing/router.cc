@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/large_bytes.h"
 #include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -47,6 +48,12 @@ bool is_keyless_write(const command::Command& command) {
   const command::Split split = command.spec->split;
   return split != command::Split::none && split != command::Split::by_key &&
          command.may_change_data();
+}
+
+size_t bytes_of_arguments(Router::Arguments arguments) {
+  size_t bytes = 0;
+  for (const std::string_view argument : arguments) bytes += argument.size();
+  return bytes;
 }
 
 bool are_in_one_slot(std::span<const command::FoundKey> keys, Router::Arguments arguments) {
@@ -284,8 +291,7 @@ bool Router::is_atomic(const Session& session, const command::Command& command,
       QUORIS_PLANTED("order: MSET and DEL are split")) {
     return false;
   }
-  size_t bytes = (arguments.size() / step) * kKeyOverheadMax;
-  for (const std::string_view argument : arguments) bytes += argument.size();
+  const size_t bytes = (arguments.size() / step) * kKeyOverheadMax + bytes_of_arguments(arguments);
   return bytes <= values.transaction_size_limit;
 }
 
@@ -503,6 +509,9 @@ bool Router::run_in_place(Session& session, const member::OrderedWork& work,
   // Don't run in place inside another command's batch (CONSISTENCY ALL SET k v), whose changes
   // would mix with these. Nor for the REPLICAOF link, whose requests must carry a LinkStamp.
   if (storage_.outbox().is_open() || session.is_source) return false;
+  // As a request, a large command runs after its query buffer was freed, and can wait for room.
+  if (bytes_of_arguments(arguments) > kLargeItemBytes && !Scripts::is_debugged(session, command))
+    return false;
   const PartitionIndex partition = work.partition;
   const Consistency levels = session.consistency;
   const bool is_write = command.may_change_data();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "base/large_bytes.h"
 #include "cluster/member/replication.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
@@ -124,8 +125,16 @@ class ExecPlan final : public Plan {
     RemoteRequestWriter content(RemoteRequestKind::transaction, session_,
                                 has_rules ? session_.bound_by : nullptr);
     add_watched(content);
+    content.reserve(transaction_.bytes);
     Attachments scripts;
     const bool is_read = !add_commands(content, scripts);
+    // Only run_local_commands() needs the arguments again.
+    if (!has_local_command(transaction_) && refused_.empty()) {
+      for (QueuedCommand& queued : transaction_.queue) {
+        std::string().swap(queued.bytes);
+        queued.lengths.clear();
+      }
+    }
     session_.awaits_exec = has_local_command(transaction_);
     session_.end_transaction();
     session_.unwatch();
@@ -162,7 +171,8 @@ class ExecPlan final : public Plan {
     if (!answer_.ran) return step::Reply{std::move(answer_.replies.front())};
     if (answer_.replies.size() != transaction_.queue.size()) return step::NextTurn{};
     step::Reply reply{array_header(answer_.replies.size())};
-    for (const std::string& one : answer_.replies) reply.bytes += one;
+    reply.bytes.reserve(reply.bytes.size() + responses.front().reply.size());
+    for (std::string& one : answer_.replies) append_bytes(reply.bytes, std::exchange(one, {}));
     return reply;
   }
 

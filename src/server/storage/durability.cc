@@ -346,6 +346,10 @@ void Durability::on_batch(std::span<const store::Mutation> batch) {
       !QUORIS_PLANTED("server: a rename is logged during a snapshot")) [[unlikely]] {
     QUORIS_REACHED("server: a rename during a snapshot logs the value");
     log_->append(store::ExpandedBatch(storage_.store(), batch).mutations());
+  } else if (storage_.outbox().open_bytes() > persistence::kFramePayloadMax) [[unlikely]] {
+    SharedBytes& encoding = storage_.outbox().encoding();
+    if (encoding == nullptr) encoding = persistence::encode_shared(batch);
+    log_->append_shared(encoding);
   } else {
     log_->append(batch);
   }

@@ -21,6 +21,8 @@ extern const ScenarioRow kHangUpsScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
 extern const ScenarioRow kKeyChainScenario;
 extern const ScenarioRow kLargeRenamesScenario;
+extern const ScenarioRow kLargeTransfersScenario;
+extern const ScenarioRow kLargeValuesScenario;
 extern const ScenarioRow kLivenessScenario;
 extern const ScenarioRow kLivenessDiskScenario;
 extern const ScenarioRow kLivenessFlapScenario;
@@ -89,6 +91,8 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kIdempotentProducersScenario,   //
       &kKeyChainScenario,              //
       &kLargeRenamesScenario,          //
+      &kLargeTransfersScenario,        //
+      &kLargeValuesScenario,           //
       &kLivenessScenario,              //
       &kLivenessDiskScenario,          //
       &kLivenessFlapScenario,          //

@@ -191,11 +191,17 @@ void Swarm::draw_scenarios() {
   // Exclusive runs have no register clients, and most have no random faults. Their share is fixed,
   // so that a new exclusive scenario takes no runs away from the checks of replication.
   constexpr uint64_t kExclusivePermille = 333;
+  // This one has a draw of its own, because a larger urn would change the runs of known seeds.
+  const ScenarioRow* const apart = find_scenario("large-transfers");
+  if (options_.upgrade_from == nullptr && rng(apart->name).chance(apart->permille)) {
+    options_.scenarios.emplace_back(apart->name);
+    return;
+  }
   SimRng draws = rng("exclusive scenario");
   if (draws.chance(kExclusivePermille)) {
     std::vector<std::string_view> urn;
     for (const ScenarioRow* row : scenario_rows()) {
-      if (row->is_exclusive) urn.insert(urn.end(), row->permille, row->name);
+      if (row->is_exclusive && row != apart) urn.insert(urn.end(), row->permille, row->name);
     }
     const std::string_view name = urn[draws.below(urn.size())];
     if (options_.upgrade_from == nullptr || find_scenario(name)->allows_upgrade) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/large_bytes.h"
 #include "base/text.h"
 #include "store/collections/hash/hash_value.h"
 #include "store/keyspace/allocation.h"
@@ -251,7 +252,7 @@ Entry& Keyspace::put(const HashedKey& key, const NewValue& value, Version versio
   if (layout.expires) {
     std::memcpy(entry->at(entry->expiry_offset()), &expire_at_ms, sizeof expire_at_ms);
   }
-  if (length > 0) std::memcpy(entry->at(layout.value_offset), value.bytes.data(), length);
+  copy_bytes(entry->at(layout.value_offset), value.bytes);
   account_new(*entry);
   const bool has_inner_times = entry->has_field_times() || is_record_type(value.type);
   const uint32_t due = has_inner_times ? due_of_entry(entry) : due_unit(expire_at_ms);

@@ -1,5 +1,6 @@
 #include <cstring>
 
+#include "base/large_bytes.h"
 #include "store/write/apply_parts.h"
 
 namespace quoris::store {
@@ -42,9 +43,7 @@ bool apply_in_place(Store& store, Keyspace& db, const HashedKey& key, Entry* pre
   }
   const uint64_t end = offset + mutation.value.size();
   entry = &db.resize_string(key, *entry, std::max(size, end), mutation.version);
-  if (!mutation.value.empty()) {
-    std::memcpy(entry->mutable_bytes() + offset, mutation.value.data(), mutation.value.size());
-  }
+  copy_bytes(entry->mutable_bytes() + offset, mutation.value);
   return true;
 }
 

@@ -28,6 +28,7 @@ void Outbox::end() {
   }
   batch_.clear();
   batch_bytes_ = 0;
+  encoding_.reset();
   bytes_.clear();
 }
 
@@ -54,7 +55,7 @@ void Outbox::emit(const Mutation& mutation) {
   Mutation& kept = batch_.back();
   // The caller's bytes live as long as its call only, the batch until its end.
   kept.key = bytes_.copy(mutation.key);
-  kept.value = bytes_.copy(mutation.value);
+  if (!is_part_of(lent_, mutation.value)) kept.value = bytes_.copy(mutation.value);
 }
 
 }  // namespace quoris::store

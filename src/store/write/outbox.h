@@ -8,10 +8,12 @@
 
 #include <cstdint>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "base/breath.h"
 #include "base/byte_arena.h"
+#include "base/large_bytes.h"
 #include "store/mutation.h"
 
 namespace quoris::store {
@@ -27,6 +29,23 @@ class BatchListener {
 
 class Outbox final : public MutationSink {
  public:
+  // While a Loan exists, emit() does not copy values that lie in `bytes`. A Loan within an open
+  // batch has no effect, because that batch outlives it.
+  class Loan {
+   public:
+    Loan(Outbox& outbox, std::string_view bytes) : outbox_(outbox) {
+      if (!outbox.is_open()) outbox.lent_ = bytes;
+    }
+
+    ~Loan() { outbox_.lent_ = {}; }
+
+    Loan(const Loan&) = delete;
+    Loan& operator=(const Loan&) = delete;
+
+   private:
+    Outbox& outbox_;
+  };
+
   void add_listener(BatchListener& listener) { listeners_.push_back(&listener); }
 
   // Adds a listener that is told before all others: the log, whose positions they ask for.
@@ -66,10 +85,16 @@ class Outbox final : public MutationSink {
   // Like emit(), but copies no bytes. REQUIRES: key and value stay valid until the batch has ended.
   void emit_borrowed(const Mutation& mutation);
 
+  // The encoded form of the complete batch, or null. Whoever has that of a large batch sets it, so
+  // that the listeners share one copy. It is reset when the batch ends.
+  [[nodiscard]] SharedBytes& encoding() { return encoding_; }
+
  private:
   std::vector<BatchListener*> listeners_;
   std::vector<Mutation> batch_;
   ByteArena bytes_;  // keys and values of the batch
+  std::string_view lent_;
+  SharedBytes encoding_;
   size_t batch_bytes_ = 0;
   uint32_t depth_ = 0;
   uint64_t batches_ = 0;

@@ -4,11 +4,19 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "base/large_bytes.h"
 #include "store/link_marker_key.h"
 #include "store/write/key_observer.h"
 #include "store/write/undo_log.h"
 
 namespace quoris::store {
+
+namespace {
+
+// Copying a smaller value costs less than checking where it lies.
+constexpr size_t kLentValueBytesMin = 256;
+
+}  // namespace
 
 Entry* Writer::look_up(const HashedKey& key) {
   if (store_.observer() != nullptr) [[unlikely]]
@@ -102,6 +110,11 @@ Entry& Writer::put_string(const HashedKey& key, const NewString& value, int64_t 
   const Version version = stamp();
   tell_of_end(present);
   const uint32_t access = access_of_new(present);
+  // The outbox need not copy a client's bytes (Outbox::Loan). But `value` may lie in `present`.
+  const bool outlives_put =
+      value.bytes.size() >= kLentValueBytesMin &&
+      (present == nullptr ||
+       (present->type() == Type::string && !is_part_of(present->string().bytes, value.bytes)));
   Entry& entry =
       keyspace_.put_string(key, value, version, expire_at_ms, access, replaced(key, present));
   store_.breath().copied(value.bytes.size());
@@ -116,7 +129,7 @@ Entry& Writer::put_string(const HashedKey& key, const NewString& value, int64_t 
         .expire_at_ms = expire_at_ms,
         .integer = stored.integer,
         .key = entry.key(),
-        .value = stored.bytes});
+        .value = outlives_put ? value.bytes : stored.bytes});
   return entry;
 }
 
@@ -128,7 +141,7 @@ Entry& Writer::append(const HashedKey& key, Entry& entry, std::string_view bytes
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_string_range({db_, key, &entry}, old_size, 0);
   Entry& longer = keyspace_.resize_string(key, entry, old_size + bytes.size(), stamp());
-  if (!bytes.empty()) std::memcpy(longer.mutable_bytes() + old_size, bytes.data(), bytes.size());
+  copy_bytes(longer.mutable_bytes() + old_size, bytes);
   ++stats_.changes;
   emit({.kind = MutationKind::append,
         .base_version = base,
@@ -148,7 +161,7 @@ Entry& Writer::set_range(const HashedKey& key, Entry& entry, uint64_t offset,
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_string_range({db_, key, &entry}, offset, bytes.size());
   Entry& changed = keyspace_.resize_string(key, entry, size, stamp());
-  if (!bytes.empty()) std::memcpy(changed.mutable_bytes() + offset, bytes.data(), bytes.size());
+  copy_bytes(changed.mutable_bytes() + offset, bytes);
   ++stats_.changes;
   emit({.kind = MutationKind::set_range,
         .base_version = base,

@@ -185,6 +185,49 @@ TEST_CASE("pipe: a large value on its way costs no changes", "[data]") {
   CHECK(line.received[1] == "change");
 }
 
+TEST_CASE("pipe: a change above the limit is sent one window at a time", "[data]") {
+  Line line(10'000);
+  const std::string large(10 * Pipe::kFrameBytes, 'v');
+  line.near.add_change(item_of(large));
+  line.near.add_change(item_of("behind"));
+  CHECK_FALSE(line.near.is_full());
+  for (int round = 0; round < 3; ++round) {
+    CHECK(line.received.empty());
+    line.carry(line.near, line.far);
+    CHECK_FALSE(line.near.take_progress());
+    line.carry(line.far, line.near);
+    CHECK(line.near.take_progress());
+  }
+  CHECK((line.received == std::vector<std::string>{large, "behind"}));
+  CHECK_FALSE(line.near.is_transferring());
+}
+
+TEST_CASE("pipe: the payload of a large message is collected apart", "[data]") {
+  const std::string large(Pipe::kFrameBytes + 1, 'v');
+  const PartitionEpoch where{.partition = PartitionIndex{300}, .epoch = Epoch{2}};
+  const Change change{.where = where, .count = 1'000, .batch = large, .results = Results()};
+  const Request request{.where = where, .id = 500, .content = large, .retry = RetryInfo()};
+  for (const Item& sent : std::vector<Item>{
+           change, ChangeWithResults{change}, request, RetryableRequest{request},
+           RequestWithAttachments{request, {1}}, Answer{.reply = large},
+           Hint{.where = where, .batch = large}, TailChange{.where = where, .batch = large}}) {
+    INFO(sent.index());
+    Line line;
+    line.far.separate_payloads();
+    line.near.add(EncodedItem(sent));
+    Item received;
+    for (Frame frame; line.near.next(frame);) {
+      REQUIRE(line.far.receive(frame, [&](std::string_view item) {
+        CHECK(item.size() < 100);
+        received = decode_fields<Item>(item).value();
+        line.far.move_payload_to(received);
+        return true;
+      }));
+    }
+    CHECK((encode_fields(received) == encode_fields(sent)));
+  }
+}
+
 TEST_CASE("pipe: frames that can't be are refused", "[data]") {
   Line line;
   const auto take = [](std::string_view) { return true; };

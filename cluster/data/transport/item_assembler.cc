@@ -1,0 +1,86 @@
+#include "cluster/data/transport/item_assembler.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "base/large_bytes.h"
+#include "base/varint.h"
+
+namespace quoris::data {
+
+namespace {
+
+// A larger payload grows as it arrives, so a damaged size cannot reserve any amount of memory.
+constexpr uint64_t kReservedPayloadMax = uint64_t{1} << 30;
+
+// Returns the number of varints between a message's ordinal and its payload, or 0 if it has none.
+size_t numbers_before_payload(uint64_t ordinal) {
+  switch (ordinal) {
+    case ordinal_of<Change>():
+    case ordinal_of<ChangeWithResults>():
+    case ordinal_of<Answer>():
+      return 3;
+    case ordinal_of<Hint>():
+      return 4;
+    case ordinal_of<TailChange>():
+      return 5;
+    case ordinal_of<Request>():
+    case ordinal_of<RetryableRequest>():
+    case ordinal_of<RequestWithAttachments>():
+      return 7;
+    default:
+      return 0;
+  }
+}
+
+}  // namespace
+
+void ItemAssembler::begin(std::string_view& part) {
+  const char* at = part.data();
+  const char* const end = at + part.size();
+  uint64_t number = 0;
+  size_t left = get_varint(at, end, number) ? numbers_before_payload(number) : 0;
+  if (left == 0) return;
+  for (; left > 0; --left) {
+    if (!get_varint(at, end, number)) return;
+  }
+  const std::string_view head(part.data(), at);
+  if (!get_varint(at, end, number)) return;
+  item_.assign(head).push_back('\0');
+  missing_ = number;
+  payload_.reserve(std::min(missing_, kReservedPayloadMax));
+  part = {at, end};
+}
+
+void ItemAssembler::add(std::string_view part, bool separates_payload) {
+  if (empty() && separates_payload) begin(part);
+  const size_t count = std::min<uint64_t>(missing_, part.size());
+  missing_ -= count;
+  append_bytes(payload_, part.substr(0, count));
+  append_bytes(item_, part.substr(count));
+}
+
+void ItemAssembler::clear() {
+  std::string().swap(item_);
+  std::string().swap(payload_);
+  missing_ = 0;
+}
+
+void ItemAssembler::move_payload_to(Item& message) {
+  if (payload_.empty()) return;
+  std::visit(
+      [this]<class Message>(Message& one) {
+        if constexpr (std::is_base_of_v<Request, Message>) {
+          one.content.swap(payload_);
+        } else if constexpr (std::is_same_v<Message, Answer>) {
+          one.reply.swap(payload_);
+        } else if constexpr (requires { one.batch.swap(payload_); }) {
+          one.batch.swap(payload_);
+        }
+      },
+      message);
+}
+
+}  // namespace quoris::data

@@ -1,0 +1,43 @@
+// ItemAssembler: joins the parts of a large item without copying them a second time.
+//
+// Nearly all of a large change, request or answer is one string, its *payload*, whose size the first
+// part tells. The payload is collected apart, and later moved into the decoded message. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "cluster/data/transport/messages.h"
+
+namespace quoris::data {
+
+class ItemAssembler {
+ public:
+  // Without `separates_payload` in the first call, item() keeps the payload.
+  void add(std::string_view part, bool separates_payload);
+  // Frees all memory.
+  void clear();
+
+  [[nodiscard]] bool empty() const { return item_.empty(); }
+
+  [[nodiscard]] bool is_truncated() const { return missing_ > 0; }
+
+  // The encoded item, with an empty string in place of a separated payload.
+  [[nodiscard]] std::string_view item() const { return item_; }
+
+  // Completes the message that was decoded from item().
+  void move_payload_to(Item& message);
+
+  [[nodiscard]] size_t memory() const { return item_.size() + payload_.size(); }
+
+ private:
+  // Takes the fields before the payload from the first part.
+  void begin(std::string_view& part);
+
+  std::string item_;
+  std::string payload_;
+  uint64_t missing_ = 0;  // bytes of the payload
+};
+
+}  // namespace quoris::data
