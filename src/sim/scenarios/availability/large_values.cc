@@ -21,6 +21,8 @@ namespace quoris::sim {
 
 namespace {
 
+using server::kMiB;
+
 constexpr const char* kLargeValueKey = "{large}value";
 
 // The content follows from the size, and differs from part to part.
