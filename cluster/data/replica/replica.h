@@ -210,7 +210,9 @@ class Replica {
 
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
 
-  [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch);
+  // `owner` is null, or holds `batch` so that the log can share it.
+  [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch,
+                          const SharedBytes& owner = nullptr);
   void take_next(Change&& change, NodeNumber primary);
   [[nodiscard]] DeferredChanges& deferred_changes();
   void defer_change(Change&& change, NodeNumber primary);
