@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/bus/bus.h"
@@ -51,7 +52,12 @@ Bus::Peer* Bus::find_peer(const std::string& identity) const {
 
 Bus::Peer& Bus::peer_of(const std::string& identity) {
   if (Peer* known = find_peer(identity)) return *known;
-  const PeerId id{++last_peer_};
+  // The counter may wrap, while the first peers are still there.
+  if (QUORIS_LIMIT("age: ids are near their end", false, last_peer_ == 1 && peers_.size() == 1))
+    last_peer_ = UINT32_MAX - 1;
+  ++last_peer_;
+  while (last_peer_ == 0 || peers_.contains(PeerId{last_peer_})) ++last_peer_;
+  const PeerId id{last_peer_};
   auto peer = std::make_unique<Peer>();
   peer->id = id;
   peer->facts.identity = identity;

@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "cluster/bus/bus.h"
 #include "cluster/control/admission.h"
 #include "cluster/control/announcer.h"
@@ -242,6 +243,8 @@ class Control final : private raft::StorageOwner {
   // Transfers Raft leadership to another voter; kNoNode picks the best one. Fails if this node is
   // not the leader or no voter can take over.
   [[nodiscard]] Status hand_over(NodeNumber to);
+
+  void report_tables(TableSizes& tables) const { proposals_.report_tables(tables); }
 
  private:
   Control(const Parts& parts, const Options& options, const StartConfig& config);

@@ -3,6 +3,7 @@
 // they are applied. proposals.h has the bookkeeping of both sides.
 #pragma once
 
+#include "base/table_sizes.h"
 #include "cluster/control/duty_runner.h"
 #include "cluster/control/former_members.h"
 #include "cluster/control/proposals.h"
@@ -34,6 +35,10 @@ class ProposalRouter {
   void on_applied(const raft::LogEntry& entry, const Outcome* outcome);
 
   void note_removal(const topology::Member& member) { former_members_.add(member); }
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("map_proposals", proposals_.size() + requests_.size());
+  }
 
  private:
   [[nodiscard]] bool append(NodeNumber from, const Propose& proposal, raft::Raft& raft);

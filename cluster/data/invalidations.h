@@ -15,6 +15,7 @@
 #include <set>
 #include <span>
 
+#include "base/table_sizes.h"
 #include "cluster/data/context.h"
 #include "store/mutation.h"
 
@@ -53,6 +54,10 @@ class Invalidations {
 
   // Forgets the subscriptions of a node whose process has exited, or that has left the cluster.
   void on_restart(NodeNumber node);
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("invalidation_subscribers", subscribers_.size());
+  }
 
  private:
   void note_all();

@@ -478,10 +478,20 @@ void Replicator::tick() {
   sequencer_.tick();
   coordinator_.tick();
   local_reads_.tick();
-  if (is_new_second) order_.prune();
+  if (is_new_second) prune();
   access_sync_.tick();
   run_next_anti_entropy();
   if (!is_anti_entropy_paused_) scrub_.go_on(anti_entropy_interval_us_);
+}
+
+// Drops what closed connections have left behind.
+void Replicator::prune() {
+  if (!QUORIS_PLANTED("age: the order of a closed connection is kept")) order_.prune();
+  const uint64_t idle_us = member::timing().uncertain_write_ttl_us;
+  sequencer_.limit().age(idle_us);
+  for (const auto& partition : partitions_) {
+    if (partition->is_led_here()) partition->leadership().queue().limit().age(idle_us);
+  }
 }
 
 // Compares partitions round robin, paced so that each is compared once per interval.

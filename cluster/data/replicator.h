@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "cluster/data/access_sync.h"
 #include "cluster/data/coordinator/forwarder.h"
 #include "cluster/data/coordinator/local_reads.h"
@@ -179,6 +180,7 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
   [[nodiscard]] ResyncCounts resync_counts() const;
   [[nodiscard]] member::TransactionStats transaction_stats() const;
+  void report_tables(TableSizes& tables) const;
   // Called when a script that ran in place was undone.
   void note_redirected(uint64_t script);
 
@@ -218,6 +220,7 @@ class Replicator final : public store::BatchListener {
   void admit(NodeNumber from, Request&& request);
   void on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch);
   void run_next_anti_entropy();
+  void prune();
   void handle_own_messages();
   void handle_answers();
   void send_map_check(uint64_t now_us);

@@ -77,6 +77,31 @@ member::TransactionStats Replicator::transaction_stats() const {
   return stats;
 }
 
+void Replicator::report_tables(TableSizes& tables) const {
+  size_t queued = 0;
+  for (const auto& partition : partitions_) {
+    if (!partition->is_led_here()) continue;
+    queued += partition->leadership().queue().size();
+    tables.add("refused_connections", partition->leadership().queue().limit().size());
+  }
+  tables.add("queued_requests", queued);
+  tables.add("deferred_request_bytes", admission_.memory());
+  tables.add("unanswered_bytes", *context_.unanswered_bytes());
+  tables.add("result_bytes", *context_.result_bytes());
+  tables.add("peer_queue_bytes", peers().longest_queue_bytes());
+  const ResyncCounts resyncs = resync_counts();
+  tables.add("resyncs", resyncs.outgoing + resyncs.waiting + resyncs.incoming);
+  const member::TransactionStats transactions = transaction_stats();
+  tables.add("transaction_locks", transactions.locked_keys);
+  tables.add("transaction_records", transactions.prepare_records + transactions.commit_records);
+  batched_reads_.report_tables(tables);
+  coordinator_.report_tables(tables);
+  hint_delivery_.report_tables(tables);
+  invalidations_.report_tables(tables);
+  order_.report_tables(tables);
+  sequencer_.report_tables(tables);
+}
+
 void Replicator::note_redirected(uint64_t script) {
   ++context_.transaction_stats().redirects;
   connection_order().note_redirected(script);

@@ -23,7 +23,8 @@ void MessageOrder::learn(const Stamp& stamp, uint64_t now_us) {
   peer.known_version = ++version_;
 }
 
-// This node's own entry is left out: its messages precede all that it sends later on each link.
+// This node's own entry is left out: on each link, its messages or their skip notice precede its
+// later data frames.
 std::vector<MessageOrder::Stamp> MessageOrder::clock(uint64_t version, uint64_t now_us) const {
   std::vector<Stamp> stamps;
   for (const auto& [node, peer] : peers_) {
@@ -74,9 +75,32 @@ MessageOrder::Published MessageOrder::publish(const Notification& message, uint6
   return published;
 }
 
+void MessageOrder::set_skipped(NodeNumber to, bool is_skipped) {
+  if (is_skipped) {
+    skipped_.insert(to);
+  } else {
+    skipped_.erase(to);
+  }
+}
+
+std::optional<Notification> MessageOrder::take_skip_notice(NodeNumber to) {
+  if (skipped_.erase(to) == 0) return std::nullopt;
+  return Notification{.kind = Notification::Kind::messages_skipped,
+                      .subject = {},
+                      .text = encode_fields(Stamp{.node = self_, .number = peers_[self_].arrived})};
+}
+
 bool MessageOrder::take(const Notification& notification, uint64_t now_us) {
   if (notification.kind == Notification::Kind::ordered_message) {
     take_message(notification, now_us);
+    return true;
+  }
+  if (notification.kind == Notification::Kind::messages_skipped) {
+    const auto stamp = decode_fields<Stamp>(notification.text);
+    if (!stamp || stamp->node == self_) return true;
+    learn(*stamp, now_us);
+    uint64_t& arrived = peers_[stamp->node].arrived;
+    arrived = std::max(arrived, stamp->number);
     return true;
   }
   if (notification.kind != Notification::Kind::message_clock) return false;
@@ -100,6 +124,7 @@ void MessageOrder::take_message(const Notification& part, uint64_t now_us) {
   if (!header.is_last) {
     publisher.partial_number = header.stamp.number;
     publisher.partial = std::move(text);
+    publisher.partial_us = now_us;
     return;
   }
   learn(header.stamp, now_us);
@@ -115,9 +140,22 @@ void MessageOrder::take_message(const Notification& part, uint64_t now_us) {
         .since_us = now_us});
 }
 
+void MessageOrder::drop_incomplete(uint64_t now_us) {
+  for (auto& [node, peer] : peers_) {
+    if (now_us >= peer.partial_us + kPartWaitUs) std::string().swap(peer.partial);
+  }
+}
+
+size_t MessageOrder::bytes() const {
+  size_t total = held_bytes_;
+  for (const auto& [node, peer] : peers_) total += peer.partial.size();
+  return total;
+}
+
 // --- delivery -----------------------------------------------------------------------------------
 
 void MessageOrder::hold(NodeNumber publisher, Held held) {
+  if (!has_subscribers_) return;
   held_bytes_ += held.bytes();
   peers_[publisher].held.push_back(std::move(held));
 }

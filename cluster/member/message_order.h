@@ -5,6 +5,9 @@
 // frames. So a message that follows another one through a request, a reply or a commit names that
 // one, and a receiver holds it until the earlier one is delivered.
 //
+// A node that is not sent a message gets a *skip notice* instead, which carries only the number of
+// the publisher's latest message. One notice covers any number of messages.
+//
 // Messages may be lost, so none is held for longer than kWaitUs, and numbers that this node has
 // known for longer are not passed on. Input from peers is validated, never asserted.
 // Pure. Source: Birman, Schiper and Stephenson 1991 (CBCAST).
@@ -15,6 +18,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/fields.h"
@@ -31,16 +35,29 @@ class MessageOrder {
   static constexpr size_t kHeldBytesMax = size_t{16} << 20;
   // A longer text is sent in parts, because a frame of the bus is limited.
   static constexpr size_t kPartBytes = size_t{512} << 10;
+  // The first parts of a message are dropped if no further part arrives for this long.
+  static constexpr uint64_t kPartWaitUs = 30'000'000;
 
   MessageOrder(NodeNumber self, BootNumber boot);
 
   struct Published {
-    std::vector<Notification> parts;  // to be sent to every other node
+    std::vector<Notification> parts;  // to be sent to every other node that is not skipped
     bool is_held = false;             // this node's subscribers get the message from release()
   };
 
   // `message` is of the kind `message` or `shard_message`.
   [[nodiscard]] Published publish(const Notification& message, uint64_t now_us);
+
+  // Records whether the latest published message was withheld from `to`.
+  void set_skipped(NodeNumber to, bool is_skipped);
+
+  // Returns the nodes that are due a skip notice.
+  [[nodiscard]] const std::set<NodeNumber>& skipped() const { return skipped_; }
+
+  [[nodiscard]] std::optional<Notification> take_skip_notice(NodeNumber to);
+
+  // A node without subscribers holds no messages, because its skip notices may come late.
+  void set_has_subscribers(bool has_subscribers) { has_subscribers_ = has_subscribers; }
 
   // Returns true if the clock has advanced since the last clock_for(to).
   [[nodiscard]] bool has_news_for(NodeNumber to) const;
@@ -54,6 +71,11 @@ class MessageOrder {
 
   // Appends the messages that may be delivered now, in their order.
   void release(uint64_t now_us, std::vector<Notification>& out);
+
+  void drop_incomplete(uint64_t now_us);
+
+  // Returns the bytes of held and of incomplete messages.
+  [[nodiscard]] size_t bytes() const;
 
  private:
   // Identifies a message. The high bits of `number` are the boot number of its publisher.
@@ -98,6 +120,7 @@ class MessageOrder {
     std::deque<Held> held;
     uint64_t partial_number = 0;  // the message whose first parts are in `partial`
     std::string partial;
+    uint64_t partial_us = 0;  // when the last part arrived
   };
 
   void learn(const Stamp& stamp, uint64_t now_us);
@@ -114,6 +137,8 @@ class MessageOrder {
   std::map<NodeNumber, Peer> peers_;  // includes this node
   uint64_t version_ = 0;              // counts the changes of the clock
   size_t held_bytes_ = 0;
+  std::set<NodeNumber> skipped_;
+  bool has_subscribers_ = true;
 };
 
 }  // namespace quoris::member

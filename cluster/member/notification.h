@@ -40,6 +40,9 @@ struct Notification {
     // These queries need Feature::client_queries.
     keyspace = 26,       // asks for the key counts of the partitions that the node leads
     client_action = 27,  // unblocks or closes a connection
+    // These need Feature::directed_messages.
+    messages_skipped = 40,  // see message_order.h
+    filter_lease = 41,      // see src/server/routing/message_filter.h
   };
 
   Kind kind = Kind::message;

@@ -282,6 +282,7 @@ void Replication::tick() {
   is_tick_due_ = true;
   has_events_ = true;
   routes_->tick(now_us);
+  message_order_->drop_incomplete(now_us);
   static_cast<void>(parts_.env.timers.schedule(timing().tick_us, [this] { tick(); }));
 }
 
@@ -311,6 +312,8 @@ void Replication::receive() {
   if (std::exchange(is_tick_due_, false)) {
     replicator_->tick();
     if (++ticks_ % kTicksBetweenScans == 0) {
+      send_skip_notices(true);
+      renew_sequencer_epoch();
       const data::Replicator::Behind behind = replicator_->behind();
       parts_.member.set_behind(behind.map, behind.partitions);
       parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
@@ -322,6 +325,17 @@ void Replication::receive() {
     }
   }
   hand_over();
+}
+
+// Batch numbers restart with each epoch. A repeated proposal names an old epoch, and is refused.
+void Replication::renew_sequencer_epoch() {
+  if (!replicator_->sequencer().needs_new_epoch() || !parts_.member.has_lease()) return;
+  QUORIS_REACHED("data: the sequencer asks for a new epoch");
+  topology::SetPrimaries change;
+  change.steps.push_back({.partition = data::kSequencerPartition,
+                          .epoch = replicator_->partition(data::kSequencerPartition).entry().epoch,
+                          .primary = parts_.member.number()});
+  parts_.member.propose(change, [](const auto& /*result*/) {});
 }
 
 // Reports link changes to the replicator. A route through a relay counts as a link.
@@ -433,10 +447,43 @@ bool Replication::publish(const Notification& message) {
     notify_all(message);
     return true;
   }
-  const MessageOrder::Published published = message_order_->publish(message, clock_us());
-  for (const Notification& part : published.parts) notify_all(part);
+  const uint64_t now_us = clock_us();
+  const MessageOrder::Published published = message_order_->publish(message, now_us);
+  const bool is_directed = audience_ != nullptr && supports(topology::Feature::directed_messages);
+  if (is_directed) audience_->note_published(now_us);
+  const MessageAudience::Channel channel{
+      .name = message.subject, .is_shard = message.kind == Notification::Kind::shard_message};
+  for (const topology::Member& member : parts_.member.map().members) {
+    if (member.number == parts_.member.number()) continue;
+    const bool is_skipped = is_directed && audience_->may_skip(member.number, channel, now_us);
+    message_order_->set_skipped(member.number, is_skipped);
+    if (is_skipped) continue;
+    for (const Notification& part : published.parts) notify(member.number, part);
+  }
+  has_congested_notification_ = has_congested_link();
   has_events_ = has_events_ || published.is_held;
   return !published.is_held;
+}
+
+void Replication::set_has_subscribers(bool has_subscribers) {
+  message_order_->set_has_subscribers(has_subscribers);
+}
+
+void Replication::send_skip_notice(NodeNumber to) {
+  const std::optional<Notification> notice = message_order_->take_skip_notice(to);
+  if (notice && supports(topology::Feature::directed_messages) &&
+      parts_.member.map().find(to) != nullptr) {
+    notify(to, *notice);
+  }
+}
+
+// A notice is urgent for a node with subscribers, which may hold later messages until it comes.
+void Replication::send_skip_notices(bool to_all) {
+  const std::set<NodeNumber>& skipped = message_order_->skipped();
+  for (auto next = skipped.begin(); next != skipped.end();) {
+    const NodeNumber node = *next++;
+    if (to_all || audience_->has_subscribers(node)) send_skip_notice(node);
+  }
 }
 
 void Replication::queue_notification(Notification notification) {
@@ -457,10 +504,13 @@ std::vector<Notification> Replication::take_notifications() {
 // --- the node's turn ----------------------------------------------------------------------------
 
 void Replication::on_turn_end() {
+  send_skip_notices(false);
   if (std::exchange(has_sent_, false)) parts_.member.links().flush();
 }
 
 bool Replication::send(NodeNumber to, const data::Frame& frame) {
+  if (!message_order_->skipped().empty()) [[unlikely]]
+    send_skip_notice(to);
   if (message_order_->has_news_for(to)) [[unlikely]] {
     const std::optional<Notification> clock = message_order_->clock_for(to, clock_us());
     if (clock && supports(topology::Feature::message_order)) notify(to, *clock);

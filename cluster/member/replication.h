@@ -27,9 +27,11 @@
 #include "base/assert.h"
 #include "base/env.h"
 #include "base/log.h"
+#include "base/table_sizes.h"
 #include "cluster/member/contract/conflicts.h"
 #include "cluster/member/contract/executor.h"
 #include "cluster/member/contract/journal.h"
+#include "cluster/member/contract/message_audience.h"
 #include "cluster/member/data_path.h"
 #include "cluster/member/notification.h"
 #include "cluster/member/readiness.h"
@@ -171,6 +173,7 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] ReplicationStatus status() const;
   [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
   [[nodiscard]] TransactionStats transaction_stats() const;
+  void report_tables(TableSizes& tables) const;
   // Returns each member that is reached through a relay, paired with that relay.
   [[nodiscard]] std::vector<std::pair<NodeNumber, NodeNumber>> routes() const;
 
@@ -200,9 +203,16 @@ class Replication final : public DataPath, public store::BatchListener {
   // --- notifications -----------------------------------------------------------------------------
   // Sends a notification once, if `node` is reachable. `node` may be this node.
   void notify(NodeNumber node, const Notification& notification);
-  // Sends a Pub/Sub message to every other member. Returns true if this node's subscribers may get
-  // it now. Otherwise it follows an earlier message, and comes from take_notifications().
+  // Sends a Pub/Sub message to the other members that may need it. Returns true if this node's
+  // subscribers may get it now. Otherwise it follows an earlier message, and comes from
+  // take_notifications().
   [[nodiscard]] bool publish(const Notification& message);
+
+  // Without an audience, messages go to all members. It must outlive the node's turns.
+  void set_audience(MessageAudience& audience) { audience_ = &audience; }
+
+  // Tells whether this node has any subscriber. REQUIRES: has_begun().
+  void set_has_subscribers(bool has_subscribers);
 
   // Returns the bytes that a notification to `node` would queue behind.
   [[nodiscard]] size_t queued_bytes(NodeNumber node);
@@ -270,6 +280,8 @@ class Replication final : public DataPath, public store::BatchListener {
   // Sends a notification over the direct link to `to`, never through a relay.
   [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
   void notify_all(const Notification& notification);
+  void send_skip_notice(NodeNumber to);
+  void send_skip_notices(bool to_all);
   void queue_notification(Notification notification);
   [[nodiscard]] uint64_t clock_us() const;
   void follow_links();
@@ -284,6 +296,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true if a majority is reachable and may still elect a leader. Updates no_majority_us_.
   [[nodiscard]] bool awaits_election(uint64_t now_us);
   void hand_over();
+  void renew_sequencer_epoch();
 
   struct LinkChange {
     NodeNumber member{0};
@@ -313,6 +326,7 @@ class Replication final : public DataPath, public store::BatchListener {
   mutable LogIndex features_version_{0};
   mutable std::vector<std::optional<bool>> features_;  // by topology::Feature
 
+  MessageAudience* audience_ = nullptr;
   std::map<NodeNumber, uint64_t> congested_since_us_;
   bool has_congested_notification_ = false;
 

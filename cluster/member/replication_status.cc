@@ -1,6 +1,9 @@
 // The part of Replication that reports replica status and controls anti-entropy.
 #include "base/units.h"
+#include "cluster/control/control.h"
 #include "cluster/data/replicator.h"
+#include "cluster/member/member.h"
+#include "cluster/member/message_order.h"
 #include "cluster/member/replication.h"
 #include "cluster/member/routes.h"
 
@@ -57,6 +60,13 @@ ReplicationStatus Replication::status() const {
 }
 
 TransactionStats Replication::transaction_stats() const { return replicator_->transaction_stats(); }
+
+void Replication::report_tables(TableSizes& tables) const {
+  tables.add("held_message_bytes", message_order_->bytes());
+  tables.add("skip_notices", message_order_->skipped().size());
+  replicator_->report_tables(tables);
+  parts_.member.control().report_tables(tables);
+}
 
 std::vector<PeerProgress> Replication::peer_progress() const {
   return replicator_->peer_progress();

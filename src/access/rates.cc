@@ -29,10 +29,14 @@ Rate& Rates::of(std::string_view name, uint64_t now_ns) {
   const auto known = rates_.find(name);
   if (known != rates_.end()) return known->second;
   if (rates_.size() >= kKeptMax) {
-    std::erase_if(rates_, [now_ns](const auto& each) { return each.second.is_full(now_ns); });
+    prune(now_ns);
     if (rates_.size() >= kKeptMax) return shared_;
   }
   return rates_[std::string(name)];
+}
+
+void Rates::prune(uint64_t now_ns) {
+  std::erase_if(rates_, [now_ns](const auto& each) { return each.second.is_full(now_ns); });
 }
 
 }  // namespace quoris::access

@@ -33,6 +33,9 @@ class Rates {
   // The bucket of a name, until the next call.
   [[nodiscard]] Rate& of(std::string_view name, uint64_t now_ns);
 
+  // Drops the full buckets, which are the same as new ones.
+  void prune(uint64_t now_ns);
+
   void clear() { rates_.clear(); }
 
   [[nodiscard]] size_t size() const { return rates_.size(); }

@@ -77,6 +77,9 @@ class Engine {
 
   [[nodiscard]] size_t count() const { return by_sha1_.size(); }
 
+  // Counts the scripts that were run but not loaded.
+  [[nodiscard]] size_t run_count() const { return run_.size(); }
+
   // Bytes of the interpreter, and of the scripts' texts.
   [[nodiscard]] uint64_t& random_state() { return interpreter_.random_state(); }
 

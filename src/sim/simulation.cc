@@ -17,6 +17,7 @@
 #include "sim/check/copies_checker.h"
 #include "sim/check/health_checker.h"
 #include "sim/check/hints_checker.h"
+#include "sim/check/idle_checker.h"
 #include "sim/check/lease_checker.h"
 #include "sim/check/losses.h"
 #include "sim/check/map_change_checker.h"
@@ -130,6 +131,7 @@ class Run {
   [[nodiscard]] bool reports_complaint(const ComplaintPattern& pattern);
   void end();
   void make_report();
+  void check_without_keys();
   [[nodiscard]] bool clients_are_idle() const;
   void wait_for_clients();
   void stop_and_start(const std::function<void(Machine&)>& stop, std::string_view what);
@@ -169,6 +171,7 @@ class Run {
   HintsChecker hints_;
   TombstonesChecker tombstones_;
   ReleaseChecker releases_{world_, upgrade_};
+  IdleChecker idle_{world_};
   ClusterOperator operator_;
   std::vector<Checker*> checkers_;
   std::vector<std::unique_ptr<SimClient>> clients_;
@@ -214,7 +217,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       hints_(world_),
       tombstones_(world_),
       operator_(world_),
-      checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_}) {
+      checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_, &idle_}) {
   if (options.clients > 0) checkers_.push_back(&progress_);
   if (options.is_cluster()) {
     checkers_.insert(checkers_.end(),
@@ -282,8 +285,6 @@ void Run::wait_for_clients() {
 }
 
 void Run::stop_and_start(const std::function<void(Machine&)>& stop, std::string_view what) {
-  if (is_over_early()) return;
-  world_.queue().run_until(world_.now_us() + kSettleUs);
   if (is_over_early()) return;
   convergence_.remember();
   for (size_t i = 0; i < world_.nodes(); ++i) {
@@ -362,6 +363,7 @@ SimReport Run::run() {
   if (!is_over_early()) end();
   if (is_over_early()) return report_;
   make_report();
+  if (director_ == nullptr && report_.passed()) check_without_keys();
   if (director_ != nullptr) director_->on_end(report_);
   return report_;
 }
@@ -376,8 +378,10 @@ void Run::end() {
   if (is_over_early()) return;
   for (const auto& scenario : scenarios_) scenario->audit();
   wait_for_clients();
+  idle_.check_without_clients(kSettleUs);
   stop_and_start([](Machine& machine) { machine.kill(); }, "a killed process");
   if (options_.appendfsync != server::AppendFsync::no) {
+    world_.queue().run_until(world_.now_us() + kSettleUs);
     stop_and_start([](Machine& machine) { machine.cut_power(); }, "a power cut");
   }
 }
@@ -420,6 +424,16 @@ void Run::make_report() {
                     .settled_us_max = copies_.settled_after_us(),
                     .owed = stamps_.owed(),
                     .conflicts = stamps_.conflicts()};
+}
+
+// This follows the report, because the other checkers expect the keys to stay.
+void Run::check_without_keys() {
+  world_.remove_observers();
+  world_.queue().set_gate({});
+  idle_.check_without_keys();
+  for (const std::string& text : idle_.complaints())
+    report_.complaints.push_back(complaint_of(idle_, text));
+  report_.reached = fault_points_.reached();
 }
 
 // A bug that is planted while it lives.

@@ -80,7 +80,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint64_t pipeline_permille = SimClient::Options().pipeline_permille;
   bool has_fault_points = false;
   std::vector<std::string_view> favoured_fault_points{};  // enabled in every run that has any
-  bool has_tiny_limits = false;  // the seed may shrink the limits named "overload: ..."
+  bool has_tiny_limits = false;  // the seed may shrink the limits named "overload:" or "age:"
   std::vector<std::pair<std::string_view, uint64_t>> durations;  // changed fields of member::Timing
 
   // A run without a director ends at the first such complaint, and its report then tells only that.

@@ -76,6 +76,8 @@ class World final : private NetworkWatcher {
   // REQUIRES: it outlives the run.
   void add_observer(Observer& observer) { observers_.push_back(&observer); }
 
+  void remove_observers() { observers_.clear(); }
+
   [[nodiscard]] const std::vector<Observer*>& observers() const { return observers_; }
 
   [[nodiscard]] uint64_t hash() const { return hash_.value(); }

@@ -239,7 +239,9 @@ void ConnectionOrder::on_parked(const OpenRequest& request) {
 }
 
 void ConnectionOrder::note_redirected(uint64_t script) {
-  if (scripts_.size() >= kRedirectedScriptsMax) scripts_.clear();
+  if (scripts_.size() >=
+      QUORIS_LIMIT("age: one redirected script is known", kRedirectedScriptsMax, 1))
+    scripts_.clear();
   scripts_.insert(script);
 }
 

@@ -21,6 +21,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "base/vector_queue.h"
 #include "cluster/data/context.h"
 #include "cluster/data/coordinator/coordinator.h"
@@ -72,6 +73,10 @@ class ConnectionOrder {
   void advance();
   // Forgets idle connections, and the partitions that have settled without a probe.
   void prune();
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("ordered_connections", connections_.size());
+  }
 
  private:
   enum class State : uint8_t {

@@ -17,6 +17,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "base/table_sizes.h"
 #include "cluster/data/coordinator/lanes.h"
 #include "cluster/member/contract/busy.h"
 #include "cluster/topology/cluster_map.h"
@@ -162,6 +163,8 @@ class Coordinator {
 
   // Returns how many requests were sent again after a lost attempt.
   [[nodiscard]] uint64_t retries() const { return retries_; }
+
+  void report_tables(TableSizes& tables) const { lanes_.report_tables(tables); }
 
  private:
   // A write that has ended as uncertain, and may still take effect in `epoch`.

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/chained_table.h"
+#include "base/table_sizes.h"
 #include "cluster/data/coordinator/agreement.h"
 #include "cluster/data/transport/messages.h"
 #include "cluster/member/contract/request.h"
@@ -208,6 +209,11 @@ class Lanes {
 
   // Returns one more than the highest partition that has had a request.
   [[nodiscard]] size_t partitions() const { return by_partition_.size(); }
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("open_requests", by_id_.size());
+    tables.add("request_lanes", lanes_.size());
+  }
 
  private:
   static void prefetch(const OpenRequest* request) {

@@ -111,6 +111,7 @@ bool HintDelivery::send_hint(uint64_t stamp, bool is_first) {
     const bool may_crowd = is_first && context_.peers().is_linked(to);
     if (!may_crowd && !context_.peers().has_room(to)) return false;
   }
+  if (attempts_ == 0) attempts_ = QUORIS_LIMIT("age: ids are near their end", 0, UINT32_MAX - 5);
   if (++attempts_ == kStepAttempt) ++attempts_;
   write.attempt = attempts_;
   write.epoch = entry->epoch;

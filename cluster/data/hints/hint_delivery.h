@@ -26,6 +26,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "cluster/data/context.h"
 #include "cluster/data/hints/hint_store.h"
 #include "cluster/data/hints/tombstones.h"
@@ -114,6 +115,12 @@ class HintDelivery {
   void tick();
   // Notes the log's offsets at the end of a turn. Returns true if the log should be fsynced.
   [[nodiscard]] bool take_log(uint64_t appended, uint64_t synced);
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("hints", hints_.size());
+    tables.add("hinted_deletes", awaited_.size());
+    tables.add("tombstones", tombstones_.size());
+  }
 
  private:
   // A group of deleted hints, with the log offset of their deletion. Until that offset is fsynced,

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "base/vector_queue.h"
 #include "cluster/data/primary/reply_gate.h"
 
@@ -31,6 +32,8 @@ class BatchedReads {
   void refuse_all();
   // Drops the replies for a restarted node, because its new process reuses the request ids.
   void drop_replies_to(NodeNumber node);
+
+  void report_tables(TableSizes& tables) const { tables.add("batched_reads", replies_.size()); }
 
  private:
   struct Part {

@@ -2,6 +2,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "base/units.h"
 
 namespace quoris::data {
 
@@ -18,6 +19,7 @@ bool QueueLimit::admit(NodeNumber from, const Request& request, Size queued) {
 void QueueLimit::note_refused(NodeNumber from, const Request& request) {
   QUORIS_REACHED("data: a full queue refuses a request");
   if (!request.retry || QUORIS_PLANTED("overload: a request overtakes a refused one")) return;
+  idle_seconds_ = 0;
   refused_[{from, request.retry->connection}] = request.id;
   if (refused_.size() <= 2 * pruned_size_) return;
   std::erase_if(refused_, [from, floor = request.retry->floor](const auto& one) {
@@ -32,11 +34,18 @@ bool QueueLimit::check_order(NodeNumber from, const Request& request) {
   if (found == refused_.end() || request.id < found->second) return false;
   const bool is_back_or_ended = request.id == found->second || request.retry->first > found->second;
   if (is_back_or_ended) refused_.erase(found);
+  idle_seconds_ = 0;
   return !is_back_or_ended;
 }
 
 void QueueLimit::forget(NodeNumber node) {
   std::erase_if(refused_, [node](const auto& one) { return one.first.first == node; });
+}
+
+void QueueLimit::age(uint64_t idle_us) {
+  if (refused_.empty() || ++idle_seconds_ < idle_us / kUsPerSecond) return;
+  refused_.clear();
+  pruned_size_ = 0;
 }
 
 }  // namespace quoris::data

@@ -45,6 +45,12 @@ class QueueLimit {
   // Called when the node has restarted, because its request ids begin again.
   void forget(NodeNumber node);
 
+  // Called once a second. Forgets all refusals after `idle_us` without one, because their requests
+  // have ended by then, and their connections may never send another.
+  void age(uint64_t idle_us);
+
+  [[nodiscard]] size_t size() const { return refused_.size(); }
+
  private:
   [[nodiscard]] bool check_order(NodeNumber from, const Request& request);
 
@@ -52,6 +58,7 @@ class QueueLimit {
   // The first refused request of each connection.
   std::map<std::pair<NodeNumber, uint64_t>, uint64_t> refused_;
   size_t pruned_size_ = 0;  // of `refused_`, after ended requests were last removed from it
+  uint64_t idle_seconds_ = 0;
 };
 
 }  // namespace quoris::data

@@ -61,6 +61,10 @@ class RequestQueue {
   // Returns the end of the members that a request uses if it need not wait, for prefetching.
   [[nodiscard]] const void* end_of_hot_members() const { return &locked_out_; }
 
+  [[nodiscard]] size_t size() const { return waiting_.size(); }
+
+  [[nodiscard]] QueueLimit& limit() { return limit_; }
+
  private:
   struct Waiting {
     NodeNumber from{0};

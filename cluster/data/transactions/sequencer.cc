@@ -91,7 +91,9 @@ void Sequencer::on_epochs() {
   commits_.reset();
   if (own().entry().primary.node != context_.self()) pins_.reset();
   epoch_ = own().entry().epoch;
-  last_number_ = 0;
+  // Only every other epoch begins near its end, so that the simulator's renewals come to rest.
+  last_number_ =
+      QUORIS_LIMIT("age: ids are near their end", 0, raw(epoch_) % 2 * (kRenewalNumber - 20));
   is_started_ = has_messages_ = false;
   awaited_change_.reset();
 }
@@ -113,6 +115,10 @@ void Sequencer::tick() {
 bool Sequencer::is_durable() const {
   return !awaited_change_ || own().leadership().progress().is_on_quorum(*awaited_change_) ||
          QUORIS_PLANTED("transactions: a batch is applied before its commit is on a quorum");
+}
+
+bool Sequencer::needs_new_epoch() const {
+  return last_number_ >= kRenewalNumber && own().is_led_here() && own().entry().epoch == epoch_;
 }
 
 bool Sequencer::has_work() const {

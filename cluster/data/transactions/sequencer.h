@@ -15,6 +15,7 @@
 #include <optional>
 #include <span>
 
+#include "base/table_sizes.h"
 #include "cluster/data/partition.h"
 #include "cluster/data/primary/queue_limit.h"
 #include "cluster/data/transactions/batch.h"
@@ -55,6 +56,8 @@ class Sequencer {
   // Handles the answers to steps, and advances the batch. REQUIRES: no batch of the outbox is open.
   void run();
   [[nodiscard]] bool has_work() const;
+  // Returns true if half of the epoch's batch numbers are used up.
+  [[nodiscard]] bool needs_new_epoch() const;
 
   // --- status -----------------------------------------------------------------------------------
   [[nodiscard]] size_t queued() const { return queue_.size(); }
@@ -67,7 +70,17 @@ class Sequencer {
 
   [[nodiscard]] size_t memory() const { return queue_.bytes() + cache_.memory(); }
 
+  [[nodiscard]] QueueLimit& limit() { return limit_; }
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("transaction_queue", queue_.size());
+    tables.add("refused_connections", limit_.size());
+    cache_.report_tables(tables);
+  }
+
  private:
+  static constexpr uint64_t kRenewalNumber = uint64_t{1} << (kBatchNumberBits - 1);
+
   [[nodiscard]] Partition& own() const { return *partitions_[raw(kSequencerPartition)]; }
 
   [[nodiscard]] uint64_t count() const { return own().replica().state().position.count; }

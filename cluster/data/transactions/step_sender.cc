@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/fault_point.h"
 #include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
@@ -25,6 +26,7 @@ PartitionIndex partition_of_step(uint64_t step_id) {
 }
 
 uint64_t StepSender::new_id(Purpose purpose, PartitionIndex partition) {
+  if (serial_ == 0) serial_ = QUORIS_LIMIT("age: ids are near their end", 0, kSerialMax - 50);
   serial_ = serial_ % kSerialMax + 1;
   return (uint64_t{serial_} << kPurposeBits | raw(purpose)) << kStepPartitionBits | raw(partition);
 }

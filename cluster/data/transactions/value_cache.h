@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "store/partition_layout.h"
 #include "store/store.h"
 
@@ -34,6 +35,10 @@ class ValueCache {
   void trim(size_t bytes_max, uint64_t now_us);
 
   [[nodiscard]] size_t memory() const;
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("transaction_cached_values", used_us_.size());
+  }
 
  private:
   using Name = std::pair<DbIndex, std::string>;

@@ -120,7 +120,7 @@ struct Timing {
   uint64_t shared_key_search_us = 250'000;
   // The interval at which coordinators are told that their requests are still waiting.
   uint64_t pending_notice_interval_us = 500'000;
-  // A connection's uncertain writes are forgotten after this time, because it may have closed.
+  // A connection's uncertain writes and refusals are forgotten after this time: it may have closed.
   uint64_t uncertain_write_ttl_us = 600'000'000;
   // A request waits this long for members that have not told their release yet, as after a start.
   uint64_t release_wait_us = 1'000'000;
@@ -227,7 +227,7 @@ struct Timing {
   uint64_t node_query_timeout_us = 500'000;
 };
 
-// Only the simulator changes this, and only while no node exists.
+// Only the simulator changes this, and only while no client is connected.
 extern Timing installed_timing;
 
 [[nodiscard]] inline const Timing& timing() { return installed_timing; }

@@ -193,6 +193,7 @@ void Clients::block(Session& session, int64_t timeout_ms,
     Session* waiting = find(id);
     if (waiting == nullptr || !waiting->is_blocked()) return;
     waiting->blocked().timer = TimerId{0};
+    if (waiting->blocked().before_timeout) waiting->blocked().before_timeout();
     interrupt(*waiting, UnblockReason::timeout);
   });
 }

@@ -106,7 +106,8 @@ void Replies::note_room(Session& session) {
   SessionOutput& output = session.output();
   const bool has_open = output.queue && output.queue->open_slots() > 0;
   output.is_on_hold = output.is_on_hold && has_open;
-  const bool is_full = output.is_on_hold || (output.queue && output.queue->is_full());
+  const bool is_full =
+      output.is_on_hold || output.awaits_resume || (output.queue && output.queue->is_full());
   if (std::exchange(output.is_full, is_full) && !is_full) connections_.clients().wake(session);
 }
 
@@ -119,6 +120,21 @@ void Replies::charge(Session& session, size_t bytes) {
 void Replies::hold(Session& session) {
   session.output().is_on_hold = true;
   note_room(session);
+}
+
+void Replies::withhold(Session& session, bool pauses_commands) {
+  session.output().is_withheld = true;
+  session.output().awaits_resume = pauses_commands;
+  note_room(session);
+}
+
+void Replies::resume(Session& session) {
+  SessionOutput& output = session.output();
+  output.is_withheld = output.awaits_resume = false;
+  // Send now, because the session's next command may withhold its output again.
+  if (output.queue && !session.closes_now()) send_ready(session);
+  note_room(session);
+  mark(session);
 }
 
 // --- messages -----------------------------------------------------------------------------------
@@ -185,14 +201,14 @@ void Replies::flush(Session& session) {
   Position awaits = output.bytes.empty() ? Position{0} : session.take_awaited();
   if (awaits == Durability::kThisTurn) awaits = durability.end_of_turn();
   if (QUORIS_PLANTED("server: a reply leaves before the log has it")) awaits = {};
-  if (output.queue || awaits > durability.acknowledged()) [[unlikely]] {
+  if (output.queue || output.is_withheld || awaits > durability.acknowledged()) [[unlikely]] {
     // In their order: none leaves before those in front of it.
     ReplyQueue& queue = queue_of(session);
     if (!output.bytes.empty()) {
       queue.add_text(std::move(output.bytes), awaits, std::exchange(output.awaiting, {}));
     }
     queue.end_turn(durability.end_of_turn());
-    send_ready(session);
+    if (!output.is_withheld) send_ready(session);
   } else {
     send(session, std::move(output.bytes));
     output.awaiting.clear();

@@ -15,6 +15,7 @@
 
 #include "base/byte_chain.h"
 #include "base/ids.h"
+#include "base/table_sizes.h"
 #include "persistence/log_position.h"
 #include "server/connection/reply_queue.h"
 
@@ -70,6 +71,11 @@ class Replies {
   // The session's next command waits until all its slots are filled.
   void hold(Session& session);
 
+  // Sends nothing to the session until resume(), not even the reply of the running command.
+  void withhold(Session& session, bool pauses_commands);
+  // REQUIRES: no command runs.
+  void resume(Session& session);
+
   // --- the turn ---------------------------------------------------------------------------------
   // The session has something to send, or wants to read or to close: flush() sees to it.
   void mark(Session& session);
@@ -100,6 +106,8 @@ class Replies {
   // REQUIRES: the session has subscriptions.
   void begin_reply(Session& session);
   void end_reply(Session& session);
+
+  void report_tables(TableSizes& tables) const { tables.add("log_waits", held_.size()); }
 
  private:
   template <class Bytes>

@@ -66,18 +66,21 @@ struct Blocked {
   bool is_taking = false;
   std::optional<UnblockReason> interruption;  // came while `is_taking`, and applies afterwards
   std::function<void(resp::ReplyWriter&, UnblockReason)> on_end;
+  std::function<void()> before_timeout;  // if set, may set `is_taking`, but must not end the wait
   std::function<void()> release;  // if set, called after `on_end`, or when the client goes away
 };
 
 // What a session has to say. Changed by Replies, but for the bytes that commands write.
 struct SessionOutput {
-  ByteChain bytes;           // replies of this turn
-  AwaitingReplies awaiting;  // those of them that tell of what the log may not have yet
-  ReplyQueue::Ptr queue;     // replies before them that can't leave yet; null: none
-  bool is_full = false;      // the queue is, or is_on_hold: the session's commands have to wait
-  bool is_on_hold = false;   // until all slots are filled
-  bool is_marked = false;    // stands in Replies' list of sessions to flush
-  bool is_held = false;      // stands in its list of sessions that wait for the log
+  ByteChain bytes;             // replies of this turn
+  AwaitingReplies awaiting;    // those of them that tell of what the log may not have yet
+  ReplyQueue::Ptr queue;       // replies before them that can't leave yet; null: none
+  bool is_full = false;        // the queue is, or is_on_hold: the session's commands have to wait
+  bool is_on_hold = false;     // until all slots are filled
+  bool is_marked = false;      // stands in Replies' list of sessions to flush
+  bool is_held = false;        // stands in its list of sessions that wait for the log
+  bool is_withheld = false;    // nothing is sent until Replies::resume()
+  bool awaits_resume = false;  // the session's commands wait until then too
 };
 
 // How many of the commands that a session's reader holds have run. Changed by CommandBatches only.

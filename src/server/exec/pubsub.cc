@@ -54,7 +54,7 @@ void PubSub::unsubscribe(Session& session, Kind kind, std::string_view name) {
 void PubSub::forget(Session& session) {
   Subscriptions* subscriptions = session.subscriptions();
   if (subscriptions == nullptr) return;
-  for (const Kind kind : {Kind::channel, Kind::pattern, Kind::shard_channel}) {
+  for (const Kind kind : kKinds) {
     Subscriptions::Names& subscribed = names(*subscriptions, kind);
     while (!subscribed.empty()) {
       const std::string name = *subscribed.begin();
@@ -66,6 +66,12 @@ void PubSub::forget(Session& session) {
 size_t PubSub::subscribers(Kind kind, std::string_view name) const {
   const auto found = channels(kind).find(name);
   return found == channels(kind).end() ? 0 : found->second.size();
+}
+
+size_t PubSub::size() const {
+  size_t total = 0;
+  for (const Channels& of_kind : channels_) total += of_kind.size();
+  return total;
 }
 
 bool PubSub::has_subscribers() const {

@@ -27,6 +27,7 @@ class Runtime;
 class PubSub {
  public:
   enum class Kind : uint8_t { channel, pattern, shard_channel };
+  static constexpr std::array kKinds = {Kind::channel, Kind::pattern, Kind::shard_channel};
 
   using Subscribers = std::map<SessionId, Session*>;
   using Channels = std::map<std::string, Subscribers, std::less<>>;
@@ -92,6 +93,9 @@ class PubSub {
 
   // Somebody might get what publish() sends.
   [[nodiscard]] bool has_subscribers() const;
+
+  // Returns the number of names of all kinds that have subscribers on this node.
+  [[nodiscard]] size_t size() const;
 
   // Channels that have subscribers.
   [[nodiscard]] const Channels& channels(Kind kind) const {

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/table_sizes.h"
 #include "command/data_context.h"
 #include "command/table.h"
 #include "server/connection/session.h"
@@ -59,6 +60,12 @@ class Waiting final : public store::KeyWaiters {
   // --- KeyWaiters -------------------------------------------------------------------------------
   void key_filled(DbIndex db, std::string_view key) override;
   void dbs_swapped(DbIndex a, DbIndex b) override;
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("blocked_commands", waiters_.all().size());
+    tables.add("blocked_keys", waiters_.index().queues().size());
+    tables.add("blocked_claims", claimers_.size());
+  }
 
  private:
   struct Waiter : KeyWait {

@@ -251,6 +251,8 @@ void Node::tick() {
     }
     if (storage_.may_change_data()) storage_.defragmentation().begin_if_due();
     storage_.durability().tick();
+    exec_.rights().rates().prune(now_ns);
+    if (shared_data() != nullptr) shared_data_->router().waits().age_registrations();
   }
   runtime_.edge().run_unmetered([this, now_ns] { recorder_->tick(now_ns); });
   if (storage_.may_change_data() && !storage_.durability().refuses() && !runtime_.is_paused()) {

@@ -170,6 +170,10 @@ Step BlockingPlan::on_retry(const PlanContext& context, Wait& wait, const Respon
   }
   const std::optional<UnblockReason> reason = session_.blocked().interruption;
   if (!reason) return retry(context, wait);
+  if (wait.last_polls > 0 && is_answered && !session_.is_leaving()) {
+    --wait.last_polls;
+    return retry(context, wait);
+  }
   waits_.connections_.clients().unblock(session_, *reason);
   return step::Reply{};
 }

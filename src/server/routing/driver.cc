@@ -490,4 +490,9 @@ void Driver::fill_slot(Run& run, std::string_view reply) {
     shared_.tracer().release(std::exchange(run.trace, 0));
 }
 
+void Driver::report_tables(TableSizes& tables) const {
+  tables.add("open_writes", open_writes_);
+  reply_groups_->report_tables(tables);
+}
+
 }  // namespace quoris::server

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/byte_chain.h"
+#include "base/table_sizes.h"
 #include "server/routing/plan.h"
 
 namespace quoris::member {
@@ -81,6 +82,8 @@ class Driver {
 
   // Returns true if the client routes commands to primaries itself (client mode `slots`).
   [[nodiscard]] bool routes_itself(const Session& session) const;
+
+  void report_tables(TableSizes& tables) const;
 
  private:
   struct Run;

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "base/table_sizes.h"
 #include "server/routing/client_failover.h"
 
 namespace quoris::member {
@@ -46,6 +47,8 @@ class Isolation {
   void watch_wait(const Session& session, Fail fail);
 
   [[nodiscard]] ClientFailover& client_failover() { return client_failover_; }
+
+  void report_tables(TableSizes& tables) const { tables.add("replica_waits", waits_.size()); }
 
  private:
   void fail_waits();

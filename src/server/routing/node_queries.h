@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/replication.h"
 
@@ -44,6 +45,8 @@ class NodeQueries {
   // --- incoming queries and answers, including this node's own
   void answer(const member::Notification& question, const std::string& answer);
   void on_answer(const member::Notification& notification);
+
+  void report_tables(TableSizes& tables) const { tables.add("node_queries", open_.size()); }
 
  private:
   struct Open {

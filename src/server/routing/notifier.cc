@@ -64,12 +64,16 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::subscriptions_sync:
         shared_.subscribers().receive(notification);
         break;
+      case Notification::Kind::filter_lease:
+        shared_.message_filter().receive(notification);
+        break;
       case Notification::Kind::scripts:
       case Notification::Kind::scripts_sync:
         shared_.scripts().receive(notification);
         break;
       case Notification::Kind::ordered_message:
       case Notification::Kind::message_clock:
+      case Notification::Kind::messages_skipped:
         break;  // Replication has turned them into messages
       case Notification::Kind::traced:
         shared_.tracer().on_report(notification.text);

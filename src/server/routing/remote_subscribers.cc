@@ -1,10 +1,26 @@
 #include "server/routing/remote_subscribers.h"
 
+#include <algorithm>
+
 #include "base/field_codec.h"
 #include "base/text.h"
 
 namespace quoris::server {
 namespace {
+
+// Sorts behind the keys of all kinds. Release 0.3.0 stores this entry, and never reads it.
+constexpr std::string_view kLongNamesKey = "long";
+
+bool is_too_long_to_share(std::string_view name) {
+  return name.size() >= SharedTable::kKeyBytesMax;
+}
+
+bool has_unshared_name(const PubSub& local) {
+  return std::ranges::any_of(PubSub::kKinds, [&local](PubSub::Kind kind) {
+    return std::ranges::any_of(local.channels(kind),
+                               [](const auto& one) { return is_too_long_to_share(one.first); });
+  });
+}
 
 std::string subscription_key(PubSub::Kind kind, std::string_view name) {
   return std::string(1, static_cast<char>(kind)).append(name);
@@ -21,13 +37,17 @@ RemoteSubscribers::RemoteSubscribers(Runtime& runtime, NodeQueries& queries, con
 
 void RemoteSubscribers::note_local_change(PubSub::Kind kind, std::string_view name) {
   const uint64_t count = local_.subscribers(kind, name);
+  if (is_too_long_to_share(name)) {
+    const bool has_long_name = count > 0 || has_unshared_name(local_);
+    return note_change({.key = std::string(kLongNamesKey),
+                        .value = has_long_name ? encode_fields(uint64_t{1}) : std::string()});
+  }
   note_change({.key = subscription_key(kind, name),
                .value = count == 0 ? std::string() : encode_fields(count)});
 }
 
 void RemoteSubscribers::list(std::string_view begin, const Visit& visit) const {
-  using Kind = PubSub::Kind;
-  for (const Kind kind : {Kind::channel, Kind::pattern, Kind::shard_channel}) {
+  for (const PubSub::Kind kind : PubSub::kKinds) {
     const std::string prefix = subscription_key(kind, {});
     const bool is_resumed = begin.starts_with(prefix);
     if (begin > prefix && !is_resumed) continue;
@@ -38,6 +58,8 @@ void RemoteSubscribers::list(std::string_view begin, const Visit& visit) const {
       if (!visit({.key = prefix + channel->first, .value = encode_fields(count)})) return;
     }
   }
+  if (has_unshared_name(local_))
+    visit({.key = std::string(kLongNamesKey), .value = encode_fields(uint64_t{1})});
 }
 
 void RemoteSubscribers::apply(NodeNumber owner, const Entry& entry) {
@@ -45,6 +67,7 @@ void RemoteSubscribers::apply(NodeNumber owner, const Entry& entry) {
     nodes_[owner][entry.key] = *count;
   } else {
     nodes_[owner].erase(entry.key);
+    if (nodes_[owner].empty()) nodes_.erase(owner);
   }
 }
 
@@ -90,6 +113,27 @@ uint64_t RemoteSubscribers::receivers(PubSub::Kind kind, std::string_view channe
 
 void RemoteSubscribers::add_names(PubSub::Kind kind, std::set<std::string_view>& names) const {
   for_each(kind, [&names](std::string_view name, uint64_t /*count*/) { names.insert(name); });
+}
+
+bool RemoteSubscribers::matches(NodeNumber node, PubSub::Kind kind,
+                                std::string_view channel) const {
+  const auto found = nodes_.find(node);
+  if (found == nodes_.end()) return false;
+  const Counts& counts = found->second;
+  if (counts.contains(subscription_key(kind, channel)) || counts.contains(kLongNamesKey))
+    return true;
+  return kind == PubSub::Kind::channel &&
+         std::any_of(counts.lower_bound(subscription_key(PubSub::Kind::pattern, {})),
+                     counts.lower_bound(subscription_key(PubSub::Kind::shard_channel, {})),
+                     [channel](const auto& entry) {
+                       return glob_match(std::string_view(entry.first).substr(1), channel);
+                     });
+}
+
+size_t RemoteSubscribers::size() const {
+  size_t total = 0;
+  for (const auto& [node, counts] : nodes_) total += counts.size();
+  return total;
 }
 
 }  // namespace quoris::server

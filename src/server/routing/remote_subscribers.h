@@ -1,7 +1,8 @@
 // RemoteSubscribers: how many subscribers each channel and pattern has on the other nodes, so that
-// PUBSUB and the reply of PUBLISH cover the cluster. Messages are sent to all nodes regardless.
+// PUBSUB and the reply of PUBLISH cover the cluster, and MessageFilter can skip nodes.
 //
 // An entry's key is one byte for the PubSub::Kind, then the name. Its value is the count.
+// One further entry stands for all names that are too long to share, and matches every channel.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +30,13 @@ class RemoteSubscribers final : public SharedTable {
   // Adds the names that have subscribers. The views are valid until the node's next turn.
   void add_names(PubSub::Kind kind, std::set<std::string_view>& names) const;
 
+  // Returns true if the node's entries show a subscriber that may get the channel's messages.
+  [[nodiscard]] bool matches(NodeNumber node, PubSub::Kind kind, std::string_view channel) const;
+
+  [[nodiscard]] bool has_any(NodeNumber node) const { return nodes_.contains(node); }
+
+  [[nodiscard]] size_t size() const;
+
  private:
   using Counts = std::map<std::string, uint64_t, std::less<>>;
 
@@ -41,7 +49,7 @@ class RemoteSubscribers final : public SharedTable {
   void for_each(PubSub::Kind kind, const Use& use) const;
 
   const PubSub& local_;
-  std::map<NodeNumber, Counts> nodes_;  // only nodes that have had subscribers
+  std::map<NodeNumber, Counts> nodes_;  // only nodes that have subscribers
 };
 
 }  // namespace quoris::server

@@ -4,6 +4,7 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "base/units.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
@@ -47,7 +48,9 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
   }
   std::vector<std::string> for_queue;
   if (!wait.is_reader()) for_queue.swap(wait.filled);
+  const bool reads_from_end = wait.is_reader() && std::ranges::count(wait.arguments(), "$") > 0;
   waits_.block(*this, connections_.clients(), session, std::move(wait), answer.timeout_ms);
+  if (reads_from_end) session.blocked().before_timeout = [this, id] { poll_before_timeout(id); };
   if (must_poll && queue.type != store::Type::stream) {
     waits_.at(id).for_each_key([&](std::string_view key) {
       watch({queue.database, key, queue.type});
@@ -129,6 +132,14 @@ void RemoteWaits::poll(bool claims_only) {
     for (const auto& [queue, id] : pollers) add_poll(id);
   }
   for (const auto& [ticket, id] : polling) waits_.at(id).retry();
+}
+
+// The timeout takes effect when these retries have found nothing, or one of them has failed.
+void RemoteWaits::poll_before_timeout(SessionId id) {
+  Wait& wait = waits_.at(id);
+  wait.for_each_key([&wait](std::string_view key) { wait.note_filled(key); });
+  wait.retry();
+  wait.last_polls = wait.filled.size();
 }
 
 void RemoteWaits::Wait::note_filled(std::string_view key) {
@@ -267,19 +278,22 @@ void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reas
 void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
                                 std::span<const std::string_view> keys) {
   if (exec_.sequenced() != nullptr) return;
-  for (const std::string_view key : keys) {
-    if (interests_.size() >= kInterestsMax) return;
-    interests_[{db, std::string(key)}].insert(node);
-    exec_.set_remote_waiters(this);
-  }
+  for (const std::string_view key : keys) registrations_.add(db, key, node);
+  exec_.set_remote_waiters(this);
+}
+
+void RemoteWaits::age_registrations() {
+  if (QUORIS_PLANTED("age: abandoned waits stay registered")) return;
+  // A registration outlasts two polls, even if it was made just before this call.
+  registrations_.age(2 + 2 * member::timing().blocked_poll_interval_us / kUsPerSecond);
+  if (registrations_.size() == 0) exec_.set_remote_waiters(nullptr);
 }
 
 void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
-  const auto found = interests_.find({db, std::string(key)});
-  if (found == interests_.end()) return;
-  const std::set<NodeNumber> nodes = std::move(found->second);
-  interests_.erase(found);
-  if (interests_.empty()) exec_.set_remote_waiters(nullptr);
+  if (!runtime_.layout().holds_keys(db)) return;
+  const std::set<NodeNumber> nodes = registrations_.take(db, key);
+  if (nodes.empty()) return;
+  if (registrations_.size() == 0) exec_.set_remote_waiters(nullptr);
   const DbIndex database = runtime_.layout().number_of(db);
   for (const NodeNumber node : nodes) shared_.notifier().notify_key_ready(node, database, key);
 }
@@ -288,11 +302,7 @@ void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
 void RemoteWaits::dbs_swapped(DbIndex a, DbIndex b) {
   if (a == b) return;
   for (const DbIndex db : {a, b}) {
-    for (auto next = interests_.lower_bound({db, ""});
-         next != interests_.end() && next->first.first == db;
-         next = interests_.lower_bound({db, ""})) {
-      key_filled(db, std::string(next->first.second));
-    }
+    for (const std::string& key : registrations_.keys_in(db)) key_filled(db, key);
   }
 }
 

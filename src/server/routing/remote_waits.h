@@ -10,8 +10,9 @@
 // takes nothing, so it cannot end as uncertain. Consumers of a stream poll by running their
 // command, and with CLAIM they do so more often: no primary reports that an entry has become idle.
 // After an attempt at the sequencer, a poll is also what makes a primary remember this node.
+// XREAD with `$` also polls when it times out, because its next call would skip a missed entry.
 //
-// Limits: one command per session. A primary remembers kInterestsMax keys; polling covers the rest.
+// Limits: one command per session, and those of wait_registrations.h.
 #pragma once
 
 #include <array>
@@ -25,11 +26,13 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "base/table_sizes.h"
 #include "command/table.h"
 #include "server/connection/session.h"
 #include "server/exec/wait_table.h"
 #include "server/routing/plan.h"
 #include "server/routing/remote_request.h"
+#include "server/routing/wait_registrations.h"
 #include "server/routing/worker_pools.h"
 
 namespace quoris::server {
@@ -66,11 +69,19 @@ class RemoteWaits final : public store::KeyWaiters {
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
   void key_filled(DbIndex db, std::string_view key) override;
   void dbs_swapped(DbIndex a, DbIndex b) override;
+  // Called once a second.
+  void age_registrations();
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("blocked_commands", waits_.all().size());
+    tables.add("blocked_keys", waits_.index().queues().size());
+    tables.add("polled_keys", watched_.size());
+    tables.add("wait_registrations", registrations_.size());
+    pools_.report_tables(tables);
+  }
 
  private:
   friend class BlockingPlan;
-
-  static constexpr size_t kInterestsMax = 100'000;
 
   // Identifies a queue of blocked clients among the queues of one key.
   struct QueueId {
@@ -90,7 +101,8 @@ class RemoteWaits final : public store::KeyWaiters {
     bool is_in_flight = false;
     bool is_sequenced = false;  // the latest retry went to the sequencer
     bool is_stalled = false;
-    std::string asked{};  // the key of the latest request
+    size_t last_polls = 0;  // the retries that may still follow the timeout
+    std::string asked{};    // the key of the latest request
     std::string reply{};
     std::function<void()> resume{};  // set while the plan is suspended
 
@@ -133,6 +145,7 @@ class RemoteWaits final : public store::KeyWaiters {
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
   void schedule_poll(bool claims_only);
   void poll(bool claims_only);
+  void poll_before_timeout(SessionId id);
   // Makes the first client in the queue retry the key. Skips tickets up to `after`.
   void wake_queue(std::string_view key, const QueueId& queue, uint64_t after = 0);
 
@@ -150,7 +163,7 @@ class RemoteWaits final : public store::KeyWaiters {
   WorkerPools pools_;
   uint64_t last_ticket_ = 0;
   std::array<bool, 2> is_poll_scheduled_{};  // indexed by `claims_only`
-  std::map<std::pair<DbIndex, std::string>, std::set<NodeNumber>> interests_;
+  WaitRegistrations registrations_;
 };
 
 }  // namespace quoris::server

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "command/table.h"
 #include "resp/reply_writer.h"
 #include "server/connection/read_barriers.h"
@@ -75,6 +76,10 @@ class ReplicaReader {
 
   // Counts the reads that ran on this node's replica behind a barrier.
   [[nodiscard]] uint64_t reads() const { return reads_; }
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("read_barrier_waits", waiters_.size());
+  }
 
  private:
   struct Key {

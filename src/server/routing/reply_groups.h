@@ -15,6 +15,7 @@
 
 #include "base/byte_chain.h"
 #include "base/env.h"
+#include "base/table_sizes.h"
 #include "server/connection/replies.h"
 
 namespace quoris::server {
@@ -43,6 +44,11 @@ class ReplyGroups {
 
   // Replies::fill(), now or when the group is complete.
   void fill(Handle group, SlotId slot, std::string&& reply);
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("reply_groups", open_.size() + delayed_.size());
+    tables.add("reply_group_clients", newest_.size());
+  }
 
  private:
   [[nodiscard]] Handle none() { return open_.end(); }

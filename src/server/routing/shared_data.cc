@@ -48,13 +48,19 @@ void SharedData::begin() {
 void SharedData::share_tables() {
   exec_.pubsub().set_listener([this](PubSub::Kind kind, std::string_view name) {
     subscribers_.note_local_change(kind, name);
+    if (exec_.pubsub().subscribers(kind, name) == 1) message_filter_.note_new_name();
+    replication_.set_has_subscribers(exec_.pubsub().size() > 0);
   });
+  replication_.set_has_subscribers(exec_.pubsub().size() > 0);
+  replication_.set_audience(message_filter_);
+  subscribers_.set_tick_listener([this] { message_filter_.tick(); });
   subscribers_.begin();
   scripts_.begin();
 }
 
 void SharedData::run() {
   subscribers_.send_changes();
+  message_filter_.end_turn();
   scripts_.send_changes();
   replication_.run();
 }
@@ -73,6 +79,18 @@ void SharedData::receive(ClusterObserver& observer) {
   router_.driver().begin_turn();
   router_.reader().wake_sessions();
   backpressure_.begin_commands();
+}
+
+void SharedData::report_tables(TableSizes& tables) {
+  tables.add("remote_subscriptions", subscribers_.size());
+  tables.add("shared_table_updates", subscribers_.pending() + scripts_.pending());
+  message_filter_.report_tables(tables);
+  router_.waits().report_tables(tables);
+  router_.driver().report_tables(tables);
+  router_.reader().report_tables(tables);
+  node_queries_.report_tables(tables);
+  isolation_.report_tables(tables);
+  replication_.report_tables(tables);
 }
 
 // --- the log ------------------------------------------------------------------------------------

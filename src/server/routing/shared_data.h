@@ -15,6 +15,7 @@
 #include "server/routing/executor.h"
 #include "server/routing/isolation.h"
 #include "server/routing/key_merge.h"
+#include "server/routing/message_filter.h"
 #include "server/routing/node_queries.h"
 #include "server/routing/notifier.h"
 #include "server/routing/remote_subscribers.h"
@@ -88,6 +89,8 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] RemoteSubscribers& subscribers() { return subscribers_; }
 
+  [[nodiscard]] MessageFilter& message_filter() { return message_filter_; }
+
   [[nodiscard]] SharedScripts& scripts() { return scripts_; }
 
   // Starts the exchange of subscriptions and scripts. REQUIRES: the runtime has the replication.
@@ -98,6 +101,8 @@ class SharedData final : private member::Journal {
 
   // Handles the messages received since the last turn. REQUIRES: no command runs.
   void receive(ClusterObserver& observer);
+
+  void report_tables(TableSizes& tables);
 
  private:
   // --- member::Journal
@@ -120,6 +125,7 @@ class SharedData final : private member::Journal {
   Backpressure backpressure_;
   NodeQueries node_queries_;
   RemoteSubscribers subscribers_;
+  MessageFilter message_filter_{runtime_, connections_, subscribers_};
   SharedScripts scripts_;
   KeyMerge key_merge_;
   Isolation isolation_{runtime_, connections_, replication_, router_};

@@ -12,7 +12,6 @@
 namespace quoris::server {
 namespace {
 
-constexpr uint64_t kTableTickUs = 100'000;
 constexpr uint64_t kTicksPerHeartbeat = 10;
 // The delay between two requests for a page doubles this often.
 constexpr unsigned kRequestDoublingsMax = 4;
@@ -46,7 +45,7 @@ bool SharedTable::is_peer(NodeNumber number) const {
 }
 
 void SharedTable::tick() {
-  static_cast<void>(runtime_.env().timers.schedule(kTableTickUs, [this] { tick(); }));
+  static_cast<void>(runtime_.env().timers.schedule(kTickUs, [this] { tick(); }));
   const topology::ClusterMap& map = runtime_.cluster()->map();
   for (auto peer = peers_.begin(); peer != peers_.end();) {
     const auto& [number, view] = *peer;
@@ -63,6 +62,7 @@ void SharedTable::tick() {
     if (!peer.is_complete && ticks_ >= peer.request_tick) request_page(member.number, peer);
   }
   if (++ticks_ % kTicksPerHeartbeat == 0 && updates_ > 0) broadcast({});
+  if (tick_listener_) tick_listener_();
 }
 
 // --- this node's table --------------------------------------------------------------------------
@@ -100,6 +100,10 @@ void SharedTable::send_changes() {
   broadcast(std::exchange(changed_bytes_, 0) <= kBytesMax ? update : Message{});
 }
 
+SharedTable::Version SharedTable::version() const {
+  return {.boot = runtime_.cluster()->boot(), .updates = updates_ + (has_changes() ? 1 : 0)};
+}
+
 void SharedTable::send_page(NodeNumber to, const std::string& begin) {
   Message page{.type = Type::page, .begin = begin};
   size_t total = 0;
@@ -118,6 +122,12 @@ void SharedTable::send_page(NodeNumber to, const std::string& begin) {
 }
 
 // --- the tables of other nodes ------------------------------------------------------------------
+
+bool SharedTable::has_version(NodeNumber owner, const Version& wanted) const {
+  const auto peer = peers_.find(owner);
+  return peer != peers_.end() && peer->second.is_complete && peer->second.boot == wanted.boot &&
+         peer->second.updates >= wanted.updates;
+}
 
 void SharedTable::request_page(NodeNumber from, Peer& peer) {
   peer.request_tick = ticks_ + (uint64_t{1} << std::min(peer.requests++, kRequestDoublingsMax));

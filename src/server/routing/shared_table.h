@@ -7,12 +7,14 @@
 // Input from peers is validated, never asserted.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/fields.h"
@@ -29,6 +31,16 @@ class SharedTable {
   // The most bytes of entries in one message. An entry above either limit is not shared.
   static constexpr size_t kBytesMax = size_t{768} << 10;
   static constexpr size_t kKeyBytesMax = size_t{64} << 10;
+  static constexpr uint64_t kTickUs = 100'000;
+
+  // A state of one node's table.
+  struct Version {
+    BootNumber boot{0};
+    uint64_t updates = 0;
+
+    auto operator<=>(const Version&) const = default;
+    static constexpr FieldList<&Version::boot, &Version::updates> kFields{};
+  };
 
   // `kind` carries the table's messages, and `sync_kind` the queries of synchronize().
   SharedTable(Runtime& runtime, NodeQueries& queries, member::Notification::Kind kind,
@@ -48,6 +60,19 @@ class SharedTable {
   [[nodiscard]] bool has_changes() const { return changed_bytes_ > 0; }
 
   void send_changes();
+
+  // Returns the version of this node's table, including the changes that are still to be sent.
+  [[nodiscard]] Version version() const;
+  // Returns true if this node has the owner's whole table, in this version or a later one.
+  [[nodiscard]] bool has_version(NodeNumber owner, const Version& wanted) const;
+
+  // Returns the number of unsent changes and of open calls of synchronize().
+  [[nodiscard]] size_t pending() const {
+    return changes_.size() + in_round_.size() + next_round_.size();
+  }
+
+  // Sets a function for the table's timer to call, at intervals of at least kTickUs.
+  void set_tick_listener(std::function<void()> listener) { tick_listener_ = std::move(listener); }
 
   // Calls `done` in a later turn, once all nodes have each other's changes up to now. It gives up
   // on a node that does not answer in time.
@@ -118,6 +143,7 @@ class SharedTable {
   NodeQueries& queries_;
   member::Notification::Kind kind_;
   member::Notification::Kind sync_kind_;
+  std::function<void()> tick_listener_;
   uint64_t ticks_ = 0;
   uint64_t updates_ = 0;
   std::map<std::string, std::string> changes_;  // incomplete once changed_bytes_ is above the limit

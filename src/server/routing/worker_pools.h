@@ -18,6 +18,7 @@
 #include <string>
 
 #include "base/env.h"
+#include "base/table_sizes.h"
 #include "server/routing/remote_request.h"
 
 namespace quoris::server {
@@ -56,6 +57,8 @@ class WorkerPools {
   void unblock(Pool& pool);
 
   [[nodiscard]] uint64_t now_us() const;
+
+  void report_tables(TableSizes& tables) const { tables.add("worker_pools", pools_.size()); }
 
  private:
   [[nodiscard]] uint64_t pause_left_us(const Pool& pool) const;

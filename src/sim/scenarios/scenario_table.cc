@@ -67,6 +67,7 @@ extern const ScenarioRow kTransactionTtlsScenario;
 extern const ScenarioRow kTransactionValuesScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 extern const ScenarioRow kValueTypesScenario;
+extern const ScenarioRow kVisitorsScenario;
 extern const ScenarioRow kWaiterOrderScenario;
 extern const ScenarioRow kWorkerHangUpsScenario;
 extern const ScenarioRow kWriteRanksScenario;
@@ -135,6 +136,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kTransactionValuesScenario,     //
       &kUniqueKeysScenario,            //
       &kValueTypesScenario,            //
+      &kVisitorsScenario,              //
       &kWaiterOrderScenario,           //
       &kWorkerHangUpsScenario,         //
       &kWriteRanksScenario,            //

@@ -60,7 +60,8 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
 
 bool SeededFaultPoints::is_enabled(std::string_view name) {
   // These limits cause no errors, so they also work in runs without fault points.
-  const bool is_allowed = name.starts_with("overload:") ? has_tiny_limits_ : may_fire_;
+  const bool is_limit = name.starts_with("overload:") || name.starts_with("age:");
+  const bool is_allowed = is_limit ? has_tiny_limits_ : may_fire_;
   return is_allowed && point(name).permille > 0;
 }
 

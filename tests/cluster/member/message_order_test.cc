@@ -87,4 +87,14 @@ TEST_CASE("message order: a message with a lost part is dropped as a whole", "[m
   CHECK(listener.release() == "b");
 }
 
+TEST_CASE("message order: a message whose last part is lost is dropped", "[member]") {
+  Node publisher(1);
+  Node listener(2);
+  listener.take({publisher.publish(std::string(2 * MessageOrder::kPartBytes, 'm')).front()});
+  listener.order.drop_incomplete(MessageOrder::kPartWaitUs);
+  CHECK(listener.order.bytes() == MessageOrder::kPartBytes);
+  listener.order.drop_incomplete(MessageOrder::kPartWaitUs + 1);
+  CHECK(listener.order.bytes() == 0);
+}
+
 }  // namespace quoris::member::message_order_test

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "cluster/member/member.h"
 #include "cluster/member/notification.h"
 #include "server/connection/monitor_line.h"
@@ -36,6 +37,10 @@ class ClusterMonitor {
   void on_subscription(const member::Notification& question);
   // Ends the subscriptions that were not renewed in time.
   void drop_expired();
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("remote_monitors", subscribers_.size());
+  }
 
  private:
   struct Source {

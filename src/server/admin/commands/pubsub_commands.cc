@@ -71,6 +71,23 @@ void answer(NodeContext& context, PubSub::Kind kind, std::string_view word,
   reply.integer(count_shown(session, kind));
 }
 
+bool is_subscription_command_next(Session& session) {
+  constexpr std::string_view kSuffix = "subscribe";
+  const size_t next = session.progress.executed + size_t{1};
+  if (session.in_exec() || next >= session.reader().commands().size()) return false;
+  const std::string_view name = session.reader().arguments(session.reader().commands()[next])[0];
+  return name.size() >= kSuffix.size() &&
+         equals_ignoring_case(name.substr(name.size() - kSuffix.size()), kSuffix);
+}
+
+// Later commands wait too, because they may cause messages. Pipelined subscriptions share one wait.
+void confirm_after_publishers(NodeContext& context) {
+  SharedData* const shared = context.node().shared_data;
+  if (shared == nullptr) return;
+  shared->message_filter().await_publishers(context.session(),
+                                            !is_subscription_command_next(context.session()));
+}
+
 void subscribe(NodeContext& context, PubSub::Kind kind) {
   Session& session = context.session();
   // In EXEC the answer is an element of the reply, and messages to the new subscription belong
@@ -80,6 +97,7 @@ void subscribe(NodeContext& context, PubSub::Kind kind) {
     context.node().exec.pubsub().subscribe(session, kind, name);
     answer(context, kind, words(kind).subscribe, &name);
   }
+  confirm_after_publishers(context);
 }
 
 void unsubscribe_one(NodeContext& context, PubSub::Kind kind, std::string_view name) {
@@ -89,6 +107,7 @@ void unsubscribe_one(NodeContext& context, PubSub::Kind kind, std::string_view n
 
 void unsubscribe(NodeContext& context, PubSub::Kind kind) {
   Session& session = context.session();
+  if (session.output().is_withheld) confirm_after_publishers(context);
   for (const std::string_view name : context.arguments().subspan(1)) {
     unsubscribe_one(context, kind, name);
   }

@@ -12,6 +12,7 @@
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/memory_figures.h"
+#include "server/admin/monitoring/table_report.h"
 #include "server/admin/monitoring/transaction_info.h"
 #include "server/exec/min_replicas.h"
 #include "server/interop/replicaof/replicaof.h"
@@ -437,6 +438,7 @@ constexpr auto kSections = std::to_array<InfoSection>({
      .title = "Transactions",
      .needs_cluster = true,
      .write = &write_transactions_section},
+    {.name = "tables", .title = "Tables", .by_default = false, .write = &write_tables_section},
     {.name = "keyspace", .title = "Keyspace", .write_for_port = &write_keyspace},
 });
 

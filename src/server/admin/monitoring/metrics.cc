@@ -4,6 +4,7 @@
 
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
+#include "server/admin/monitoring/table_report.h"
 #include "server/admin/monitoring/transaction_info.h"
 
 namespace quoris::server {
@@ -32,7 +33,7 @@ std::string metrics_text(Modules& node) {
   std::string text;
   MetricWriter out(text);
   for (const std::span<const Metric> metrics :
-       {node_metrics(), cluster_metrics(), transaction_metrics()}) {
+       {node_metrics(), cluster_metrics(), transaction_metrics(), table_metrics()}) {
     for (const Metric& metric : metrics) {
       if (metric.of_cluster && !scrape.is_member) continue;
       write_metric(metric, scrape, out);

@@ -11,6 +11,7 @@
 #include <set>
 
 #include "base/ids.h"
+#include "base/table_sizes.h"
 #include "resp/reply_writer.h"
 #include "server/admin/cluster/cluster_view.h"
 
@@ -39,6 +40,8 @@ class MasterQueries {
 
   // Sends the replies that are due. Called in every turn. REQUIRES: no command runs.
   void check();
+
+  void report_tables(TableSizes& tables) const { tables.add("sentinel_queries", delayed_.size()); }
 
  private:
   Modules& node_;

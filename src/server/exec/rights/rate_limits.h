@@ -14,6 +14,7 @@
 
 #include "access/rates.h"
 #include "access/user.h"
+#include "base/table_sizes.h"
 #include "command/table.h"
 
 namespace quoris::server {
@@ -34,6 +35,16 @@ class RateLimits {
 
   // Why the request has to wait; empty: it counts.
   [[nodiscard]] std::string refusal(const Session& session, const command::Command& command);
+
+  // Called once a second.
+  void prune(uint64_t now_ns) {
+    of_addresses_.prune(now_ns);
+    of_users_.prune(now_ns);
+  }
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("rate_buckets", of_addresses_.size() + of_users_.size());
+  }
 
  private:
   // What the settings say holds for him.

@@ -18,6 +18,7 @@ void TrackedKeys::add(std::string_view key, SessionId reader) {
   if (place != sessions.end() && *place == reader) return;
   sessions.insert(place, reader);
   ++items_;
+  ++added_;
 }
 
 std::vector<SessionId> TrackedKeys::take(std::string_view key) {
@@ -35,6 +36,25 @@ std::vector<SessionId> TrackedKeys::take(std::string_view key) {
 std::string_view TrackedKeys::any(Rng& rng) const {
   QUORIS_ASSERT(!places_.empty());
   return places_[rng.below(places_.size())]->first;
+}
+
+// A pass goes downwards, because take() moves only the last key, and only to a lower place.
+void TrackedKeys::sweep(size_t items, const std::function<bool(SessionId)>& is_closed) {
+  // A key is checked whole, and later calls pay for the excess.
+  sweep_credit_ = std::min<int64_t>(sweep_credit_, 0) +
+                  static_cast<int64_t>(items + 2 * std::exchange(added_, 0));
+  unswept_ = std::min(unswept_, places_.size());
+  if (unswept_ == 0 && std::exchange(needs_sweep_, false)) unswept_ = places_.size();
+  while (unswept_ > 0 && sweep_credit_ > 0) {
+    auto& [key, readers] = *places_[--unswept_];
+    sweep_credit_ -= std::ssize(readers.sessions);
+    items_ -= std::erase_if(readers.sessions, std::cref(is_closed));
+    if (readers.sessions.empty()) {
+      static_cast<void>(take(key));
+    } else if (readers.sessions.size() < readers.sessions.capacity() / 4) {
+      readers.sessions.shrink_to_fit();
+    }
+  }
 }
 
 void TrackedKeys::clear() {

@@ -1,10 +1,10 @@
 // TrackedKeys: which connections have read which keys, and may keep their values.
 //
-// A connection that goes away stays in the table until its keys change: cleaning up would cost as
-// much as it has read.
+// There is no index by connection, so closed connections are removed by an incremental sweep.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -33,6 +33,13 @@ class TrackedKeys {
   // Pairs of a key and a connection.
   [[nodiscard]] size_t items() const { return items_; }
 
+  // Makes sweep() pass over all keys once more.
+  void note_closed() { needs_sweep_ = true; }
+
+  // Removes closed connections. It checks about `items` items, plus two for each that was added
+  // since the last call, so that it keeps up with any load.
+  void sweep(size_t items, const std::function<bool(SessionId)>& is_closed);
+
   void clear();
 
  private:
@@ -54,6 +61,10 @@ class TrackedKeys {
   Keys keys_;
   std::vector<Keys::value_type*> places_;  // so that one can be drawn
   size_t items_ = 0;
+  size_t added_ = 0;  // items since the last sweep()
+  int64_t sweep_credit_ = 0;
+  size_t unswept_ = 0;        // the current pass has yet to check the places below this one
+  bool needs_sweep_ = false;  // a connection has closed since that pass began
 };
 
 }  // namespace quoris::server

@@ -21,6 +21,9 @@ constexpr std::string_view kChannel = "__redis__:invalidate";
 // Keys that are taken for changed at a time where the table is above its limit.
 constexpr size_t kForgottenAtOnce = 100;
 
+// The items that each tick checks for closed connections, in under a millisecond.
+constexpr size_t kSweptItemsPerTick = 5'000;
+
 // The partitions of a cluster report one FLUSHALL separately, within about this time.
 constexpr uint64_t kOneFlushNs = 1000 * kNsPerMs;
 
@@ -93,6 +96,7 @@ void Tracking::forget(Session& session) {
   if (session.tracking() == nullptr) return;
   disable(session);
   --known_;
+  table_->note_closed();
 }
 
 void Tracking::follow_others() {
@@ -255,6 +259,11 @@ void Tracking::keep_limit() {
   }
 }
 
+void Tracking::sweep(size_t budget) {
+  table_->sweep(budget,
+                [this](SessionId id) { return connections_.clients().find(id) == nullptr; });
+}
+
 // --- messages ------------------------------------------------------------------------------------
 
 void Tracking::tell(Session& session, Key key) {
@@ -372,6 +381,7 @@ void Tracking::on_changed(const member::ChangedKeys& changed) {
 // --- time ----------------------------------------------------------------------------------------
 
 void Tracking::end_turn() {
+  sweep(0);
   has_dropped_ = false;
   broadcasts_.take([this](const Broadcasts::Keys& keys, const Broadcasts::Listeners& listeners) {
     std::vector<std::string_view> all;
@@ -395,6 +405,7 @@ void Tracking::end_turn() {
 void Tracking::tick() {
   if (!is_on_) return;
   keep_limit();
+  sweep(kSweptItemsPerTick);
   if (known_ > 0 || storage_.outbox().is_open()) return;
   // Nobody is left who could be told.
   storage_.outbox().remove_listener(*this);

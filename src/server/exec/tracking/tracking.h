@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/table_sizes.h"
 #include "cluster/member/contract/executor.h"
 #include "command/table.h"
 #include "server/connection/client_tracking.h"
@@ -122,6 +123,14 @@ class Tracking final : public store::BatchListener {
 
   void on_turn_end() override {}
 
+  void report_tables(TableSizes& tables) const {
+    tables.add("tracking_clients", known_);
+    tables.add("tracking_flushes", emptied_ns_.size());
+    tables.add("tracking_items", items());
+    tables.add("tracking_keys", keys());
+    tables.add("tracking_prefixes", prefixes());
+  }
+
  private:
   // A key that has changed; nothing: all of them.
   using Key = std::optional<std::string_view>;
@@ -143,6 +152,7 @@ class Tracking final : public store::BatchListener {
   // Tells the client to drop its whole cache, unless that only repeats the last message.
   void tell_dropped(Session& session);
   void keep_limit();
+  void sweep(size_t budget);
   // Now, or behind the reply that the session waits for.
   void tell(Session& session, Key key);
   void send(Session& session, Key key);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/table_sizes.h"
 #include "resp/reply_parser.h"
 #include "server/interop/replicaof/inner_client.h"
 
@@ -75,6 +76,8 @@ class Jobs {
   void tick() {
     std::erase_if(jobs_, [](const auto& job) { return job->is_over(); });
   }
+
+  void report_tables(TableSizes& tables) const { tables.add("jobs", jobs_.size()); }
 
  private:
   std::vector<std::unique_ptr<Job>> jobs_;

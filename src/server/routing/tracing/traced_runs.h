@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "persistence/log_position.h"
 #include "server/routing/tracing/trace.h"
 
@@ -56,6 +57,8 @@ class TracedRuns {
   // Called at the end of a turn, when the turn's changes have their log positions.
   void end_turn();
   void poll();
+
+  void report_tables(TableSizes& tables) const { tables.add("traced_runs", runs_.size()); }
 
  private:
   using Position = persistence::LogPosition;

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "cluster/member/contract/request.h"
 #include "resp/reply_writer.h"
 #include "server/connection/replies.h"
@@ -66,6 +67,11 @@ class Tracer {
 
   // --- on the node that runs the request
   [[nodiscard]] TracedRuns& runs() { return runs_; }
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("traces", traces_.size());
+    runs_.report_tables(tables);
+  }
 
  private:
   struct Trace {
