@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/table_sizes.h"
 #include "cluster/data/access_sync.h"
 #include "cluster/data/coordinator/forwarder.h"
 #include "cluster/data/coordinator/local_reads.h"
@@ -183,6 +184,7 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] std::vector<PeerProgress> peer_progress() const;
   [[nodiscard]] ResyncCounts resync_counts() const;
   [[nodiscard]] member::TransactionStats transaction_stats() const;
+  void report_tables(TableSizes& tables) const;
   // Called when a script that ran in place was undone.
   void note_redirected(uint64_t script);
 
@@ -224,6 +226,7 @@ class Replicator final : public store::BatchListener {
   // The result is valid until the next call, or the end of the outbox's batch.
   [[nodiscard]] std::string_view encode_change(std::span<const store::Mutation> batch);
   void run_next_anti_entropy();
+  void prune();
   void handle_own_messages();
   void handle_answers();
   void send_map_check(uint64_t now_us);

@@ -69,6 +69,7 @@ extern const ScenarioRow kTransactionTtlsScenario;
 extern const ScenarioRow kTransactionValuesScenario;
 extern const ScenarioRow kUniqueKeysScenario;
 extern const ScenarioRow kValueTypesScenario;
+extern const ScenarioRow kVisitorsScenario;
 extern const ScenarioRow kWaiterOrderScenario;
 extern const ScenarioRow kWorkerHangUpsScenario;
 extern const ScenarioRow kWriteRanksScenario;
@@ -139,6 +140,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kTransactionValuesScenario,     //
       &kUniqueKeysScenario,            //
       &kValueTypesScenario,            //
+      &kVisitorsScenario,              //
       &kWaiterOrderScenario,           //
       &kWorkerHangUpsScenario,         //
       &kWriteRanksScenario,            //
