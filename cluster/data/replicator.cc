@@ -70,6 +70,7 @@ void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool i
 void Replicator::set_memory_limits(const member::MemoryLimits& limits) {
   context_.backlog().set_limit(limits.backlog);
   context_.set_buffer_limit(limits.peer_buffer);
+  set_staging_limit(limits.staging);
   hint_delivery_.limit_tombstones(limits.tombstones);
 }
 

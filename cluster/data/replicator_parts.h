@@ -15,6 +15,7 @@
 #include "cluster/member/contract/busy.h"
 #include "cluster/member/contract/executor.h"
 #include "cluster/member/contract/journal.h"
+#include "cluster/member/contract/memory.h"
 #include "store/write/outbox.h"
 
 namespace quoris::topology {
@@ -86,7 +87,7 @@ struct ReplicatorParts {
   Log* topics = nullptr;                           // for Context::debug_log(); may be null
   HintStore::PartitionOf partition_of = {};  // maps a key to its partition; unset: by its slot
   member::BusyPeers* busy = nullptr;         // null if busy nodes are not tracked
-  size_t staging_bytes_max = member::kDefaultStagingBytes;
+  size_t staging_bytes_max = member::MemoryLimits().staging;
   Disk* disk = nullptr;  // null without a data directory; resyncs are then staged in memory
   std::string directory = {};
 };

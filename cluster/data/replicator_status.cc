@@ -112,7 +112,8 @@ member::MemoryUse Replicator::memory_use() const {
           .peer_buffers = peers().memory(),
           .tombstones = tombstones_memory(),
           .results = *context_.result_bytes(),
-          .results_limit = context_.result_limits().node_bytes};
+          .results_limit = context_.result_limits().node_bytes,
+          .staging = staging_memory()};
 }
 
 size_t Replicator::memory() const {

@@ -171,7 +171,7 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
           .anti_entropy_interval_us = anti_entropy_interval_us_,
           .topics = &parts_.log,
           .busy = &parts_.member.busy(),
-          .staging_bytes_max = staging_limit_,
+          .staging_bytes_max = memory_limits_.staging,
           .disk = directory != nullptr ? &parts_.env.disk : nullptr,
           .directory = directory != nullptr ? directory->path() : std::string()},
       partitions_);

@@ -145,12 +145,6 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // Sets `transaction-size-limit`.
   void set_transaction_limit(size_t bytes);
-
-  // Limits the data of incoming resyncs that waits in memory. As much again may wait in the log's
-  // buffer for an fsync.
-  void set_staging_limit(size_t bytes);
-  // Returns the part of memory() that set_staging_limit() limits.
-  [[nodiscard]] size_t staging_memory() const;
   void set_timeouts(Timeouts timeouts);
 
   // Returns the interface for evicting keys on behalf of full nodes. REQUIRES: has_begun().
@@ -323,7 +317,6 @@ class Replication final : public DataPath, public store::BatchListener {
   MemoryLimits memory_limits_;
   Timeouts timeouts_;
   size_t transaction_limit_ = size_t{256} << 20;
-  size_t staging_limit_ = kDefaultStagingBytes;
   uint64_t anti_entropy_interval_us_ = 0;
 
   // The answers of supports() for one version of the map.

@@ -15,15 +15,6 @@ void Replication::set_memory_limits(const MemoryLimits& limits) {
   if (replicator_ != nullptr) replicator_->set_memory_limits(limits);
 }
 
-void Replication::set_staging_limit(size_t bytes) {
-  staging_limit_ = bytes;
-  if (replicator_ != nullptr) replicator_->set_staging_limit(bytes);
-}
-
-size_t Replication::staging_memory() const {
-  return replicator_ == nullptr ? 0 : replicator_->staging_memory();
-}
-
 size_t Replication::queued_bytes(NodeNumber node) {
   const bool is_relayed = routes_ && routes_->has(node);  // then any link may carry it
   size_t bytes = 0;

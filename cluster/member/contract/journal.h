@@ -8,10 +8,6 @@
 
 namespace quoris::member {
 
-// How much data of incoming resyncs may wait in memory, and how much may wait for the log's fsync.
-// With less, resyncs write more to disk and need more fsyncs.
-inline constexpr size_t kDefaultStagingBytes = size_t{8} << 20;
-
 class Journal {
  public:
   virtual ~Journal() = default;

@@ -9,7 +9,8 @@ struct MemoryLimits {
   size_t backlog = size_t{64} << 20;      // repl-backlog-size
   size_t peer_buffer = size_t{64} << 20;  // replication-buffer-limit
   size_t tombstones = size_t{48} << 20;
-  size_t staging = size_t{16} << 20;
+  // The data of incoming resyncs that may wait in memory. As much again may wait for the log's fsync.
+  size_t staging = size_t{8} << 20;
 };
 
 struct MemoryUse {

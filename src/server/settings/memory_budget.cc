@@ -48,7 +48,7 @@ MemoryBudget memory_budget(const SettingValues& values) {
           .peer_buffer = values.replication_buffer_limit,
           .tombstones = share(64, 48),
           .requests = share(16, 32),
-          .staging = share(32, 16),
+          .staging = share(32, 8),
           .exports = share(32, 16),
           .log_sync = share(32, 32),
           .log = spare_memory(values) / 8,

@@ -118,7 +118,7 @@ TEST_CASE("full cache: a returning node frees one partition before it fills anot
   REQUIRE(cache.ask(0, {"SET", key_in(31), "small"}) == "+OK\r\n");
   for (uint16_t i = 0; i < 24; ++i) cache.add_hash(key_in(i), 150);
   static_cast<void>(cache.begin_life(2));
-  cache.machine(2).node().shared_data()->replication().set_staging_limit(256 << 10);
+  cache.machine(2).node().shared_data()->replication().set_memory_limits({.staging = 256 << 10});
   const PeakMemory peak(cache.machine(2).node().storage());
   REQUIRE(cache.ask(0, {"WAITCONVERGED", "0"}) == ":1\r\n");
   REQUIRE(cache.run_until([&] { return cache.is_settled(); }));
