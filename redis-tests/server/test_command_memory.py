@@ -10,7 +10,7 @@ import unittest
 from support.cluster import KNOWN_S, ClusterTest, key_at, text
 from support.datasets.json_data import rdb_length, with_checksum
 from support.generators.command_forms import all_in, extreme_forms
-from support.harness import quoris_is_oracle, start_quoris
+from support.harness import QUORIS, Server, quoris_is_oracle, start_quoris
 
 MIB = 2**20
 LIMIT = 80 * MIB
@@ -82,6 +82,11 @@ def in_multi(client, *commands):
 def peak_bytes(server):
     status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
     return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024
+
+
+class UnderResourceLimit(Server):
+    def _command(self):
+        return ["prlimit", f"--data={400 * MIB}", "--core=0", *super()._command()]
 
 
 class Limited(unittest.TestCase):
@@ -212,6 +217,14 @@ class OneNode(Limited):
             self.assertFalse(replies[0].is_error)
             self.assertRegex(replies[-1].raw[:99], REFUSED)
             self.check_memory(command(0))
+
+    def test_a_node_finds_its_resource_limit(self):
+        server = UnderResourceLimit(QUORIS, "--appendonly", "yes")
+        self.addCleanup(server.stop)
+        with server.client() as client:
+            replies = client.pipeline([("SETRANGE", key, 8 * MIB, "x") for key in range(60)])
+        self.assertFalse(replies[15].is_error)
+        self.assertRegex(replies[-1].raw, REFUSED)
 
     def test_reserved_filters_count_and_small_writes_may_pass_maxmemory(self):
         client = self.start("--maxmemory", "40mb", limit=1024 * MIB)

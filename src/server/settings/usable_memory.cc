@@ -24,8 +24,13 @@ std::optional<uint64_t> number_in_file(const std::string& path, std::string_view
 
 uint64_t usable_memory(const ConfigFiles& files) {
   uint64_t lowest = number_in_file("/proc/meminfo", "MemTotal:", files).value_or(0) * 1024;
+  // Resource limits count address space. That includes each thread's whole stack, and the gaps
+  // between the allocator's blocks, for which a quarter is left.
+  constexpr uint64_t kThreadStacksBytes = 64 << 20;
   for (const std::string_view limit : {"Max data size", "Max address space"}) {
-    lowest = std::min(lowest, number_in_file("/proc/self/limits", limit, files).value_or(lowest));
+    const std::optional<uint64_t> bytes = number_in_file("/proc/self/limits", limit, files);
+    if (bytes)
+      lowest = std::min(lowest, (*bytes - std::min(*bytes / 2, kThreadStacksBytes)) / 4 * 3);
   }
   const Result<std::string> cgroups = files.read("/proc/self/cgroup");
   if (!cgroups) return lowest;

@@ -9,13 +9,13 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
-#include "rdb/payload.h"
 #include "script/shebang.h"
 #include "server/admin/cluster/remote_kill.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/node_context.h"
+#include "server/exec/scripts/library_payload.h"
 
 namespace quoris::server {
 
@@ -168,8 +168,7 @@ void handle_function_restore(NodeContext& context) {
   Modules& node = context.node();
   CommandMemory memory({node.runtime, node.storage, node.exec, context.session(), context.command(),
                         context.arguments(), context.reply()});
-  MemoryClaim claim(context.session().is_source ? nullptr : &memory);
-  if (!rdb::libraries_in(context.argument(2), &claim) && claim.is_refused()) {
+  if (!context.session().is_source && !has_memory_for_libraries(context.argument(2), memory)) {
     return context.reply().error(kNoMemoryForCommand);
   }
   Functions& functions = node.exec.functions();
