@@ -121,7 +121,7 @@ bool DutyRunner::run(raft::Raft* raft, const membership::Gossip* gossip) {
                                   .between_plans_us = options.between_plans_us,
                                   .link_away_us = has_led_long ? options.link_away_us : 0,
                                   .now_us = now});
-  grants_.keep_members(context_.map);
+  grants_.keep_members(context_.map, now);
   for (const Member& member : context_.map.members) {
     const bool is_withheld =
         std::ranges::find(orders.withhold, member.number) != orders.withhold.end();

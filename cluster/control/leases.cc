@@ -49,8 +49,10 @@ uint64_t LeaseGrants::grant(NodeNumber node, uint64_t now_us, uint64_t own_until
   return own_until_us - now_us;
 }
 
-void LeaseGrants::keep_members(const topology::ClusterMap& map) {
-  topology::keep_members(grants_, map);
+void LeaseGrants::keep_members(const topology::ClusterMap& map, uint64_t now_us) {
+  std::erase_if(grants_, [&](const auto& each) {
+    return each.second.until_us <= now_us && map.find(each.first) == nullptr;
+  });
   topology::keep_members(requests_, map);
 }
 

@@ -78,7 +78,8 @@ class LeaseGrants {
 
   void allow(NodeNumber node) { grants_[node].is_withheld = false; }
 
-  void keep_members(const topology::ClusterMap& map);
+  // Forgets former members whose leases have ended.
+  void keep_members(const topology::ClusterMap& map, uint64_t now_us);
 
   // What was granted has surely run out.
   [[nodiscard]] bool is_over(NodeNumber node, uint64_t now_us) const;
