@@ -182,7 +182,7 @@ void RemoteEviction::on_eviction_reply(NodeNumber from, const EvictionReply& mes
   } else if (!is_probe_) {
     pass_over(from);
   }
-  // A primary stops refusing when it has met a request. An older release starts as soon as it can't.
+  // A primary stops refusing when it has met a request. An older one starts as soon as it can't.
   if (!message.is_stuck) {
     refusing_.erase(from);
   } else if (!has_cold_eviction(from)) {
@@ -225,7 +225,7 @@ void RemoteEviction::note_stuck(NodeNumber node, bool has_policy) {
   FullNode& full = full_[node];
   full.bytes = 0;
   full.is_stuck = true;
-  // Other primaries may have cold keys. The full node says if none has, unless its release is older.
+  // Other primaries may have cold keys. The full node says if none has, unless it is older.
   if (!has_policy || !has_cold_eviction(node)) full.refuses_writes = true;
 }
 

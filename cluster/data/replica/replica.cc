@@ -23,8 +23,8 @@ namespace {
 // The delay between position reports stops doubling after this many.
 constexpr unsigned kTriesMax = 7;
 
-// A replica acknowledges nothing while more bytes of changes are queued. Otherwise the primary would
-// count it as in sync, and might pause its clients to hand the partition over.
+// A replica acknowledges nothing while more bytes of changes are queued. Otherwise the primary
+// would count it as in sync, and might pause its clients to hand the partition over.
 constexpr uint64_t kDeferredBytesInSync = uint64_t{1} << 20;
 
 // A replica that fell out of sync because of a slow disk catches up once the log's write buffer has

@@ -133,7 +133,9 @@ Installation::State Installation::install(ReplicaState& state, int64_t now_ms) {
   if (removes_early && bytes.empty()) return State::going_on;
   if (!is_applied && !replica_store_.apply(index_, bytes)) return State::failed;
   area_.note_logged(bytes.size());
-  if (!removes_early) promise_.next = record->next;
+  if (!removes_early || QUORIS_PLANTED("data: an installation drops writes to remove keys early")) {
+    promise_.next = record->next;
+  }
   // Every slice deletes a note. Tombstones recognises a slice by that.
   if (uses_file_ || removes_early) {
     replica_store_.drop_note(index_, kPromise);
@@ -148,7 +150,6 @@ Installation::State Installation::install(ReplicaState& state, int64_t now_ms) {
 }
 
 Result<InstallationRecord> Installation::read(uint64_t position, bool removals_only) {
-  if (QUORIS_PLANTED("data: an installation applies writes early")) removals_only = false;
   if (uses_file_) {
     return read_installation_record(*area_.parts().disk, area_.path_of(promise_.file), position,
                                     removals_only);

@@ -156,7 +156,7 @@ TEST_CASE("staging: a resync under writes stays within the limit", "[data]") {
 }
 
 TEST_CASE("staging: old and new keys are not in memory together", "[data]") {
-  fails_with("data: an installation applies writes early");
+  fails_with("data: an installation drops writes to remove keys early");
   Pair pair;
   const size_t old_memory = pair.receiver.store.db(DbIndex{0}).memory();
   // The list is in the first leaf, so it arrives before almost all removals.
