@@ -20,4 +20,15 @@ TEST_CASE("availability: each scenario fails only with a planted bug", "[sim]") 
   check("rolling-restart", {{"server: a draining node is ready", {.likely = 2}}});
 }
 
+TEST_CASE("availability: large transfers fail only with a planted bug", "[sim]") {
+  check_fails_only_with({{"large: a change above the limit is dropped", {.likely = 7}},
+                         {"large: a stalled replica is waited for", {.likely = 12}},
+                         {"large: a transfer counts as a slow link", {.likely = 3}},
+                         {"large: moving bytes is no progress", {.likely = 7}},
+                         {"large: other nodes are not told of a transfer", {.likely = 7}},
+                         {"large: writes do not wait for a lagging replica", {.likely = 4}}},
+                        options_of({"--search", "--scenario", "large-transfers"}),
+                        {.checker = "large-transfers"});
+}
+
 }  // namespace quoris::sim

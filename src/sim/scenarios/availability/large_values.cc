@@ -123,6 +123,8 @@ class LargeTransfersScenario final : public FaultFreeScenario {
 
   void let_replica_lag(SimRng& rng) {
     slow_down(replicas_[0]);
+    // Two of three observers then see slow probes to the primary.
+    if (world().nodes() == 4) slow_down(replicas_[1]);
     const std::string value = patterned_value(2 * kMiB);
     run_among_bystanders(rng, std::vector<Words>(7, {"SET", kLargeValueKey, value}),
                          value.size() + kMiB);
