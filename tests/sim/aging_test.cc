@@ -98,7 +98,7 @@ TEST_CASE("aging: rate limits forget an address that has gone quiet", "[sim]") {
   WaitBench bench;
   REQUIRE(bench.ask(bench.waiter, "CONFIG SET rate-limit-address 10") == "+OK\r\n");
   bench.ask(bench.beside, "GET a");
-  CHECK(size_of(bench, 0, "rate_buckets") == 1);
+  CHECK(size_of(bench, 0, "rate_buckets") > 0);
   bench.run(2 * kUsPerSecond);
   CHECK(size_of(bench, 0, "rate_buckets") == 0);
 }

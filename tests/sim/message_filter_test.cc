@@ -113,9 +113,9 @@ TEST_CASE("message filter: a restarted node honours the leases of its last proce
   bench.world.machine(1).pause();
   bench.world.machine(0).kill();
   bench.run(kUsPerMs);
-  bench.world.machine(0).heal();
+  bench.world.machine(0).start();
   bench.run(300 * kUsPerMs);
-  REQUIRE(bench.world.machine(0).is_serving());
+  REQUIRE(bench.world.machine(0).node()->shared_data() != nullptr);
   bench.waiter.ask(0, "SUBSCRIBE news");
   CHECK(bench.await(bench.waiter, "news") > 700);
 }

@@ -48,9 +48,12 @@ class Visitors final : public ClientScenario {
   }
 
   void subscribe(ScriptedClient& client, const std::string& channel) {
-    using Kind = server::PubSub::Kind;
-    const Kind kind = server::PubSub::kKinds.at(client.rng().below(server::PubSub::kKinds.size()));
-    const std::string prefix = kind == Kind::pattern ? "P" : kind == Kind::shard_channel ? "S" : "";
+    using NameKind = server::PubSub::Kind;
+    const NameKind kind =
+        server::PubSub::kKinds.at(client.rng().below(server::PubSub::kKinds.size()));
+    const std::string prefix = kind == NameKind::pattern         ? "P"
+                               : kind == NameKind::shard_channel ? "S"
+                                                                 : "";
     send(client, {{prefix + "SUBSCRIBE", channel}},
          [this, &client, kind, channel](const Replies& replies) {
            if (replies[0].is_ok())
