@@ -92,6 +92,7 @@ void Replicator::report_tables(TableSizes& tables) const {
   const ResyncCounts resyncs = resync_counts();
   tables.add("resyncs", resyncs.outgoing + resyncs.waiting + resyncs.incoming);
   const member::TransactionStats transactions = transaction_stats();
+  tables.add("staging_bytes", staging_memory());
   tables.add("transaction_locks", transactions.locked_keys);
   tables.add("transaction_records", transactions.prepare_records + transactions.commit_records);
   batched_reads_.report_tables(tables);

@@ -124,7 +124,6 @@ class MessageOrder {
     uint64_t partial_us = 0;      // when its last part arrived
     uint64_t partial_number = 0;  // the message whose first parts are in `partial`
     std::string partial;
-    uint64_t partial_us = 0;  // when the last part arrived
   };
 
   void learn(const Stamp& stamp, uint64_t now_us);

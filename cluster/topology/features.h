@@ -36,7 +36,6 @@ enum class Feature : uint8_t {
   large_transfers,    // bytes that move count as progress of a request
   cold_eviction,      // the full node decides when primaries refuse writes
   staged_resyncs,     // resyncs spill to disk, survive flushes, and send renamed values in parts
-  wait_leases,        // registrations of blocked clients are withdrawn
   directed_messages,  // messages go only to nodes with subscribers
   number_reuse,       // a new member may get the number of a former one
   client_filters,     // CLIENT KILL sends its filters to the nodes of its ids

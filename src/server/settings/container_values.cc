@@ -87,7 +87,7 @@ void resolve_container_values(std::span<Assignment> assignments, const ConfigFil
     if (!equals_ignoring_case(assignment.name, "memory-limit") || assignment.words.empty())
       continue;
     resolve_size(assignment, 0);
-    limit = parse_memory_size(assignment.words.front()).value_or(0);
+    if (const auto bytes = parse_memory_size(assignment.words.front())) limit = *bytes;
   }
   if (limit == 0) limit = usable_memory(files);
   for (Assignment& assignment : assignments) {

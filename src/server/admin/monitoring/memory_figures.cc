@@ -20,13 +20,12 @@ std::vector<MemoryPart> memory_parts(Modules& node, const MemoryFigures& figures
   const member::Member* const cluster = node.runtime.cluster();
   const size_t members = cluster == nullptr ? 0 : cluster->map().members.size();
   const size_t peers = std::max<size_t>(members, 1) - 1;
-  const store::ChangeObserver* const exports = node.storage.store().change_observer();
   return {{"backlog", use.backlog, budget.backlog},
           {"peer_buffers", use.peer_buffers, budget.peer_buffer * peers},
           {"results", use.results, use.results_limit},
           {"tombstones", use.tombstones, budget.tombstones},
           {"staging", use.staging, budget.staging},
-          {"exports", exports == nullptr ? 0 : exports->memory(), budget.exports},
+          {"exports", node.exec.exports().memory(), budget.exports},
           {"log", figures.log, budget.log},
           {"reserve", node.storage.resident_memory().reserve(), budget.reserve},
           {"fragmentation", figures.allocator.fragmentation(),

@@ -52,6 +52,7 @@ TableSizes table_sizes(Modules& node) {
   tables.add("clients", static_cast<uint64_t>(outer));
   tables.add("blocked_clients", clients.blocked_count());
   tables.add("keys", held_keys(node));
+  tables.add("export_bytes", node.exec.exports().memory());
   tables.add("subscriptions", node.exec.pubsub().size());
   tables.add("held_message_bytes", node.exec.pubsub().held_memory());
   report_logs_and_caches(node, tables);
