@@ -1,19 +1,13 @@
 """A value far above `replication-buffer-limit` needs no resync and few copies."""
 
-import pathlib
-import re
 import unittest
 
 from support.cluster import ClusterTest
 from support.harness import wait_until
+from support.process_memory import peak_bytes
 
 MIB = 1 << 20
 VALUE = b"v" * 48 * MIB
-
-
-def peak_bytes(pid):
-    status = pathlib.Path(f"/proc/{pid}/status").read_text(encoding="ascii")
-    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024
 
 
 class Copies(ClusterTest):

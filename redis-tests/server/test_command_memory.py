@@ -2,7 +2,6 @@
 
 import functools
 import json
-import pathlib
 import re
 import resource
 import unittest
@@ -11,6 +10,7 @@ from support.cluster import KNOWN_S, ClusterTest, key_at, text
 from support.datasets.json_data import rdb_length, with_checksum
 from support.generators.command_forms import all_in, extreme_forms
 from support.harness import QUORIS, Server, quoris_is_oracle, start_quoris
+from support.process_memory import peak_bytes
 
 MIB = 2**20
 LIMIT = 80 * MIB
@@ -79,11 +79,6 @@ def in_multi(client, *commands):
     return client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
 
 
-def peak_bytes(server):
-    status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024
-
-
 class UnderResourceLimit(Server):
     def _command(self):
         return ["prlimit", f"--data={400 * MIB}", "--core=0", *super()._command()]
@@ -104,7 +99,7 @@ class Limited(unittest.TestCase):
         """Pages of zeros are not resident, so this also checks the heap."""
         info = self.client.pipeline([("MEMORY", "PURGE"), ("INFO", "memory")])[1].raw
         used = int(re.search(rb"used_memory:(\d+)", info)[1])
-        self.assertLess(max(used, peak_bytes(self.server)), self.limit, f"{words!r:.200}")
+        self.assertLess(max(used, peak_bytes(self.server.pid)), self.limit, f"{words!r:.200}")
 
     def refused(self, *words):
         script = "return redis.pcall(unpack(ARGV))"
@@ -170,7 +165,7 @@ class OneNode(Limited):
         sparse = client.call("DUMP", "k")
         client.call("RESTORE", "again", 0, sparse)
         self.assertEqual(client.call("BF.MEXISTS", "again", "a", "b"), [True, False])
-        self.assertLess(peak_bytes(self.server), LIMIT)
+        self.assertLess(peak_bytes(self.server.pid), LIMIT)
         zeros = compressed_zeros(LIMIT)
         string = payload(b"\0" + zeros)
         for arguments in (("--memory-limit", "8gb", "--maxmemory", "40mb"), ()):

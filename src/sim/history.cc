@@ -6,11 +6,11 @@ namespace quoris::sim {
 
 namespace {
 
-constexpr size_t kShownBytesMax = 60;
+constexpr size_t kQuotedTextMax = 60;
 
 std::string short_text(std::string_view text) {
-  if (text.size() <= kShownBytesMax) return fmt::format("'{}'", text);
-  return fmt::format("'{}...' ({} bytes)", text.substr(0, kShownBytesMax), text.size());
+  if (text.size() <= kQuotedTextMax) return fmt::format("'{}'", text);
+  return fmt::format("'{}...' ({} bytes)", text.substr(0, kQuotedTextMax), text.size());
 }
 
 std::string result_of(const Action& action) {

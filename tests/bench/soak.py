@@ -21,7 +21,6 @@ from background import Errors, repeating
 from cost import positive, print_head
 from load import cpu_ns, row
 from support.cluster import Cluster
-from support.process_memory import resident_bytes
 
 PERIODS = 15
 PATIENCE_S = 60
@@ -85,7 +84,7 @@ def disk_bytes(node):
 
 
 def sample(node):
-    return (resident_bytes(node.pid) / 2**20, int(node.info("memory")["used_memory"]) / 2**20,
+    return (node.rss_bytes() / 2**20, int(node.info("memory")["used_memory"]) / 2**20,
             disk_bytes(node) / 2**20, len(os.listdir(f"/proc/{node.pid}/fd")))
 
 

@@ -152,7 +152,8 @@ class MemberItem {
   [[nodiscard]] size_t parts_offset() const noexcept { return offset_of_parts(form()); }
 
   void set_expiry(int64_t expire_at_ms) noexcept {
-    std::memcpy(bytes() + parts_offset() - sizeof expire_at_ms, &expire_at_ms, sizeof expire_at_ms);
+    std::memcpy(bytes() + offset_of_parts(Form::timed) - sizeof expire_at_ms, &expire_at_ms,
+                sizeof expire_at_ms);
   }
 
   [[nodiscard]] size_t length(size_t part) const noexcept {

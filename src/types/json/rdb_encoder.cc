@@ -90,7 +90,7 @@ class DocumentEncoder final : public rdb::ValueEncoder {
     Printer printer(spool_.breath());
     const bool is_last = pieces_.print(printer);
     if (is_measured_) {
-      items.append(printer.text());
+      if (!printer.text().empty()) items.append(printer.text());
       if (is_last) items.write_end();
       return is_last;
     }
