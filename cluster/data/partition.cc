@@ -427,7 +427,7 @@ void Partition::on(NodeNumber from, ReplicaReadRequest& message) {
   // Skip the reply, which may be large, if the send queue is long. The coordinator asks again.
   if (from != context_.self() && !context_.peers().has_room(from)) return;
   const DbIndex database = context_.executor().database_of(message.content);
-  // The primary may be silent only because it is copying this value. Each replica would copy it too.
+  // The primary may be silent only because it is copying this value. Replicas would copy it too.
   const store::Entry* const entry = context_.replica_store().find(index_, database, message.key);
   if (entry != nullptr && entry->own_memory() > kCopySliceBytes) return;
   const store::Version version = context_.replica_store().version_of(index_, database, message.key);

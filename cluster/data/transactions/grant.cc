@@ -60,7 +60,7 @@ bool add_changes(Context& context, const Replica& replica, DbIndex db, const sto
 // Describes the keys of one grant.
 //
 // A hash with field TTLs exists until its last field expires. The sequencer fetches small ones to
-// find that out. For the others the time of the grant decides, so that DEL never needs a large value.
+// find that out. For the others the time of the grant decides, so DEL never needs a large value.
 class KeyDescriber {
  public:
   KeyDescriber(Context& context, PartitionIndex partition, const LockStep& step, int64_t now_ms)

@@ -1,6 +1,6 @@
 // ItemAssembler: joins the parts of a large item without copying them a second time.
 //
-// Nearly all of a large change, request or answer is one string, its *payload*, whose size the first
+// Most of a large change, request or answer is one string, its *payload*, whose size the first
 // part tells. The payload is collected apart, and later moved into the decoded message. Pure.
 #pragma once
 

@@ -1,7 +1,7 @@
 // Scenarios with values that exceed `replication-buffer-limit`.
 //
 // `large-values` writes and reads them beside other scenarios and faults. `large-transfers` sends
-// them over links so slow that one takes longer than the request timeout. Its seed draws one of four
+// them over links so slow that one takes longer than the request timeout. A seed draws one of four
 // courses: all links are slow, one replica lags, that replica freezes, or a majority freezes.
 #include <fmt/format.h>
 
@@ -109,7 +109,7 @@ class LargeTransfersScenario final : public FaultFreeScenario {
         kPatienceUs);
   }
 
-  // --- healthy nodes ------------------------------------------------------------------------------
+  // --- healthy nodes -----------------------------------------------------------------------------
 
   void slow_down_all(SimRng& rng) {
     for (size_t node = 0; node < world().nodes(); ++node) slow_down(node);
@@ -159,7 +159,7 @@ class LargeTransfersScenario final : public FaultFreeScenario {
     }
   }
 
-  // --- frozen nodes -------------------------------------------------------------------------------
+  // --- frozen nodes ------------------------------------------------------------------------------
 
   void freeze_in_transfer(size_t node) {
     constexpr uint64_t kThawAfterUs = 4 * kUsPerSecond;
