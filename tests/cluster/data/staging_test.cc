@@ -9,6 +9,7 @@
 #include "persistence/mutation_codec.h"
 #include "persistence/spill_file.h"
 #include "sim/env/sim_env.h"
+#include "store/collections/elements.h"
 #include "store/collections/packed.h"
 #include "tests/cluster/data/bench.h"
 #include "tests/fails_with.h"
@@ -175,6 +176,10 @@ TEST_CASE("staging: old and new keys are not in memory together", "[data]") {
   pair.finish();
   CHECK(pair.requests.size() == 1);
   CHECK(pair.keys_peak < std::max(old_memory, keyspace.memory()) + 2 * kLimit);
+  store::Keyspace& copy = pair.receiver.store.db(DbIndex{0});
+  const store::Entry* const list = copy.find(copy.hashed(key));
+  REQUIRE(list != nullptr);
+  CHECK(store::collection_size(*list) == kKeys);
 }
 
 TEST_CASE("staging: a power cut leaves the old data or the new", "[data]") {
