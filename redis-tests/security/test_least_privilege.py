@@ -6,6 +6,7 @@ import unittest
 from pathlib import Path
 
 from support.cluster import JOIN_S, Cluster, steady_port
+from support.fixtures.config_file import use_config
 from support.harness import QUORIS, ROOT, Server, clean_environment, quoris_is_oracle, wait_until
 from support.http_client import Http
 
@@ -27,15 +28,6 @@ def documented_users():
     page = Path(ROOT, "docs/security.md").read_text(encoding="utf-8")
     rows = re.findall(r"^\| `([\w-]+)` \|.*\| `(\+.*)` \|$", page, re.MULTILINE)
     return {name: rules.replace("\\", "").split() for name, rules in rows}
-
-
-def use_config(server, text):
-    """Gives the server a config file, and returns its path."""
-    path = Path(server.folder, "quoris.conf")
-    path.write_text(text, encoding="utf-8")
-    command = server._command
-    server._command = lambda: [QUORIS, str(path), *command()[1:]]
-    return path
 
 
 def use_secret_file(server, name, text):

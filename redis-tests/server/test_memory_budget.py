@@ -1,9 +1,7 @@
 """The memory budget: its derived defaults, its figures, and the resident memory that results."""
 
-import pathlib
-import tempfile
-
 from support.cluster import ClusterTest
+from support.fixtures.config_file import use_config
 from support.harness import start_quoris, wait_until
 from support.process_memory import peak_bytes
 
@@ -38,10 +36,11 @@ class MemoryBudget(ClusterTest):
         self.assertEqual(setting(client, "repl-backlog-size"), 100 * MIB)
 
     def test_config_rewrite_writes_no_derived_value(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        config = pathlib.Path(folder, "quoris.conf")
-        config.write_text("maxmemory 192mb\n", encoding="ascii")
-        _, client = self.start(str(config))
+        server = start_quoris(started=False)
+        self.addCleanup(server.stop)
+        config = use_config(server, "maxmemory 192mb\n")
+        server.start()
+        client = self.enterContext(server.client())
         client.call("CONFIG", "SET", "replication-buffer-limit", "64mb")
         client.call("CONFIG", "REWRITE")
         text = config.read_text(encoding="ascii")

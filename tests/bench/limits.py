@@ -90,25 +90,24 @@ class Cache:
         self.replace_small()
 
     def come_back(self):
-        self.cluster.nodes[2].begin()
-        self.wait_in_sync()
+        self.start_and_sync(self.cluster.nodes[2])
 
     def join(self):
-        self.cluster.add().begin()
-        self.wait_in_sync()
+        self.start_and_sync(self.cluster.add())
         # With one partition, the new node gets data only when another node leaves.
         if self.cluster.nodes[0].ask("CONFIG", "GET", "partitions")["partitions"] == "1":
             self.cluster.nodes[0].call("CLUSTER", "LEAVE", self.cluster.nodes[2].name)
             wait(lambda: not self.cluster.nodes[2].running)
 
-    def wait_in_sync(self):
+    def start_and_sync(self, node):
         def is_healthy():
             status = subprocess.run([QUORIS, "status", self.cluster.nodes[0].address],
                                     stdout=subprocess.DEVNULL, check=False)
             return status.returncode == 0
 
-        wait(lambda: all(node.info("persistence").get("loading") == "0"
-                         for node in self.cluster.nodes))
+        node.begin()
+        wait(lambda: node.info("persistence").get("loading") == "0")
+        node.call("LATENCY", "LOOP", "RESET")  # it served no client while it was loading
         wait(lambda: self.cluster.agreed(len(self.cluster.nodes)))
         wait(lambda: self.cluster.nodes[0].ask("CLUSTER", "PLAN")["state"] == "settled")
         wait(is_healthy)
