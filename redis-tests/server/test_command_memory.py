@@ -218,6 +218,15 @@ class OneNode(Limited):
             self.assertRegex(replies[-1].raw[:99], REFUSED)
             self.check_memory(command(0))
 
+    def test_a_transaction_writes_nothing_after_a_refusal(self):
+        client = self.start()
+        fill(client, "list")
+        for words in (("LRANGE", "k", 0, -1), ("COPY", "k", "new")):
+            first, length, last = in_multi(client, words, ("LLEN", "k"), ("DEL", "k")).value
+            self.assertRegex(first.raw[:99], REFUSED)
+            self.assertEqual((length.value, client.call("LLEN", "k")), (40, 40))
+            self.assertRegex(last.raw, REFUSED)
+
     def test_a_node_finds_its_resource_limit(self):
         server = UnderResourceLimit(QUORIS, "--appendonly", "yes")
         self.addCleanup(server.stop)
@@ -259,6 +268,7 @@ class ThreeNodes(ClusterTest):
         setbit = ("SETBIT", far, 4_000_000_000, 1)
         self.assertRegex(client.raw(*setbit), REFUSED)
         self.assertRegex(in_multi(client, ("SET", near, 1), setbit).raw, REFUSED)
+        self.assertRegex(in_multi(client, setbit, ("DEL", near)).raw, REFUSED)
         self.assertRegex(client.raw("EVAL", script, 2, near, far), REFUSED)
         self.assertEqual(client.call("MGET", near, far), [b"1", None])
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/memory_guard.h"
 #include "base/planted.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
@@ -32,6 +33,19 @@ void await_change(Storage& storage, Exec& exec, Caller& caller, const WatchedKey
   caller.await_log(durability.awaited_by(observed));
 }
 
+bool TransactionMemoryGate::admit(Exec& exec, const command::Command& command,
+                                  resp::ReplyWriter& reply) {
+  is_closed_ = is_closed_ || (reply.errors() > errors_before_ && reply.last_error_code() == "OOM");
+  // A script can fail with OOM in Redis too, and the transaction continues there.
+  const bool is_script = command.spec->group == command::CommandGroup::scripting;
+  errors_before_ = is_script ? UINT64_MAX : reply.errors();
+  if (!is_closed_ || command.spec->handler == nullptr || !command.may_change_data()) return true;
+  reply.error(kNoMemoryForCommand);
+  exec.dispatcher().reporter().report_rejected(command.index);
+  exec.dispatcher().reporter().report_error(reply.last_error_code());
+  return false;
+}
+
 void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& caller,
                      const Transaction& transaction, const WatchedKeys& watched,
                      resp::ReplyWriter& reply, std::vector<size_t>* ends) {
@@ -45,6 +59,7 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
   if (ends != nullptr) ends->push_back(reply.out().size());
   caller.set_in_exec(true);
   auto keyspace = transaction.keyspaces.begin();
+  TransactionMemoryGate gate;
   transaction.for_each([&](const command::Command& command, auto arguments) {
     if (caller.is_redirected) return;
     if (keyspace != transaction.keyspaces.end()) caller.db = *keyspace++;
@@ -54,7 +69,9 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
       return;
     }
     // Whether its user may do this was looked at where the client is.
-    exec.dispatcher().call(caller, command, arguments, {}, reply);
+    if (gate.admit(exec, command, reply)) {
+      exec.dispatcher().call(caller, command, arguments, {}, reply);
+    }
     if (ends != nullptr) ends->push_back(reply.out().size());
   });
   caller.set_in_exec(false);

@@ -23,9 +23,12 @@ void run_queue(Modules& node, Session& session, resp::ReplyWriter& reply) {
   resp::ReplyWriter inner(dropped, reply.protocol());
   bool muted = session.muted();
   if (!muted) reply.array(transaction.queue.size());
+  TransactionMemoryGate gate;
   transaction.for_each([&](const command::Command& command, auto arguments) {
     inner.redirect(muted || session.closing() ? dropped : session.out());
-    node.exec.dispatcher().call_queued(session, command, arguments, inner);
+    if (gate.admit(node.exec, command, inner)) {
+      node.exec.dispatcher().call_queued(session, command, arguments, inner);
+    }
     if (muted && session.reply_mode == ReplyMode::on) {
       session.out().splice(std::exchange(dropped, {}));  // CLIENT REPLY ON is answered
       muted = false;
