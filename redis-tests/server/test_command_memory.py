@@ -227,6 +227,13 @@ class OneNode(Limited):
             self.assertEqual((length.value, client.call("LLEN", "k")), (40, 40))
             self.assertRegex(last.raw, REFUSED)
 
+    def test_a_script_that_ends_with_a_refusal_is_undone(self):
+        client = self.start()
+        client.call("RPUSH", "jobs", "job")
+        script = "redis.call('LPOP', 'jobs') redis.call('SETBIT', 'k', 4e9, 1)"
+        self.assertRegex(client.raw("EVAL", script, 0), REFUSED)
+        self.assertEqual(client.call("LRANGE", "jobs", 0, -1), [b"job"])
+
     def test_a_node_finds_its_resource_limit(self):
         server = UnderResourceLimit(QUORIS, "--appendonly", "yes")
         self.addCleanup(server.stop)

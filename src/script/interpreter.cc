@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/assert.h"
+#include "base/memory_guard.h"
 #include "script/context.h"
 #include "script/debugger.h"
 #include "script/outside_lua.h"
@@ -197,7 +198,8 @@ void Interpreter::write_failure(std::string_view name, resp::ReplyWriter& reply)
   std::string error = text_of("err");
   if (error.empty()) error = "ERR unknown error";
   const bool is_out_of_memory =
-      context_->has_hit_limit && error.find("not enough memory") != std::string::npos;
+      error.starts_with(kNoMemoryForCommand) ||
+      (context_->has_hit_limit && error.find("not enough memory") != std::string::npos);
   const std::string line = text_of("line");
   if (!line.empty()) {
     error += fmt::format(" script: {}, on {}:{}.", name, text_of("source"), line);
