@@ -97,6 +97,19 @@ class StoredData(ClusterTest):
                 int(node.info("transactions")[f"transaction_{field}"]) == 0
                 for node in cluster.nodes), f"there are no {field}", JOIN_S)
 
+    def test_a_member_of_format_8_finishes_its_installation_without_its_peers(self):
+        folder, found = self.unpacked("format8-installation")
+        (name, wanted), = found.items()
+        cluster = self.cluster()
+        node = cluster.add(name=name)
+        shutil.copytree(os.path.join(folder, name), node.data)
+        node.begin()
+        for key, value in wanted.items():
+            stored = cluster.wait(lambda key=key: node.ask("CONSISTENCY", "ONE", "GET", key),
+                                  f"{key} is installed", JOIN_S)
+            self.assertEqual(stored, value.decode())
+        self.assertIsNone(node.call("CONSISTENCY", "ONE", "GET", "old"))
+
     def check_shared(self, name, databases=(0,)):
         cluster, wanted = self.members(name)
         for node in cluster.nodes:

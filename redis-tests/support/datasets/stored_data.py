@@ -1,18 +1,20 @@
 """Data directories that earlier programs wrote, packed into tests/data.
 
     redis-tests/isolate python3 -m support.datasets.stored_data \\
-        PROGRAM alone|members|transaction|producers|renames|json NAME
+        PROGRAM alone|members|transaction|producers|renames|json|installation NAME
 
 lets PROGRAM write them anew: `alone` the directory of a node that runs alone, `members` those of a
 cluster of three, `transaction` those of a cluster that was killed before it had applied a committed
 transaction, `producers` that of a node with idempotent producers, `renames` that of a node whose
-log has rename mutations, `json` that of a node with JSON documents and Bloom filters.
+log has rename mutations, `json` that of a node with JSON documents and Bloom filters,
+`installation` that of a member that was killed while it installed a resync from a file.
 It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
 """
 
 import ast
+import glob
 import os
 import subprocess
 import sys
@@ -208,6 +210,32 @@ def make_transaction(program, name):
         nodes.remove()
 
 
+def make_installation(program, name):
+    cluster.QUORIS = program
+    nodes = cluster.Cluster("--appendfsync", "always", "--partitions", "1", "--maxmemory", "64mb")
+    try:
+        nodes.start(MEMBERS)
+        primary = nodes.sequencer()
+        replica = nodes.others(primary)[0]
+        primary.call("CONSISTENCY", "ALL", "SET", "old", "1")
+        replica.kill()
+        primary.call("DEL", "old")
+        found = {f"key:{number}": b"%03d" % number * 30_000 for number in range(120)}
+        for key, value in found.items():
+            primary.call("SET", key, value)
+        replica.begin()
+
+        def logged_bytes():
+            return sum(map(os.path.getsize, glob.glob(replica.data + "/log-0*")))
+
+        nodes.wait(lambda: logged_bytes() > 1 << 20, "it is installing", cluster.JOIN_S, 0)
+        replica.kill()
+        assert logged_bytes() < 8 << 20 and glob.glob(replica.data + "/resync-*"), "try again"
+        pack(name, {replica.name: replica.data}, {replica.name: found})
+    finally:
+        nodes.remove()
+
+
 def make_producers(program, name):
     """One stream with producers is in the snapshot, and every kind of their records in the log."""
     server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
@@ -259,7 +287,8 @@ def make_json(program, name):
 
 
 MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
-          "producers": make_producers, "renames": make_renames, "json": make_json}
+          "producers": make_producers, "renames": make_renames, "json": make_json,
+              "installation": make_installation}
 
 if __name__ == "__main__":
     if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:

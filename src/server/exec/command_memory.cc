@@ -78,15 +78,17 @@ bool CommandMemory::can_keep(uint64_t bytes) {
 }
 
 uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
-  // Beside the outbox, the log's buffer holds a batch, and so do the backlog and the peers' queues.
-  constexpr uint64_t kCopiesOnOneNode = 2;
-  constexpr uint64_t kCopiesInCluster = 6;
+  // Beside the outbox, the log and the peers' queues share one copy of a batch, and the backlog has
+  // another. A transaction across partitions also has its steps and prepare records.
+  constexpr uint64_t kCopies = 2;
+  constexpr uint64_t kCopiesAtSequencer = 6;
   store::Outbox& outbox = parts_.storage.outbox();
   uint64_t bytes = need.allocated;
   if (need.logged > 0 && outbox.sink() != nullptr) {
-    const bool is_alone = parts_.runtime.replication() == nullptr;
+    const bool is_sequenced = parts_.runtime.replication() != nullptr &&
+                              parts_.runtime.layout().is_workspace(parts_.caller.db);
     const uint64_t batch = outbox.open_bytes() + need.logged;
-    bytes += need.logged + batch * (is_alone ? kCopiesOnOneNode : kCopiesInCluster);
+    bytes += need.logged + batch * (is_sequenced ? kCopiesAtSequencer : kCopies);
   }
   return bytes + (need.replied > 0 ? peak_of_reply(need.replied) : 0);
 }

@@ -46,7 +46,8 @@ constexpr SettingRow kTransactionSettingRows[] = {
      .help =
          "Maximum bytes that a transaction across partitions may write, or fetch from other "
          "nodes. The highest setting is `400mb`. A transaction that writes more fails and has no "
-         "effect. One that would fetch more waits until its partitions have moved to the node "
+         "effect; a command in one slot, MGET, DEL and UNLINK are exempt. One that would fetch "
+         "more waits until its partitions have moved to the node "
          "that runs these transactions (the sequencer). That node also caches fetched values up "
          "to this size."},
     {.name = "close-on-uncertain",

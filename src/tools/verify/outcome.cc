@@ -65,6 +65,11 @@ Status OutcomeCheck::verify(const KeySource& written, const LineSink& print) {
       fmt::format("the target differs in {} of {}", comparison.differences(),
                   counted(comparison.compared(), "key"));
   if (was_only_client(*info)) return Error{Errc::corrupt, summary + ", and had no other client"};
+  // Clients may well consume a few keys, such as queues, but hardly most of many.
+  constexpr uint64_t kFewKeys = 100;
+  if (lost > kFewKeys && lost > comparison.compared() / 2) {
+    return Error{Errc::not_found, summary + ", and lacks most of them. Was it flushed?"};
+  }
   print(fmt::format("WARNING: {}, presumably because other clients have changed them", summary));
   return ok();
 }
