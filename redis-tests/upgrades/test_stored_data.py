@@ -2,8 +2,10 @@
 
 What becomes of a node's own keys in a cluster: test_upgrade.py."""
 
+import glob
 import os
 import shutil
+import subprocess
 import tempfile
 import unittest
 
@@ -11,7 +13,7 @@ from support.cluster import JOIN_S, ClusterTest
 from support.datasets.contents import contents
 from support.datasets.stored_data import BESIDE, USERS_FILE, found_beside, unpack
 from support.datasets.stream_data import ADDS, IDS
-from support.harness import start_quoris, wait_until
+from support.harness import QUORIS, start_quoris, wait_until
 
 
 class StoredData(ClusterTest):
@@ -104,11 +106,15 @@ class StoredData(ClusterTest):
         node = cluster.add(name=name)
         shutil.copytree(os.path.join(folder, name), node.data)
         node.begin()
-        for key, value in wanted.items():
-            stored = cluster.wait(lambda key=key: node.ask("CONSISTENCY", "ONE", "GET", key),
-                                  f"{key} is installed", JOIN_S)
-            self.assertEqual(stored, value.decode())
-        self.assertIsNone(node.call("CONSISTENCY", "ONE", "GET", "old"))
+        cluster.wait(lambda: not glob.glob(node.data + "/resync-*"), "it has installed", JOIN_S)
+        node.kill()
+        server = start_quoris()
+        self.addCleanup(server.stop)
+        subprocess.run([QUORIS, "restore", node.data, "--partial", "--to",
+                        f"127.0.0.1:{server.port}"], check=True)
+        with server.client() as client:
+            restored = {key.decode(): client.call("GET", key) for key in client.call("KEYS", "*")}
+        self.assertTrue(restored == wanted, sorted(restored))
 
     def check_shared(self, name, databases=(0,)):
         cluster, wanted = self.members(name)

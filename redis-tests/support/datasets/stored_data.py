@@ -288,7 +288,7 @@ def make_json(program, name):
 
 MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
           "producers": make_producers, "renames": make_renames, "json": make_json,
-              "installation": make_installation}
+          "installation": make_installation}
 
 if __name__ == "__main__":
     if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:
