@@ -72,6 +72,27 @@ class Owing(ClusterTest):
             self.assertEqual(node.ask("CONFLICTS", "RESET"), "OK")
             self.assertEqual((node.ask("CONFLICTS", "LEN"), node.ask("CONFLICTS", "GET")), (0, []))
 
+    def test_deletes_of_other_keys_lose_no_hint_under_a_small_maxmemory(self):
+        cluster = self.cluster(3, "--partitions", "1", "--maxmemory", "64mb")
+        cluster.wait_settled()
+        primary = cluster.primary_of("key")
+        alone = cluster.others(primary)[0]
+
+        def store_hint(key, deletes):
+            cluster.wait(lambda: alone.reply("CONSISTENCY", "ANY", "SET", key, "1") == "+OK\r\n",
+                         "the hint is stored", TAKES_OWED_S)
+            for first in range(0, deletes, 1000):
+                primary.ask("DEL", *(f"{{other}}{first + i}" for i in range(1000)))
+            self.assertEqual(alone.ask("FAULT", "CLEAR"), "OK")
+            cluster.wait(lambda: owed(alone) == 0, "the hint is delivered", GIVEN_S)
+            self.assertEqual(primary.ask("GET", key), "1", key)
+
+        cluster.wait(lambda: alone.info("replication")["may_owe_writes"] == "1",
+                     "it stores hints", TAKES_OWED_S)
+        store_hint("first", deletes=0)
+        cluster.cut_off(alone)
+        store_hint("second", deletes=30_000)
+
     def test_a_restart_keeps_what_is_owed(self):
         cluster = self.cluster(3)
         alone = cluster.nodes[2]

@@ -23,6 +23,10 @@ constexpr uint64_t kAnswerDelayUs = 3'000'000;
 // blocks the event loop for longer.
 constexpr size_t kHintsAtOnce = 1'000;
 
+// Merging tombstones loses the hints in flight, and a small budget merges them within milliseconds.
+// So a node that handles hints keeps about a million, whatever its memory budget.
+constexpr size_t kTombstoneBytesWithHints = size_t{48} << 20;
+
 // Fault points: some new hints are delayed, or all of them once a transaction could overtake one.
 // The first transaction sets that flag of the map.
 bool is_new_hint_late(const topology::ClusterMap& map) {
@@ -98,6 +102,7 @@ void HintDelivery::remove(std::string_view key, Ended ended, DbIndex number) {
 bool HintDelivery::send_hint(uint64_t stamp, bool is_first) {
   QUORIS_INVARIANT(stamp >= kStampsFrom);
   HintStore::Write& write = *hints_.find(stamp);
+  limit_tombstones(kTombstoneBytesWithHints);
   const topology::Partition* entry = context_.entry(write.partition);
   if (entry == nullptr || !context_.is_current(entry->primary)) return false;
   const NodeNumber to = entry->primary.node;
@@ -227,6 +232,7 @@ void HintDelivery::end_awaited() {
 // --- hints received as the primary ---------------------------------------------------------------
 
 bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
+  limit_tombstones(kTombstoneBytesWithHints);
   mutations_.clear();
   // A malformed hint is acknowledged without being applied, or its sender would retry forever.
   if (!persistence::decode_batches(batch, mutations_) || mutations_.empty()) return false;

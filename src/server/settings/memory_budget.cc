@@ -42,11 +42,13 @@ MemoryBudget memory_budget(const SettingValues& values) {
   if (values.maxmemory != 0) {
     resident = std::min(resident, std::min(values.maxmemory, kHeadroomMax) + headroom);
   }
+  // Merged tombstones lose hints, which these levels store.
+  const bool expects_hints = values.consistency.write <= Level::one;
   return {.resident = resident,
           .headroom = headroom,
           .backlog = values.repl_backlog_size,
           .peer_buffer = values.replication_buffer_limit,
-          .tombstones = share(64, 48),
+          .tombstones = expects_hints ? 48 * kMiB : share(64, 48),
           .requests = share(16, 32),
           .staging = share(32, 8),
           .exports = share(32, 16),
