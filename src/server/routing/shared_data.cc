@@ -110,13 +110,15 @@ uint64_t SharedData::synced() const {
 }
 
 uint64_t SharedData::room() const {
+  const persistence::AppendLog* log = storage_.durability().log();
   // Writers don't wait for the slowest replica. So if its disk falls behind until its memory is
-  // almost used up, the replica has to stop, and resync later.
+  // almost used up, the replica has to stop, and resync later. Like AppendLog::room(), this leaves
+  // out one large batch, which exceeds the budget on a healthy disk too.
   if (storage_.durability().is_log_over_budget() &&
+      persistence::AppendLog::Options().buffer_bytes_max > log->room() + storage_.budget().log &&
       storage_.used_memory() + storage_.budget().headroom / 4 > runtime_.values().memory_limit) {
     return 0;
   }
-  const persistence::AppendLog* log = storage_.durability().log();
   const bool is_wanted = runtime_.values().appendonly && log != nullptr;
   return is_wanted ? log->room() : std::numeric_limits<uint64_t>::max();
 }
