@@ -68,8 +68,7 @@ class MemoryBudget(ClusterTest):
                 self.assertEqual({reply.raw for reply in replies}, {b"+OK\r\n"})
         for node in cluster.up:
             self.assertLess(peak_bytes(node.pid), 256 * MIB)
-            for name in ("backlog", "tombstones"):
-                used, limit = budget_part(node, name)
-                self.assertTrue(limit / 4 < used < limit * 1.1, (name, used, limit))
+            used, limit = budget_part(node, "backlog")
+            self.assertTrue(limit / 2 < used <= limit, (used, limit))
         self.assertIn(f'quoris_memory_budget_limit_bytes{{part="backlog"}} {4 * MIB}',
                       client.call("METRICS").decode())

@@ -120,7 +120,7 @@ bool OpenWork::awaits_lower_rank(const OrderedWork& work) const {
   }
   for (size_t lower = raw(WriteRank::plain); lower < raw(rank); ++lower) {
     if (!by_rank_[lower].is_ahead_in_lane_of(work)) return true;
-    // MULTI blocks compare lowest with lowest, so that blocks of one shape don't wait for each other.
+    // MULTI blocks compare lowest with lowest, so that blocks of one shape can overlap.
     if (lower < raw(work.order.lowest_rank()) && !by_lower_rank_[lower].is_ahead_in_lane_of(work)) {
       return true;
     }

@@ -98,6 +98,7 @@ void HintDelivery::remove(std::string_view key, Ended ended, DbIndex number) {
 bool HintDelivery::send_hint(uint64_t stamp, bool is_first) {
   QUORIS_INVARIANT(stamp >= kStampsFrom);
   HintStore::Write& write = *hints_.find(stamp);
+  tombstones_.note_hint();
   const topology::Partition* entry = context_.entry(write.partition);
   if (entry == nullptr || !context_.is_current(entry->primary)) return false;
   const NodeNumber to = entry->primary.node;
@@ -227,6 +228,7 @@ void HintDelivery::end_awaited() {
 // --- hints received as the primary ---------------------------------------------------------------
 
 bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
+  tombstones_.note_hint();
   mutations_.clear();
   // A malformed hint is acknowledged without being applied, or its sender would retry forever.
   if (!persistence::decode_batches(batch, mutations_) || mutations_.empty()) return false;

@@ -70,6 +70,7 @@ store::Version Tombstones::of(PartitionIndex partition, uint64_t hash, DbIndex n
 
 void Tombstones::remember(Memory& memory, uint64_t hash, uint64_t version) {
   if (memory.keys.raise(hash, version)) ++keys_;
+  newest_ = std::max(newest_, version);
   enforce_limit(memory);
 }
 
@@ -81,12 +82,25 @@ void Tombstones::remember_all(Memory& memory, uint64_t version) {
 
 void Tombstones::drop_until(Memory& memory, uint64_t version) {
   keys_ -= memory.keys.drop_until(version);
+  memory.spared = 0;
 }
 
 void Tombstones::enforce_limit(Memory& memory) {
   const size_t keyspaces = partitions_.size() + numbered_.size();
   while (keys_ > keys_max_ && memory.keys.size() > keys_max_ / keyspaces) {
     remember_all(memory, memory.keys.median_version());
+  }
+  const size_t size = memory.keys.size();
+  if (has_seen_hint_ || keys_ <= budgeted_keys_ ||
+      size <= std::max(budgeted_keys_ / keyspaces, memory.spared)) {
+    return;
+  }
+  constexpr int64_t kSparedMs = 3'000;
+  const store::Version median{memory.keys.median_version()};
+  if (store::version_ms(median) + kSparedMs <= store::version_ms(store::Version{newest_})) {
+    remember_all(memory, raw(median));
+  } else {
+    memory.spared = size + size / 4;
   }
 }
 

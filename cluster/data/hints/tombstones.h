@@ -31,12 +31,16 @@ namespace quoris::data {
 
 class Tombstones {
  public:
-  // The default limit for all partitions together.
+  // The limit for all partitions together.
   static constexpr size_t kKeysMax = size_t{1} << 20;
 
   Tombstones(uint16_t partitions, HashSecret secret, size_t keys_max = kKeysMax);
 
-  void set_memory_limit(size_t bytes) { keys_max_ = bytes / kKeyBytes; }
+  // A merge loses the hints that are older than it. So this lower limit spares the last seconds'
+  // tombstones, and no longer applies once this node has seen a hint.
+  void set_memory_limit(size_t bytes) { budgeted_keys_ = bytes / kKeyBytes; }
+
+  void note_hint() { has_seen_hint_ = true; }
 
   // Updates the tombstones from a batch. Must be called for every batch on this node, in order.
   void on_batch(std::span<const store::Mutation> batch);
@@ -77,6 +81,7 @@ class Tombstones {
   struct Memory {
     uint64_t all = 0;   // every absent key counts as deleted at this version
     VersionTable keys;  // the version of each delete, by key hash
+    size_t spared = 0;  // up to this size, the keys are taken to be too recent for a merge
   };
 
   struct Kept {
@@ -120,6 +125,9 @@ class Tombstones {
 
   HashSecret secret_;
   size_t keys_max_;
+  size_t budgeted_keys_ = SIZE_MAX;
+  bool has_seen_hint_ = false;
+  uint64_t newest_ = 0;  // the version of the newest delete
   store::PartitionLayout layout_;
   std::vector<Memory> partitions_;  // the tombstones of database 0, by partition
   Numbered numbered_;               // the tombstones of databases other than 0
