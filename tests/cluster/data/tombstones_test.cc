@@ -134,5 +134,21 @@ TEST_CASE("removals: of too many the older half counts for all keys", "[data]") 
   CHECK(tombstones.memory() < 60 * 60);
 }
 
+TEST_CASE("tombstones: the memory limit spares recent ones, and all after a hint", "[data]") {
+  const auto kept = [](uint64_t gap_ms, bool has_hint) {
+    Tombstones tombstones(1, kKeySecret);
+    tombstones.set_memory_limit(4'800);
+    if (has_hint) tombstones.note_hint();
+    for (uint64_t i = 1; i <= 1'000; ++i) {
+      const uint64_t version = (i * gap_ms) << (64 - store::kVersionMsBits);
+      remember(tombstones, removal_of(std::to_string(i), version));
+    }
+    return tombstones.size();
+  };
+  CHECK(kept(1'000, false) <= 100);
+  CHECK(kept(1, false) == 1'000);
+  CHECK(kept(1'000, true) == 1'000);
+}
+
 }  // namespace
 }  // namespace quoris::data::testing
