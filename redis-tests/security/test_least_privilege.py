@@ -146,6 +146,8 @@ class SecuredCluster(unittest.TestCase):
         for words in (("status", self.url("nobody")), ("status", self.url("status") + "x"),
                       ("status", self.node.address, f"--password={MARKER}"),
                       ("backup", f"--from={self.url('nobody')}", "unused"),
+                      ("check", self.url("status")), ("recover", "unused", self.url("status")),
+                      ("stauts", self.url("status")), (self.url("status"),),
                       ("check-config", "--requirepass", MARKER, MARKER),
                       ("check-config", f"--requirepas={MARKER}"),
                       ("check-config", "--user", f"ann on >{MARKER} bad-rule")):

@@ -140,9 +140,17 @@ Result<Folded> fold(std::span<const std::string> arguments) {
   return folded;
 }
 
+// A URL may contain a password, which later errors would print.
+Status refuse_urls(std::span<const std::string> words) {
+  const auto is_url = [](const std::string& word) { return word.find("://") != std::string::npos; };
+  if (std::ranges::none_of(words, is_url)) return ok();
+  return Error{Errc::invalid_argument, "a URL is not expected here; see quoris --help"};
+}
+
 // What stands before the flags: a subcommand, a config file, or nothing.
 Status take_leading(const std::vector<std::string>& leading, CommandLine& line) {
   if (leading.empty()) return ok();
+  if (Status valid = refuse_urls(leading); !valid) return valid;
   size_t taken = 1;
   if (leading[0] == "docs") {
     const std::string page = leading.size() > 1 ? leading[1] : "";
@@ -254,6 +262,7 @@ Result<CommandLine> parse_check_config(std::span<const std::string> arguments) {
 constexpr std::string_view kCheckUsage = "usage: quoris check DIR [--dump | --repair]";
 
 Result<CommandLine> parse_check(std::span<const std::string> arguments) {
+  if (const Status valid = refuse_urls(arguments); !valid) return valid.error();
   CommandLine line;
   line.action = CommandLine::Action::check;
   for (const std::string& argument : arguments) {
@@ -285,6 +294,7 @@ constexpr std::string_view kRecoverUsage =
     "Data that only other nodes had is lost, and they can rejoin only with empty directories.";
 
 Result<CommandLine> parse_recover(std::span<const std::string> arguments) {
+  if (const Status valid = refuse_urls(arguments); !valid) return valid.error();
   CommandLine line;
   line.action = CommandLine::Action::recover;
   bool is_meant = false;
