@@ -105,7 +105,8 @@ class Matrix(ToolTest):
     def test_evicting(self):
         cache = self.server(start_quoris, "--maxmemory", "5mb", "--maxmemory-policy", "allkeys-lru")
         for tool in ("restore", "import"):
-            self.check(cache.port, {tool: (1, rf"lacks \d+ of {KEYS} keys: .* has evicted")})
+            said = rf"lacks \d+ of {KEYS} keys: .* has evicted.*\n.*Fix the cause"
+            self.check(cache.port, {tool: (1, said)})
         self.check(cache.port, {"status": (0, "^healthy")})
         self.check(cache.port, READABLE)
 

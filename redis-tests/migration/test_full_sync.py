@@ -28,7 +28,7 @@ class InterruptedLoadTest(MovingTest, Restoring):
         words = (*self.backups(*directories), "--to", f"127.0.0.1:{target.port}")
         self.refused("middle of a REPLICAOF full sync", *words)
         self.assertIn("NOT COMPLETE", self.restore(*words, "--partial", "--dry-run"))
-        self.restore(*words, "--before-flush")
+        self.assertNotIn("had expired", self.restore(*words, "--before-flush"))
         with target.client() as client:
             self.assertEqual(client.call("KEYS", "*"), [b"old"])
 

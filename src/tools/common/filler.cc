@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::tools {
 
@@ -96,7 +97,7 @@ Status Filler::write(SourceKey&& key) {
   report();
   if (!is_selected(key)) return ok();
   if (key.is_expired(target_.edge().wall_ms())) {
-    ++expired_;
+    if (key.name != store::kLinkMarkerKey) ++expired_;
     return ok();
   }
   if (Status ready = switch_to(key.db); !ready) return ready;
@@ -143,8 +144,9 @@ Result<resp::Value> Filler::load_library(std::string_view code) {
 
 Error Filler::after_some(const Error& error) const {
   if (writer_.written() == 0) return error;
-  return {error.code, fmt::format("{}\n{} were written before that. Run it again with --replace",
-                                  error.message, counted(writer_.written(), "key"))};
+  return {error.code,
+          fmt::format("{}\n{} were written before that. Fix the cause, then retry with --replace",
+                      error.message, counted(writer_.written(), "key"))};
 }
 
 std::string Filler::summary(std::string_view verb) const {
