@@ -284,7 +284,7 @@ class ThreeNodes(ClusterTest):
                 if not client.ask(*words).is_error:
                     break
             self.assertGreater(size, limit / 20, words)
-            self.assertLess(max(map(peak_bytes, cluster.nodes)), limit, (words, size))
+            self.assertLess(max(map(peak_bytes, cluster.pids())), limit, (words, size))
 
     def test_replicas_follow_the_evictions_of_a_command(self):
         cluster = self.cluster(3, "--memory-limit", "256mb", "--partitions", "1", "--appendonly",

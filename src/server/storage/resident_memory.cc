@@ -18,7 +18,9 @@ void ResidentMemory::note_peak() {
   }
   const uint64_t counted = storage_.counted_memory();
   const uint64_t base = std::min(counted, std::exchange(counted_before_, counted));
-  peak_ = std::max(peak_, storage_.used_memory() - base);
+  const uint64_t buffers = storage_.used_memory() - counted;
+  // Keys that grow by more than their buffers come from commands that make room for themselves.
+  peak_ = std::max(peak_, buffers + std::min(counted - base, buffers));
   const uint64_t needed = std::max({peak_, earlier_peak_, budget.buffers}) - budget.buffers;
   reserve_ = std::min(needed, budget.reserve);
 }

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "rdb/file_reader.h"
 #include "tools/backup/archive.h"
+#include "tools/common/replies.h"
 
 namespace quoris::tools {
 
@@ -37,6 +38,7 @@ class VerifyRun {
     env_.print(
         fmt::format("compared {}: {}", counted(comparison_.compared(), "key"),
                     differences == 0 ? "no differences" : counted(differences, "difference")));
+    if (comparison_.compared() == 0) env_.print("WARNING: no key was compared");
     return differences == 0;
   }
 
@@ -87,8 +89,18 @@ class VerifyRun {
     return ok();
   }
 
+  bool are_same_server() {
+    const auto run_id = [](Client& client) {
+      const Result<resp::Value> info = client.query({"INFO", "server"});
+      return info ? info_field(*info, "run_id") : std::string();
+    };
+    const std::string source = run_id(source_client_);
+    return !source.empty() && source == run_id(target_client_);
+  }
+
   Status compare_servers() {
     Status done = discover(source_, "source");
+    if (done && are_same_server()) env_.print("WARNING: source and target are the same server");
     if (done) done = scan(source_, [this](DbIndex db, Names& names) { return add(db, names); });
     if (!done || options_.comparison.allows_extra) return done;
     phase_ = "; looking for extra keys in the target";

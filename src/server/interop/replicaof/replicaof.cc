@@ -467,11 +467,14 @@ SourceStatus Replicaof::status() const {
     return static_cast<int64_t>((now_ns - then_ns) / kNsPerSecond);
   };
   const SourceLink::Progress progress = link_ ? link_->progress() : SourceLink::Progress();
+  // A client that waits for the source's offset must then be able to promote this cluster.
+  const bool has_offset =
+      applier_ && !(sequencer_ && is_loading_from_source(runtime_.cluster()->map()));
   return {.generation = generation(),
           .phase = phase(),
           .replication_id = applier_ ? place_.id : "",
           .read_offset = place_.offset,
-          .applied_offset = applier_ ? applier_->offset() : 0,
+          .applied_offset = has_offset ? applier_->offset() : 0,
           .silent_s = link_ ? seconds_since(link_->heard_ns()) : -1,
           .down_s = down_since_ns_ == 0 ? -1 : seconds_since(down_since_ns_),
           .snapshot_read = progress.read,
