@@ -88,7 +88,8 @@ class Differences(VerifyTest):
             self.assertEqual(
                 self.differing(origin, target, "--tolerance=5000", "--match=*ttl", "--match=extra",
                                "--allow-extra"), ["no-ttl"])
-        self.quoris("verify", self.backup, url(target), "--db", "0", says="compared 0 keys")
+        self.quoris("verify", self.backup, url(target), "--db", "0", says="no key was compared")
+        self.quoris("verify", url(source), url(source), "--match=ttl", says="the same server")
 
     def test_small_values_in_a_cluster(self):
         self.check_every_type(5, self.bank_cluster(3, factor=2).nodes[0])
