@@ -457,6 +457,8 @@ constexpr auto kSections = std::to_array<InfoSection>({
 bool is_asked_for(const InfoSection& section, std::span<const std::string_view> names) {
   if (names.empty()) return section.by_default;
   return std::ranges::any_of(names, [&](std::string_view name) {
+    // INFO all has the same sections as in Redis.
+    if (section.name == "tables") return equals_ignoring_case(name, section.name);
     if (equals_ignoring_case(name, "all") || equals_ignoring_case(name, "everything")) return true;
     if (equals_ignoring_case(name, "default")) return section.by_default;
     if (section.name == "modules" && equals_ignoring_case(name, "module_list")) return true;
