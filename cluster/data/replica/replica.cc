@@ -144,8 +144,13 @@ void Replica::tick(NodeNumber primary) {
   resolve_mismatch(primary);
   // While the link is down, the last position report is still queued, so don't repeat it.
   if (is_in_sync_ || installation_ != nullptr || !context_.peers().is_linked(primary)) return;
-  if (context_.peers().is_receiving(primary) || context_.log_progress().room() < kRoomToReturn)
+  // The answer may be queued behind a large item. Another report would make that answer obsolete,
+  // and so on for ever if the answer is large too.
+  if (context_.peers().is_receiving(primary)) {
+    asked_us_ += member::timing().tick_us;
     return;
+  }
+  if (context_.log_progress().room() < kRoomToReturn) return;
   const uint64_t patience_us = resync_ != nullptr ? member::timing().resync_sender_timeout_us
                                                   : member::timing().position_retry_us
                                                         << (std::max(tries_, 1U) - 1);

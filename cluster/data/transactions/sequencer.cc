@@ -215,7 +215,9 @@ void Sequencer::report_pending() {
   const uint64_t now_us = context_.now_us();
   if (now_us < noticed_us_ + member::timing().pending_notice_interval_us) return;
   const uint64_t runs = context_.transaction_stats().batches + context_.transaction_stats().reruns;
-  const bool is_delayed = context_.busy().is_any_busy() || context_.transfers().is_any_active();
+  const bool has_requests = batch_ || !queue_.waiting().empty();
+  const bool is_delayed =
+      context_.busy().is_any_busy() || (has_requests && context_.transfers().is_any_active());
   if (std::exchange(runs_, runs) == runs && !is_delayed && !pins_.has_requests()) return;
   if (!context_.transactions().is_supported()) return;
   if (!PendingNotices::is_progress_possible(context_)) return;

@@ -131,8 +131,11 @@ bool Bench::say(NodeNumber from, const Item& item) {
   Frame frame{.from = member.boot, .to = addressed, .map = map_.version, .parts = {}};
   frame.is_after_first_release = !are_others_first_release;
   bool is_good = true;
-  while (member.pipe.next(frame)) is_good = replicator->on_frame(from, frame) && is_good;
-  turn();
+  // A large item goes on only as its parts are acknowledged.
+  do {
+    while (member.pipe.next(frame)) is_good = replicator->on_frame(from, frame) && is_good;
+    turn();
+  } while (member.pipe.is_transferring() && member.pipe.take_progress());
   return is_good;
 }
 

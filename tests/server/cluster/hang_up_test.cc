@@ -81,7 +81,8 @@ TEST_CASE("hang-up: nothing runs behind a command that waits or fails", "[server
   members.send_and_hang_up("INCR {1};INCR {1};INCR {0}");
   CHECK(members.ask(0, {"GET", members.b}) == "$1\r\n2\r\n");
 
-  members.send_and_hang_up("CONSISTENCY ALL;MULTI;DEL {0};EXEC;CONSISTENCY QUORUM;SET step 4");
+  // The PING makes later commands wait for the EXEC.
+  members.send_and_hang_up("CONSISTENCY ALL;MULTI;DEL {0};PING;EXEC;CONSISTENCY QUORUM;SET step 4");
   CHECK(members.ask(0, {"EXISTS", "step"}) == ":0\r\n");
 }
 
