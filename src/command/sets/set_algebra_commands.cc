@@ -157,7 +157,7 @@ std::unique_ptr<SetTable> gather(DataContext& context, Operation operation, Sets
       subtract_by_copy(context, sets, result);
     }
   }
-  return result.take();
+  return result.take();  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): a unique_ptr owns it
 }
 
 // Replies a result whose members can be shown as they are found. False: it needs a table.

@@ -677,6 +677,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   // A reader's reply is no safer than what it tells of.
   const Durability& durability = storage_.durability();
   if (QUORIS_PLANTED("server: a reader does not wait for what it saw")) return;
+  // NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): ~ChainCap unlinks `memory`
   if (durability.is_behind()) [[unlikely]] {
     caller.await_log(spec.keys.empty() ? durability.awaited_by_all()
                                        : durability.awaited_by(writer.observed()));
