@@ -41,6 +41,10 @@ enum class Feature : uint8_t {
   client_filters,     // CLIENT KILL sends its filters to the nodes of its ids
   host_ids,           // members announce the machine that they run on
   shared_link,        // every node knows the status of the REPLICAOF link
+  snapshot_reads,     // a read of several partitions validates its parts against all writes
+  ordered_waits,      // the primary serves blocked clients before new pops
+  swap_records,       // SWAPDB replicates a record instead of the keys
+  splitting,          // one partition can split into the cluster's capacity
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot
