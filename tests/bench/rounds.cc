@@ -6,7 +6,8 @@
 // uses text and port i modulo their number. `__key__` becomes a random number of six digits in each
 // round. With -r the connections take turns to begin a round in time, and one that is late catches
 // up: what it waited for counts in its latency. A text `@<file>` names a file with one command per
-// line; each round then consists of <replies per round> random lines.
+// line; each round then consists of <replies per round> random lines. With `%<file>`, a round is
+// one random line.
 //
 // Prints "rounds seconds p50 p99 errors", latencies in microseconds, after the seconds or at
 // SIGTERM, and ends with 1 if a reply was an error. Replies have to be of one line each, or bulk
@@ -47,6 +48,7 @@ volatile std::sig_atomic_t is_asked_to_end = 0;
 struct Text {
   std::string pattern;
   std::vector<std::string> commands;  // if not empty, a round draws from these instead
+  bool has_whole_rounds = false;      // each of them is a round
 };
 
 struct Connection {
@@ -164,7 +166,8 @@ class Load {
       text.replace(at, kKey.size(), std::to_string(kKeys + random_() % kKeys));
     }
     const std::vector<std::string>& commands = connection.text->commands;
-    for (size_t i = 0; i < replies_ && !commands.empty(); ++i) {
+    const size_t lines = connection.text->has_whole_rounds ? 1 : replies_;
+    for (size_t i = 0; i < lines && !commands.empty(); ++i) {
       text += commands[random_() % commands.size()];
     }
     for (std::string_view rest = text; !rest.empty();) {
@@ -235,8 +238,9 @@ std::string unescaped(std::string_view text) {
 }
 
 Text text_of(std::string_view word) {
-  if (!word.starts_with('@')) return {.pattern = unescaped(word), .commands = {}};
+  if (word.find_first_of("@%") != 0) return {.pattern = unescaped(word), .commands = {}};
   Text text;
+  text.has_whole_rounds = word.starts_with('%');
   std::ifstream file{std::string(word.substr(1))};
   for (std::string line; std::getline(file, line);) text.commands.push_back(unescaped(line));
   if (text.commands.empty()) {

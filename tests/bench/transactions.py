@@ -127,8 +127,8 @@ def rates(stack, options):
         row(label, *many.cells(), *one.cells(), *many.ratio_cells(one))
 
 
-def measure_bullmq(cluster, options):
-    node = cluster.others(cluster.sequencer())[0]
+def measure_bullmq(cluster, options, node=None):
+    node = node or cluster.others(cluster.sequencer())[0]
     script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "bullmq.cjs")
     rate = subprocess.run(["node", script, str(node.port), str(CONNECTIONS), str(options.seconds)],
                           env=node_packages.script_environment(), stdout=subprocess.PIPE,
