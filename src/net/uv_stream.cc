@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstddef>
 #include <cstring>
 #include <string_view>
@@ -19,8 +20,9 @@ namespace quoris::net {
 namespace {
 
 // The first pieces of `chain`, at most `limit_bytes` of them, as libuv wants them.
+// NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): `buffers` is filled up to `count`
 struct Slice {
-  std::array<uv_buf_t, kPiecesPerWrite> buffers{};
+  std::array<uv_buf_t, kPiecesPerWrite> buffers;
   unsigned count = 0;
   size_t bytes = 0;
 };
@@ -38,6 +40,13 @@ void fill_slice(Slice& slice, const ByteChain& chain, std::vector<std::string_vi
     slice.bytes += size;
   }
   QUORIS_ASSERT(slice.count > 0);
+}
+
+// Like uv_try_write(), whose write() costs more because it passes through the kernel's file layer.
+int try_send(int descriptor, std::string_view bytes) {
+  const ssize_t sent = send(descriptor, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  if (sent >= 0) return static_cast<int>(sent);
+  return errno == EINTR || errno == ENOBUFS ? UV_EAGAIN : uv_translate_sys_error(errno);
 }
 
 std::string unix_text(const sockaddr_un& address, socklen_t length) {
@@ -231,7 +240,9 @@ int UvStream::write_now(ByteChain& bytes) {
   while (!bytes.empty() && budget > 0) {
     Slice slice;
     fill_slice(slice, bytes, loop_.scratch_pieces(), budget);
-    const int written = uv_try_write(socket(), slice.buffers.data(), slice.count);
+    const int written = slice.count == 1
+                            ? try_send(descriptor(), {slice.buffers[0].base, slice.bytes})
+                            : uv_try_write(socket(), slice.buffers.data(), slice.count);
     if (written == UV_EAGAIN) return 0;
     if (written < 0) return written;
     bytes.consume(static_cast<size_t>(written));
