@@ -99,9 +99,10 @@ class AppendLog {
   AppendLog(const AppendLog&) = delete;
   AppendLog& operator=(const AppendLog&) = delete;
 
-  void append(std::span<const store::Mutation> batch) {
-    buffer_.append(batch);
+  // Returns what LogBuffer::append() returns.
+  std::string_view append(std::span<const store::Mutation> batch) {
     ++batches_;
+    return buffer_.append(batch);
   }
 
   void append_shared(const SharedBytes& payload) {

@@ -52,13 +52,17 @@ class LogBuffer::Chunk {
   size_t size_ = 0;  // sealed
 };
 
-void LogBuffer::append(std::span<const store::Mutation> batch) {
+std::string_view LogBuffer::append(std::span<const store::Mutation> batch) {
   const size_t size_max = MutationEncoder::size_max(batch);
-  if (size_max > kFramePayloadMax) return append_shared(encode_shared(batch));
+  if (size_max > kFramePayloadMax) {
+    append_shared(encode_shared(batch));
+    return {};
+  }
   const bool fits = frame_ != nullptr && room() >= size_max &&
                     static_cast<size_t>(write_ - frame_) + size_max <= kFrameMax;
   if (!fits) begin_frame(size_max);
   write_ = encoder_.encode(batch, write_);
+  return encoder_.last_body();
 }
 
 // Each frame becomes two chunks: its header, and a view of its part of the payload.

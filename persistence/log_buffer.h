@@ -44,7 +44,9 @@ class LogBuffer {
   explicit LogBuffer(LogPosition begin)
       : released_(begin), sealed_(begin), said_(begin), batches_end_(begin) {}
 
-  void append(std::span<const store::Mutation> batch);
+  // Returns MutationEncoder::last_body(), which is valid until the next append or the turn's end.
+  // It is empty for a batch that takes several frames.
+  std::string_view append(std::span<const store::Mutation> batch);
   // Appends and seals a batch from encode_shared(), without copying it.
   void append_shared(const SharedBytes& payload);
 

@@ -87,6 +87,10 @@ uint64_t expiry_difference(int64_t expire_at_ms, Version version) {
   return zigzag(static_cast<int64_t>(at - static_cast<uint64_t>(store::version_ms(version))));
 }
 
+bool writes_base_version(const Mutation& mutation) {
+  return keeps_base_version(mutation.kind) && mutation.base_version != kNoVersion;
+}
+
 char* put_bytes(char* out, std::string_view bytes) {
   out = put_varint(out, bytes.size());
   copy_bytes(out, bytes);
@@ -240,17 +244,27 @@ size_t MutationEncoder::size_max(std::span<const Mutation> batch) {
   return size;
 }
 
-char* MutationEncoder::encode(std::span<const Mutation> batch, char* out) {
+[[gnu::flatten]] char* MutationEncoder::encode(std::span<const Mutation> batch, char* out) {
   out = put_varint(out, batch.size());
   const char* slice = out;
+  const char* body = out;
   for (const Mutation& mutation : batch) {
-    out = encode_one(mutation, out);
+    out = encode_head(mutation, out);
+    if (&mutation == batch.data()) body = out;
+    out = encode_body(mutation, out);
     if (static_cast<size_t>(out - slice) <= kCopySliceBytes) [[likely]]
       continue;
     breathe_in_copy();
     slice = out;
   }
+  last_body_ = {body, static_cast<size_t>(out - body)};
   return out;
+}
+
+char* MutationEncoder::copy_as_payload(std::span<const Mutation> batch, std::string_view body,
+                                       char* out) {
+  out = MutationEncoder().encode_head(batch.front(), put_varint(out, batch.size()));
+  return out + body.copy(out, body.size());
 }
 
 SharedBytes encode_shared(std::span<const Mutation> batch) {
@@ -266,9 +280,9 @@ SharedBytes encode_shared(std::span<const Mutation> batch) {
   return std::make_shared<const std::string>(std::move(bytes));
 }
 
-char* MutationEncoder::encode_one(const Mutation& mutation, char* out) {
+// Writes the kind, the flags, and what depends on the mutation before: database and version.
+char* MutationEncoder::encode_head(const Mutation& mutation, char* out) {
   const auto kind = static_cast<uint8_t>(mutation.kind);
-  const uint8_t parts = kParts[kind];
   const bool is_early = QUORIS_PLANTED("persistence: the log tells of an earlier version");
   const uint64_t stamp = stamp_of(mutation.version) - (is_early ? 1 : 0);
   const uint64_t low_bits = low_bits_of(mutation.version);
@@ -285,19 +299,25 @@ char* MutationEncoder::encode_one(const Mutation& mutation, char* out) {
     out = put_varint(out, low_bits);
   }
   state_ = {.stamp = stamp, .low_bits = low_bits, .db = mutation.db};
-  if ((parts & kBase) != 0 && mutation.base_version != kNoVersion) {
+  if (writes_base_version(mutation)) flags |= kHasBase;
+  if (mutation.expire_at_ms != kNoExpiry) flags |= kExpires;
+  *head = static_cast<char>(flags);
+  return out;
+}
+
+char* MutationEncoder::encode_body(const Mutation& mutation, char* out) const {
+  const uint8_t parts = kParts[static_cast<size_t>(mutation.kind)];
+  if (writes_base_version(mutation)) {
     QUORIS_ASSERT(mutation.base_version < mutation.version);
-    flags |= kHasBase;
     const uint64_t base_low_bits = low_bits_of(mutation.base_version);
-    const bool differs = base_low_bits != low_bits;
-    out = put_varint(out, (stamp - stamp_of(mutation.base_version)) << 1 | (differs ? 1U : 0U));
+    const bool differs = base_low_bits != state_.low_bits;
+    const uint64_t distance = state_.stamp - stamp_of(mutation.base_version);
+    out = put_varint(out, distance << 1 | (differs ? 1U : 0U));
     if (differs) out = put_varint(out, base_low_bits);
   }
   if (mutation.expire_at_ms != kNoExpiry) {
-    flags |= kExpires;
     out = put_varint(out, expiry_difference(mutation.expire_at_ms, mutation.version));
   }
-  *head = static_cast<char>(flags);
   if ((parts & kForm) != 0) {
     *out++ = static_cast<char>(static_cast<uint8_t>(mutation.type) |
                                static_cast<uint8_t>(mutation.encoding) << kTypeBits);

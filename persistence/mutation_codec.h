@@ -56,10 +56,21 @@ class MutationEncoder {
   // Returns the end of what was written. REQUIRES: room for size_max(batch).
   char* encode(std::span<const store::Mutation> batch, char* out);
 
+  // The end of the last encoded batch, from behind its first version. These bytes are the same in
+  // any payload.
+  [[nodiscard]] std::string_view last_body() const { return last_body_; }
+
+  // Like encode() at the start of a payload, but copies `body`, which is last_body() of an encoder
+  // that has encoded the same batch.
+  static char* copy_as_payload(std::span<const store::Mutation> batch, std::string_view body,
+                               char* out);
+
  private:
-  char* encode_one(const store::Mutation& mutation, char* out);
+  char* encode_head(const store::Mutation& mutation, char* out);
+  char* encode_body(const store::Mutation& mutation, char* out) const;
 
   CodecState state_;
+  std::string_view last_body_;
 };
 
 // Returns a large batch as a payload of its own.

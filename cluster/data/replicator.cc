@@ -444,16 +444,21 @@ void Replicator::on_batch(std::span<const store::Mutation> batch) {
 
 std::string_view Replicator::encode_change(std::span<const store::Mutation> batch) {
   const size_t size_max = persistence::MutationEncoder::size_max(batch);
+  // The log has usually encoded the same batch. No later listener needs that encoding.
+  store::Outbox& outbox = context_.parts().outbox;
+  const bool is_whole = batch.data() == outbox.open_batch().data();
   if (size_max > kLargeItemBytes) [[unlikely]] {
-    // The log has usually encoded the same batch. No later listener needs that encoding.
-    store::Outbox& outbox = context_.parts().outbox;
-    if (outbox.encoding() == nullptr || batch.data() != outbox.open_batch().data()) {
+    if (outbox.encoding() == nullptr || !is_whole) {
       outbox.encoding() = persistence::encode_shared(batch);
     }
     return *outbox.encoding();
   }
   if (encoded_.size() < size_max) encoded_.resize(size_max);
-  return {encoded_.data(), persistence::MutationEncoder().encode(batch, encoded_.data())};
+  char* const out = encoded_.data();
+  if (is_whole && !outbox.encoded_body().empty()) {
+    return {out, persistence::MutationEncoder::copy_as_payload(batch, outbox.encoded_body(), out)};
+  }
+  return {out, persistence::MutationEncoder().encode(batch, out)};
 }
 
 void Replicator::on_own_change(PartitionIndex partition, std::span<const store::Mutation> batch) {

@@ -55,6 +55,20 @@ TEST_CASE("varints: every length there and back, and nothing longer than 64 bits
   }
 }
 
+TEST_CASE("mutation codec: a batch copied from within a payload equals one encoded alone",
+          "[persistence]") {
+  const std::vector<Mutation> samples = sample_mutations();
+  MutationEncoder log;
+  for (auto first = samples.begin(); first != samples.end(); ++first) {
+    const std::vector<Mutation> batch(first, samples.end());
+    std::string logged(MutationEncoder::size_max(batch), '\0');
+    std::string copy = logged;
+    log.encode(batch, logged.data());
+    char* const end = MutationEncoder::copy_as_payload(batch, log.last_body(), copy.data());
+    REQUIRE(std::string(copy.data(), end) == encoded({batch}));
+  }
+}
+
 TEST_CASE("mutation codec: mutations of every kind come back as they were", "[persistence]") {
   const std::vector<Mutation> samples = sample_mutations();
   constexpr auto kLast = static_cast<size_t>(MutationKind::rename);

@@ -353,7 +353,7 @@ void Durability::on_batch(std::span<const store::Mutation> batch) {
     if (encoding == nullptr) encoding = persistence::encode_shared(batch);
     log_->append_shared(encoding);
   } else {
-    log_->append(batch);
+    storage_.outbox().encoded_body() = log_->append(batch);
   }
   turn_has_batches_ = true;
   for (const store::Mutation& mutation : batch) {

@@ -29,6 +29,7 @@ void Outbox::end() {
   batch_.clear();
   batch_bytes_ = 0;
   encoding_.reset();
+  encoded_body_ = {};
   bytes_.clear();
 }
 

@@ -89,12 +89,16 @@ class Outbox final : public MutationSink {
   // that the listeners share one copy. It is reset when the batch ends.
   [[nodiscard]] SharedBytes& encoding() { return encoding_; }
 
+  // The same for a small batch: the body of its encoding in the log's buffer, or empty.
+  [[nodiscard]] std::string_view& encoded_body() { return encoded_body_; }
+
  private:
   std::vector<BatchListener*> listeners_;
   std::vector<Mutation> batch_;
   ByteArena bytes_;  // keys and values of the batch
   std::string_view lent_;
   SharedBytes encoding_;
+  std::string_view encoded_body_;
   size_t batch_bytes_ = 0;
   uint32_t depth_ = 0;
   uint64_t batches_ = 0;
