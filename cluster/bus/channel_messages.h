@@ -33,14 +33,16 @@ struct ProtocolVersions {
 
 // What this build speaks. A new field or message raises max; min rises once nobody needs the old
 // form.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 9, .max = 11};
+inline constexpr ProtocolVersions kProtocolVersions{.min = 9, .max = 12};
 
 // The version of the release after 0.1.0, which speaks 9. Every message, field and map change that
 // 0.1.0 does not know is sent only to peers that speak at least this version.
 inline constexpr uint16_t kVersionAfterFirstRelease = 10;
 // The version of release 0.3.0. See also topology/features.h.
 inline constexpr uint16_t kVersionOfThirdRelease = 11;
-static_assert(kVersionOfThirdRelease <= kProtocolVersions.max);
+// The version of release 0.4.0, the first that can be a member of a growable cluster.
+inline constexpr uint16_t kVersionOfFourthRelease = 12;
+static_assert(kVersionOfFourthRelease <= kProtocolVersions.max);
 
 inline constexpr size_t kIdentityDigits = 40;
 inline constexpr size_t kNonceBytes = 32;

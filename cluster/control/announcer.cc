@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/split.h"
 #include "cluster/topology/tls_ports.h"
 
 namespace quoris::control {
@@ -60,6 +61,9 @@ void Announcer::announce_self() {
   } else if (host_ && topology::supports(*self, topology::Feature::host_ids) &&
              topology::host_identity_of(context_.map, *self) != host_) {
     change = topology::announce_host_identity(self_.number, *host_);
+  } else if (topology::is_unsplit(context_.map) &&
+             topology::has_slots_mode(context_.map, self_.number) != has_slots_mode_) {
+    change = topology::announce_slots_mode(self_.number, has_slots_mode_);
   }
   if (!change) return;
   is_announcing_ = true;

@@ -24,6 +24,8 @@ class Announcer {
 
   void set_slots_ports(const topology::SlotsPorts& ports) { slots_ports_ = ports; }
 
+  void set_slots_mode(bool has_mode) { has_slots_mode_ = has_mode; }
+
   void set_host_identity(const std::optional<topology::HostIdentity>& host) { host_ = host; }
 
   // Called periodically on a member.
@@ -41,6 +43,7 @@ class Announcer {
   ProposeChange propose_;
   uint16_t tls_port_ = 0;
   topology::SlotsPorts slots_ports_;
+  bool has_slots_mode_ = false;
   std::optional<topology::HostIdentity> host_;
   uint64_t retry_due_us_ = 0;   // after a refused announcement
   bool is_announcing_ = false;  // a proposal of announce_self() is pending

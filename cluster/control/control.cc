@@ -183,6 +183,7 @@ void Control::ask_seeds() {
   if (!own) return;
   if (self_.host.empty()) self_.host = own->host;
   const topology::ClusterMap before = map_;
+  if (seed_bootstrap_.needs_fixed_layout()) config_.capacity = 0;
   const auto first = bootstrap_cluster(self_, config_, context_.env.rng, map_);
   if (!first) return fatal(first.error().message);
   Result<raft::StoredState> state = store_new_cluster(*first);
@@ -561,6 +562,7 @@ void Control::map_changed(const topology::ClusterMap& before) {
   // From now on the members are those of the map, not those of the log as it was at the start.
   if (peers_.take_end_of_ahead(before.version)) update_peers();
   log_degraded_members(context_, before, health_.judge());
+  log_split(context_, before);
   if (before.members == map_.members && before.partitions == map_.partitions) return;
   log_member_changes(context_, before, *gossip_, time_);
   if (before.find(self_.number) != nullptr && context_.own_entry() == nullptr) {

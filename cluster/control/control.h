@@ -220,6 +220,8 @@ class Control final : private raft::StorageOwner {
 
   void set_slots_ports(const topology::SlotsPorts& ports) { announcer_.set_slots_ports(ports); }
 
+  void set_slots_mode(bool has_mode) { announcer_.set_slots_mode(has_mode); }
+
   // Announces whether this node holds hints. It is not removed before it has delivered them.
   void set_has_hints(bool owes);
 

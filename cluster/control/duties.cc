@@ -17,6 +17,7 @@
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
 #include "cluster/topology/slots_ports.h"
+#include "cluster/topology/split.h"
 #include "cluster/topology/stranded_moves.h"
 #include "cluster/topology/tls_ports.h"
 
@@ -100,6 +101,19 @@ class Decider {
                   [this](const topology::MapChange& change) { return !may_be_removed(change); });
   }
 
+  void look_at_split(SplitDuty& duty) {
+    if (!topology::is_unsplit(map_) || !orders_.changes.empty()) return;
+    const bool are_ready = std::ranges::all_of(map_.members, [this](const Member& member) {
+      using membership::Notes;
+      const MemberView seen = view_.look(member.number);
+      return (member.number == self_ || is_here(member, seen)) && has_loaded(seen) &&
+             (seen.flags & (Notes::kHasHints | Notes::kDeclinesPartitions)) == 0;
+    });
+    if (auto change = duty.decide(map_, are_ready && orders_.withhold.empty(), limits_.now_us)) {
+      orders_.changes.push_back(*std::move(change));
+    }
+  }
+
   // The record comes first, because another change may bring the former master back. It is a
   // SetSetting, which all releases know.
   void record_client_master() {
@@ -161,8 +175,10 @@ class Decider {
                       std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_slots_ports(map_), std::back_inserter(orders_.changes));
-    std::ranges::move(topology::forget_member_settings(map_, topology::kHostOf),
-                      std::back_inserter(orders_.changes));
+    for (const std::string_view prefix : {topology::kHostOf, topology::kSlotsModeOf}) {
+      std::ranges::move(topology::forget_member_settings(map_, prefix),
+                        std::back_inserter(orders_.changes));
+    }
     std::ranges::move(topology::forget_departures(map_), std::back_inserter(orders_.changes));
   }
 
@@ -389,6 +405,7 @@ Orders Duties::decide(const topology::ClusterMap& map, const raft::Configuration
   decider.look_at_links();
   decider.look_at_voters();
   decider.look_at_partitions(planning_);
+  decider.look_at_split(split_);
   decider.record_client_master();
   return decider.take();
 }

@@ -14,6 +14,7 @@
 //    they move through joint epochs, some at a time, or all while there are no keys; else they hold
 //    nothing that others would have to fetch, and are placed at once. While moves are paused those
 //    under way are taken back. Once all is where it should be, previous settings are deleted.
+//  - The split (split_duty.h).
 //  - The client master (topology/client_master.h): a successor is recorded in the map.
 //
 // Pure: the same view gives the same orders. Orders that were given are not given again before what
@@ -25,6 +26,7 @@
 #include <vector>
 
 #include "cluster/control/move_rate.h"
+#include "cluster/control/split_duty.h"
 #include "cluster/membership/gossip.h"
 #include "cluster/raft/configuration.h"
 #include "cluster/topology/cluster_map.h"
@@ -94,10 +96,11 @@ class Duties {
                               NodeNumber self, const DutyLimits& limits);
 
   // Leadership begins.
-  void reset() { planning_ = {}; }
+  void reset() { *this = {}; }
 
  private:
   Planning planning_;
+  SplitDuty split_;
 };
 
 }  // namespace quoris::control

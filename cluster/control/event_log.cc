@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/split_policy.h"
 
 namespace quoris::control {
 
@@ -165,6 +166,13 @@ void log_gossip_event(const Context& context, const membership::Event& event) {
     case EventKind::superseded:
     case EventKind::notes_changed:
       break;
+  }
+}
+
+void log_split(const Context& context, const topology::ClusterMap& before) {
+  for (const topology::SplitEvent& event : topology::split_events(before, context.map)) {
+    context.log.write(event.is_failure ? LogLevel::warning : LogLevel::notice, "cluster: {}",
+                      event.text);
   }
 }
 

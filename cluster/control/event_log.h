@@ -20,4 +20,7 @@ void warn_if_two_members(const Context& context);
 void log_leader(const Context& context, NodeNumber leader, Term term);
 void log_gossip_event(const Context& context, const membership::Event& event);
 
+// Logs what a due split waits for, and the beginning and end of each attempt.
+void log_split(const Context& context, const topology::ClusterMap& before);
+
 }  // namespace quoris::control

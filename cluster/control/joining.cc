@@ -8,6 +8,7 @@
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
 #include "cluster/topology/node_numbers.h"
+#include "cluster/topology/split.h"
 
 namespace quoris::control {
 
@@ -39,10 +40,14 @@ std::optional<JoinAnswer> check_join(const Context& context, const JoinRequest& 
                               map.replication_wanted, request.replication_factor),
                   true);
   }
-  if (request.partitions != 0 && request.partitions != map.partitions.size()) {
-    return refuse(fmt::format("the cluster has {} partitions, not {}", map.partitions.size(),
-                              request.partitions),
+  if (request.partitions != 0 && request.partitions != topology::partition_capacity(map)) {
+    return refuse(fmt::format("the cluster has {} partitions, not {}",
+                              topology::describe_partition_count(map), request.partitions),
                   true);
+  }
+  // The map would refuse it too, but each retry would cost a log entry.
+  if (topology::is_splitting(map) && map.find_identity(request.newcomer.identity) == nullptr) {
+    return refuse(std::string(topology::kJoinAwaitsSplit), false);
   }
   return std::nullopt;
 }
@@ -78,7 +83,10 @@ Joiner::Progress Joiner::on_answer(const bus::Sender& from, const JoinAnswer& an
   if (answer.is_final) due_us_ = context_.now_us() + context_.options.join_refused_us;
   const bool has_no_cluster = answer.error == kNoMemberYet;
   if (has_no_cluster && may_bootstrap) return not_admitted();
-  if (!answer.error.empty() && is_new_refusal(answer.error)) {
+  if (answer.error.empty() || !is_new_refusal(answer.error)) return not_admitted();
+  if (answer.error == topology::kJoinAwaitsSplit) {
+    context_.log.write(LogLevel::notice, "cluster: waiting to join, because {}", answer.error);
+  } else {
     context_.log.write(LogLevel::warning, "cannot join the cluster: {}{}", answer.error,
                        has_no_cluster ? kBootstrapAdvice : std::string_view());
   }

@@ -2,14 +2,19 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <iterator>
 #include <span>
 
 #include "base/assert.h"
 #include "cluster/bus/mac.h"
 #include "cluster/control/kept_map.h"
 #include "cluster/raft/raft_files.h"
+#include "cluster/topology/formation.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
 
 namespace quoris::control {
 
@@ -20,6 +25,15 @@ uint64_t draw_hash_seed(Rng& rng) {
   uint64_t seed = 0;
   rng.secret_bytes(std::as_writable_bytes(std::span(&seed, 1)));
   return seed;
+}
+
+// A cluster that would split at once starts sharded instead.
+bool starts_growable(const NodeFile& file, const StartConfig& config, uint8_t replicas) {
+  if (file.partitions != 0 || config.capacity <= 1 || !config.shares_data) return false;
+  topology::ClusterMap given;
+  for (const auto& [name, value] : config.settings) given.put_setting(name, value);
+  return !topology::splits_automatically(given) ||
+         (!config.serves_slots && topology::expected_members(given) <= replicas);
 }
 
 }  // namespace
@@ -71,15 +85,17 @@ Status check_secret(std::string_view secret) {
 Result<raft::SnapshotPtr> bootstrap_cluster(const Self& self, const StartConfig& config, Rng& rng,
                                             topology::ClusterMap& map) {
   const NodeFile& file = self.file;
-  const topology::FoundCluster founding{
-      .name = file.cluster_name,
-      .id = draw_cluster_id(rng),
-      .hash_seed = draw_hash_seed(rng),
-      .partitions = file.partitions != 0 ? file.partitions
-                                         : static_cast<uint16_t>(topology::kPartitionsDefault),
-      .replication_factor = file.replication_factor != 0 ? file.replication_factor
-                                                         : topology::kReplicationFactorDefault,
-      .founder = self.as_newcomer()};
+  const uint8_t replicas =
+      file.replication_factor != 0 ? file.replication_factor : topology::kReplicationFactorDefault;
+  uint16_t capacity = file.partitions != 0 ? file.partitions : config.capacity;
+  if (capacity == 0) capacity = topology::kPartitionsDefault;
+  const bool is_growable = starts_growable(file, config, replicas);
+  const topology::FoundCluster founding{.name = file.cluster_name,
+                                        .id = draw_cluster_id(rng),
+                                        .hash_seed = draw_hash_seed(rng),
+                                        .partitions = is_growable ? uint16_t{1} : capacity,
+                                        .replication_factor = replicas,
+                                        .founder = self.as_newcomer()};
   constexpr LogIndex kFirst{1};
   const auto applied = topology::apply(map, kFirst, founding);
   if (!applied) {
@@ -93,6 +109,9 @@ Result<raft::SnapshotPtr> bootstrap_cluster(const Self& self, const StartConfig&
     const std::string_view data =
         config.has_own_data ? topology::kMergingData : topology::kSharedData;
     settings.push_back({.name = std::string(topology::kDataSetting), .value = std::string(data)});
+  }
+  if (is_growable) {
+    std::ranges::move(topology::growable_settings(capacity), std::back_inserter(settings));
   }
   LogIndex last = kFirst;
   for (topology::Setting& setting : settings) {

@@ -40,6 +40,9 @@ struct StartConfig {
   bool bootstraps_with_seeds = false;
   std::optional<std::string> alternate_secret{};  // see bus::LocalNode
   std::optional<topology::HostIdentity> host{};
+  // Without `partitions`, a cluster that this node founds is growable to this many. 0: it is not.
+  uint16_t capacity = 0;
+  bool serves_slots = false;  // this node has a slots port or `cluster-client-mode slots`
 };
 
 }  // namespace quoris::control

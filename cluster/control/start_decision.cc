@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cluster/topology/node_name.h"
+#include "cluster/topology/split.h"
 #include "persistence/identity.h"
 
 namespace quoris::control {
@@ -103,10 +104,10 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
     if (Status status = check_identity(self, known_map); !status) return status.error();
   }
   if (Status status = check_names(stored.file, config); !status) return status.error();
-  // The number of partitions is fixed at bootstrap.
-  const size_t partitions = known_map.partitions.size();
+  // The capacity is fixed at bootstrap.
+  const size_t partitions = topology::partition_capacity(known_map);
   if (stored.is_member() && config.partitions != 0 && config.partitions != partitions) {
-    return contradiction("partitions", std::to_string(partitions),
+    return contradiction("partitions", topology::describe_partition_count(known_map),
                          std::to_string(config.partitions));
   }
   self.file = apply_flags(stored.file, config, self.identity);

@@ -6,6 +6,7 @@
 #include "base/units.h"
 #include "cluster/control/control.h"
 #include "cluster/member/switchboard.h"
+#include "cluster/topology/split_changes.h"
 
 namespace quoris::member {
 
@@ -190,6 +191,17 @@ void Member::propose_switches() {
   propose(*switches, [this](const ProposalResult& /*result*/) { moves_.on_answer(); });
 }
 
+void Member::confirm_split_phase(LogIndex since) {
+  if (std::exchange(confirmed_split_phase_, since) == since) return;
+  const auto change = topology::split_confirmation(map(), number(), boot(), since);
+  if (!change) return;
+  propose(*change, [this, since](const ProposalResult& result) {
+    if (result.kind == ProposalResult::Kind::unreachable && confirmed_split_phase_ == since) {
+      confirmed_split_phase_ = LogIndex{0};
+    }
+  });
+}
+
 Status Member::add_seed(const HostPort& seed) { return control_->add_seed(seed); }
 
 Status Member::hand_over(NodeNumber to) { return control_->hand_over(to); }
@@ -204,6 +216,8 @@ void Member::set_slots_ports(const topology::SlotsPorts& ports) {
   slots_ports_ = ports;
   control_->set_slots_ports(ports);
 }
+
+void Member::set_slots_mode(bool has_mode) { control_->set_slots_mode(has_mode); }
 
 void Member::set_keys(uint64_t keys) { control_->set_keys(keys); }
 

@@ -182,6 +182,12 @@ class Member final : public TurnHandler {
   // are batched into one proposal, and are held back for longer if `can_wait`.
   void report_move(PartitionIndex partition, Epoch epoch, bool can_wait = false);
 
+  // Reports that this node has done its part in the phase of the split that began at `since`
+  // (topology::SplitState): it has prepared its tables, or has drained, or is the primary of a
+  // sealed epoch that a majority has acknowledged. Call it periodically while that holds: a
+  // further call proposes again only if the last proposal reached no leader.
+  void confirm_split_phase(LogIndex since);
+
   // Adds an address to contact while joining. Fails if this node is already a member.
   [[nodiscard]] Status add_seed(const HostPort& seed);
 
@@ -214,6 +220,8 @@ class Member final : public TurnHandler {
 
   // Sets the slots ports that the map advertises.
   void set_slots_ports(const topology::SlotsPorts& ports);
+  // Announces whether this node has `cluster-client-mode slots`, which makes a split due.
+  void set_slots_mode(bool has_mode);
 
   [[nodiscard]] const topology::SlotsPorts& slots_ports() const { return slots_ports_; }
 
@@ -258,6 +266,7 @@ class Member final : public TurnHandler {
   NewData renames_;
   NewData module_types_;
   topology::SlotsPorts slots_ports_;
+  LogIndex confirmed_split_phase_{0};
 
   Clock& clock_;
   MoveReports moves_;

@@ -43,6 +43,14 @@ const std::string* ClusterMap::find_setting(std::string_view setting) const {
   return at != settings.end() && at->name == setting ? &at->value : nullptr;
 }
 
+void ClusterMap::put_setting(std::string_view setting, std::string value) {
+  auto at = std::ranges::lower_bound(settings, setting, {}, &Setting::name);
+  if (at == settings.end() || at->name != setting) {
+    at = settings.insert(at, {.name = std::string(setting), .value = {}});
+  }
+  at->value = std::move(value);
+}
+
 PartitionIndex ClusterMap::partition_of(Slot slot) const {
   QUORIS_ASSERT(is_founded());
   return topology::partition_of(slot, static_cast<uint32_t>(partitions.size()));

@@ -168,6 +168,8 @@ struct ClusterMap {
 
   // Null: not set.
   [[nodiscard]] const std::string* find_setting(std::string_view name) const;
+  // For the code that applies changes. The caller observes the limits on settings.
+  void put_setting(std::string_view setting, std::string value);
 
   // The partitions' data is replicated.
   [[nodiscard]] bool shares_data() const {

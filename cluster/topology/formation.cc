@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
+#include "cluster/topology/split_policy.h"
 
 namespace quoris::topology {
 
@@ -49,6 +50,9 @@ std::vector<NodeNumber> members_awaiting_replicas(const ClusterMap& map) {
   for (const PlaceStep& move : make_plan(map).moves) {
     const Partition& partition = *map.find(move.partition);
     if (!is_paused || lacks_redundancy(map, partition)) add_new(partition, move.replicas);
+  }
+  if (!is_paused && is_split_imminent(map)) {
+    for (const Member& member : map.members) add_new(map.partitions.front(), {member.number});
   }
   return {awaiting.begin(), awaiting.end()};
 }

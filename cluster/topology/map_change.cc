@@ -12,6 +12,8 @@
 #include "cluster/topology/features.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/node_numbers.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_changes.h"
 
 namespace quoris::topology {
 
@@ -99,6 +101,12 @@ class Applier {
   Outcome apply(const CancelMoves& change);
   Outcome apply(const PlaceEmpty& change);
 
+  template <class SplitChange>
+  Outcome apply(const SplitChange& change) {
+    if (auto refusal = apply_split_change(map_, change)) return *std::move(refusal);
+    return Applied{};
+  }
+
  private:
   // The member, if it is as the proposer saw it.
   Result<Member*, Refused> find_seen(const SeenMember& seen);
@@ -175,8 +183,13 @@ Outcome Applier::apply(const AddMember& change) {
                               newcomer.name, raw(holder->number)));
   }
   if (auto refusal = refuse_without_number(map_, newcomer)) return *std::move(refusal);
+  if (is_splitting(map_) && !QUORIS_PLANTED("split: a node is admitted meanwhile")) {
+    return refuse(Refusal::late, std::string(kJoinAwaitsSplit));
+  }
   if (holder != nullptr) pass_on_name(*map_.find(holder->number));
-  return Applied{.number = admit(newcomer, MemberState::joining).number, .refused = {}};
+  const NodeNumber number = admit(newcomer, MemberState::joining).number;
+  if (holder == nullptr) note_replacement(map_, number);
+  return Applied{.number = number, .refused = {}};
 }
 
 Outcome Applier::apply(const ChangeState& change) {
@@ -474,6 +487,7 @@ Partition* Applier::find_in(PartitionIndex index, Epoch epoch) {
 }
 
 bool Applier::is_placement(const Partition& partition, const std::vector<NodeNumber>& nodes) const {
+  if (is_splitting(map_)) return false;
   if (partition.is_moving() || nodes == partition.replicas || !is_node_set(nodes)) return false;
   if (nodes.size() < map_.replication_in_force || nodes.size() > kReplicationFactorMax)
     return false;
@@ -516,8 +530,10 @@ Result<Applied, Refused> apply(ClusterMap& map, LogIndex index, const MapChange&
     return refuse(Refusal::not_founded, "there is no cluster yet");
   }
   Applier applier(map, index);
-  return std::visit([&applier](const auto& alternative) { return applier.apply(alternative); },
-                    change);
+  Outcome outcome = std::visit(
+      [&applier](const auto& alternative) { return applier.apply(alternative); }, change);
+  if (outcome) review_split(map);
+  return outcome;
 }
 
 std::vector<MapChange> forget_member_settings(const ClusterMap& map, std::string_view prefix) {

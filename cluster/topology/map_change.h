@@ -256,6 +256,46 @@ struct PlaceEmpty {
   static constexpr FieldList<&PlaceEmpty::steps> kFields{};
 };
 
+// --- the split (split.h) --------------------------------------------------------------------
+
+// In these changes, `since` is SplitState::since as the proposer saw it.
+
+// Begins the phase `preparing`.
+struct BeginSplit {
+  LogIndex since{0};
+  bool is_automatic = false;
+
+  static constexpr FieldList<&BeginSplit::since, &BeginSplit::is_automatic> kFields{};
+};
+
+// A member has prepared its tables, or has drained. The last confirmation begins the next phase.
+struct ConfirmSplit {
+  NodeNumber number{0};
+  BootNumber boot{0};
+  LogIndex since{0};
+
+  static constexpr FieldList<&ConfirmSplit::number, &ConfirmSplit::boot, &ConfirmSplit::since>
+      kFields{};
+};
+
+// Copies the partition's entry for each new partition, in the next epoch, if it is still in the
+// sealed `epoch`. REQUIRES of the proposer: a majority has durably acknowledged that epoch.
+struct Split {
+  Epoch epoch{0};
+
+  static constexpr FieldList<&Split::epoch> kFields{};
+};
+
+// Ends an attempt that has timed out, and with it a sealed epoch.
+struct AbortSplit {
+  LogIndex since{0};
+
+  static constexpr FieldList<&AbortSplit::since> kFields{};
+};
+
+// Why AddMember is refused during an attempt. Newcomers compare this text.
+inline constexpr std::string_view kJoinAwaitsSplit = "the cluster is splitting into partitions";
+
 // --- MapChange ------------------------------------------------------------------------------
 
 // Alternatives are persisted by their index: append only.
@@ -263,7 +303,8 @@ using MapChange =
     std::variant<FoundCluster, AddMember, ChangeState, UpdateAddresses, AnnounceBoot, SetDeparting,
                  RemoveMember, SetSetting, SetReplicationFactor, SetReplicationInForce,
                  SetPrimaries, BeginMoves, SwitchMoves, CancelMoves, PlaceEmpty, ReplaceSetting,
-                 GuardedSetting, RetireNumbers, ConfirmRetirement>;
+                 GuardedSetting, RetireNumbers, ConfirmRetirement, BeginSplit, ConfirmSplit, Split,
+                 AbortSplit>;
 
 [[nodiscard]] std::string encode_change(const MapChange& change);
 

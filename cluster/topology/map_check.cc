@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <string>
 
+#include "base/field_codec.h"
 #include "cluster/topology/node_numbers.h"
+#include "cluster/topology/split.h"
 
 namespace quoris::topology {
 
@@ -139,6 +141,41 @@ Status check_settings(const ClusterMap& map) {
   return ok();
 }
 
+Status check_split(const ClusterMap& map) {
+  const uint32_t capacity = partition_capacity(map);
+  const bool fits = is_unsplit(map) ? capacity > 1 : capacity == map.partitions.size();
+  if (!is_partition_count(capacity) || !fits) return wrong("the partition capacity");
+  const std::string* const encoded = map.find_setting(kSplitSetting);
+  if (encoded == nullptr) return ok();
+  const auto state = decode_fields<SplitState>(*encoded);
+  const auto is_member = [&map](NodeNumber node) { return map.find(node) != nullptr; };
+  if (!state || !is_unsplit(map) || state->phase > SplitPhase::sealed ||
+      state->since > map.version || !is_node_set(state->confirmed) ||
+      !std::ranges::all_of(state->confirmed, is_member) ||
+      !std::ranges::all_of(state->replacements, is_member, &Replacement::replaced) ||
+      !std::ranges::all_of(state->replacements, is_member, &Replacement::newcomer)) {
+    return wrong("the state of the split");
+  }
+  const Partition& whole = map.partitions.front();
+  if (state->phase != SplitPhase::none && (state->epoch != whole.epoch || whole.is_moving())) {
+    return wrong("the partition changed during the split");
+  }
+  return ok();
+}
+
+Status check_split_succession(const ClusterMap& before, const ClusterMap& after) {
+  if (partition_capacity(after) != partition_capacity(before) ||
+      is_growable(after) != is_growable(before) ||
+      after.partitions.size() < before.partitions.size()) {
+    return wrong("the count of partitions");
+  }
+  const bool is_same = is_sealed(before) == is_sealed(after) && is_split(before) == is_split(after);
+  if (!is_same && before.partitions.front().epoch == after.partitions.front().epoch) {
+    return wrong("the partition was sealed, unsealed or split without a new epoch");
+  }
+  return ok();
+}
+
 // Before a cluster was founded only entries that aren't about the map may have been applied.
 Status check_unfounded(const ClusterMap& map) {
   ClusterMap expected;
@@ -233,7 +270,8 @@ Status check(const ClusterMap& map) {
     if (!sound)
       return Error{Errc::corrupt, fmt::format("{}: partition {}", sound.error().message, i)};
   }
-  return check_settings(map);
+  if (Status sound = check_settings(map); !sound) return sound;
+  return check_split(map);
 }
 
 Status check_succession(const ClusterMap& before, const ClusterMap& after) {
@@ -253,9 +291,10 @@ Status check_succession(const ClusterMap& before, const ClusterMap& after) {
       return wrong(fmt::format("number {} was used twice", raw(member.number)));
     }
   }
-  if (after.partitions.size() != before.partitions.size()) return wrong("the count of partitions");
+  if (Status sound = check_split_succession(before, after); !sound) return sound;
   for (size_t i = 0; i < after.partitions.size(); ++i) {
-    const Status sound = check_partition_succession(before.partitions[i], after.partitions[i]);
+    const Partition& earlier = before.partitions[before.partitions.size() == 1 ? 0 : i];
+    const Status sound = check_partition_succession(earlier, after.partitions[i]);
     if (!sound)
       return Error{Errc::corrupt, fmt::format("{}: partition {}", sound.error().message, i)};
   }

@@ -17,11 +17,7 @@ namespace {
 constexpr std::string_view kNumberPoolSetting = "node-numbers";
 
 void store_number_pool(ClusterMap& map, const NumberPool& pool) {
-  auto at = std::ranges::lower_bound(map.settings, kNumberPoolSetting, {}, &Setting::name);
-  if (at == map.settings.end() || at->name != kNumberPoolSetting) {
-    at = map.settings.insert(at, {.name = std::string(kNumberPoolSetting), .value = {}});
-  }
-  at->value = encode_fields(pool);
+  map.put_setting(kNumberPoolSetting, encode_fields(pool));
   map.next_number = kNumbersArePooled;
 }
 

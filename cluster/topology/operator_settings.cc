@@ -51,6 +51,12 @@ bool is_of_nobody(const ClusterMap& map, const PlacementSetting& placement) {
 
 }  // namespace
 
+// A source takes at least three words, and the record of a promotion has two.
+bool follows_source(const ClusterMap& map) {
+  const std::string* const source = map.find_setting(kSourceSetting);
+  return source != nullptr && std::ranges::count(*source, ' ') >= 2;
+}
+
 bool are_moves_paused(const ClusterMap& map) {
   const std::string* moves = map.find_setting(kMoves);
   return moves != nullptr && *moves == kPaused;

@@ -43,6 +43,13 @@ inline constexpr std::string_view kMoveRateSetting = "moves-per-second";
 // Release 0.1.0 ignores it, so its nodes are not let in while it is above 0.
 inline constexpr std::string_view kMinReplicasSetting = "min-replicas-to-write";
 
+// --- REPLICAOF ----------------------------------------------------------------------------------
+
+// server/runtime/source_setting.h has the format.
+inline constexpr std::string_view kSourceSetting = "replicaof";
+
+[[nodiscard]] bool follows_source(const ClusterMap& map);
+
 // --- users --------------------------------------------------------------------------------------
 
 // It is there if the map has the cluster's users (server/admin/map/map_users.h).

@@ -7,6 +7,8 @@
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/placement.h"
 #include "cluster/topology/primaries.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
 
 namespace quoris::topology {
 
@@ -210,7 +212,7 @@ std::vector<MapChange> list_changes(const Plan& plan) {
 
 bool Plan::is_settled() const {
   return !replication && cancels.empty() && moves.empty() && handovers.empty() &&
-         finished.empty() && moving == 0;
+         finished.empty() && moving == 0 && !awaits_split;
 }
 
 size_t moves_under_way(const ClusterMap& map) {
@@ -234,6 +236,12 @@ Plan make_plan(const ClusterMap& map, size_t at_once) {
   });
   plan.finished = plan_removals(map);
   plan_steps(map, at_once, plan);
+  plan.awaits_split = is_split_due(map) || is_splitting(map);
+  // The split comes first: a move for balance or racks would copy all keys, and most in vain.
+  if (is_split_imminent(map)) {
+    plan.moves.clear();
+    plan.handovers.clear();
+  }
   return plan;
 }
 

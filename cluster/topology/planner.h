@@ -42,6 +42,8 @@ struct Plan {
   size_t blocked = 0;  // that should move, but too few of those that are well could hold them
   size_t crowded = 0;  // partitions on fewer racks than they could be, once this is done
 
+  bool awaits_split = false;  // a split is due or under way
+
   // Nothing to do, nothing under way.
   [[nodiscard]] bool is_settled() const;
 };

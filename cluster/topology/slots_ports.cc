@@ -50,6 +50,15 @@ SetSetting announce_slots_ports(NodeNumber member, const SlotsPorts& ports) {
   return change;
 }
 
+bool has_slots_mode(const ClusterMap& map, NodeNumber member) {
+  return map.find_setting(announce_slots_mode(member, false).name) != nullptr;
+}
+
+SetSetting announce_slots_mode(NodeNumber member, bool has_mode) {
+  return {.name = fmt::format("{}{}", kSlotsModeOf, raw(member)),
+          .value = has_mode ? std::optional<std::string>("yes") : std::nullopt};
+}
+
 std::vector<MapChange> forget_slots_ports(const ClusterMap& map) {
   return forget_member_settings(map, kSlotsPortsOf);
 }

@@ -29,6 +29,10 @@ struct SlotsPorts {
 // Returns the change that announces the ports, or that withdraws them if all are 0.
 [[nodiscard]] SetSetting announce_slots_ports(NodeNumber member, const SlotsPorts& ports);
 
+// Whether a member has `cluster-client-mode slots`. Only an unsplit cluster records it.
+[[nodiscard]] bool has_slots_mode(const ClusterMap& map, NodeNumber member);
+[[nodiscard]] SetSetting announce_slots_mode(NodeNumber member, bool has_mode);
+
 // Returns the changes that remove the ports of former members.
 [[nodiscard]] std::vector<MapChange> forget_slots_ports(const ClusterMap& map);
 

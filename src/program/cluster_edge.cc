@@ -252,7 +252,10 @@ member::StartConfig ClusterEdge::start_config() const {
           .seeds = values.seeds,
           .bootstraps_with_seeds = values.bootstrap_expect > 0 && !values.seeds.empty(),
           .alternate_secret = alternate_secret(values),
-          .host = topology::HostIdentity{.name = values.host_id, .kernel = disk_->boot_id()}};
+          .host = topology::HostIdentity{.name = values.host_id, .kernel = disk_->boot_id()},
+          .capacity = topology::kPartitionsDefault,
+          .serves_slots = values.cluster_client_mode == server::ClusterClientMode::slots ||
+                          announced_slots_ports(values) != topology::SlotsPorts()};
 }
 
 void ClusterEdge::mark_departure() {
@@ -347,8 +350,10 @@ void ClusterEdge::settings_changed() {
   log_.set_level(values.loglevel);
   log_.set_topics(values.log_topics);
   if (acceptor_) acceptor_->set_terms(context_.encryption.node_terms());
-  if (member_) member_->set_tls_port(announced_tls_port(values));
-  if (member_) member_->set_slots_ports(announced_slots_ports(values));
+  if (!member_) return;
+  member_->set_tls_port(announced_tls_port(values));
+  member_->set_slots_ports(announced_slots_ports(values));
+  member_->set_slots_mode(values.cluster_client_mode == server::ClusterClientMode::slots);
 }
 
 }  // namespace quoris::program

@@ -16,10 +16,11 @@
 #include "base/host_port.h"
 #include "base/ids.h"
 #include "cluster/topology/map_change.h"
+#include "cluster/topology/operator_settings.h"
 
 namespace quoris::server {
 
-inline constexpr std::string_view kSourceSetting = "replicaof";
+using topology::kSourceSetting;
 
 struct SourceSetting {
   HostPort address;

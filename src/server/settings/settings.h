@@ -228,6 +228,7 @@ struct SettingValues {
   std::string host_id;
   std::string rack;
   bool spread_replicas = true;
+  bool auto_split = true;
   int64_t weight = 0;
   int64_t replication_factor = 0;
   int64_t partitions = 0;

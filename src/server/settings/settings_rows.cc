@@ -561,8 +561,15 @@ constexpr SettingRow kRows[] = {
                     .allowed = "0, or a power of two up to 16384"},
      .help = "Number of partitions, the units of placement and rebalancing; fixed when the "
              "cluster is created. More partitions spread data more evenly over many nodes, but "
-             "enlarge the cluster map. 0: an existing cluster keeps its number, and a new one "
-             "gets 512."},
+             "enlarge the cluster map. 0: an existing cluster keeps its layout, and a new one "
+             "starts with one partition, which splits into 512 when the cluster grows."},
+    {.name = "auto-split",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = YesNo{&V::auto_split},
+     .help = "Splits a cluster that was created without `partitions` once it has more nodes than "
+             "replicas, or a node has a slots port or the client mode `slots`. The split can't be "
+             "undone. With `no`, only CLUSTER SPLIT does it, and extra nodes are spares."},
     {.name = "bootstrap-expect",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

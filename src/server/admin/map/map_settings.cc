@@ -12,6 +12,7 @@
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
+#include "cluster/topology/split_policy.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/modules.h"
@@ -67,7 +68,7 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   if (row.name == topology::kSpreadReplicasSetting) return "no";  // created by an older release
   // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
-      row.name == topology::kDegradedLatencySetting ||
+      row.name == topology::kDegradedLatencySetting || row.name == topology::kAutoSplitSetting ||
       (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
     return default_value(row);
   }

@@ -1,0 +1,164 @@
+#include "cluster/topology/split_policy.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "base/join_strings.h"
+#include "base/planted.h"
+#include "cluster/topology/formation.h"
+#include "cluster/topology/operator_settings.h"
+#include "cluster/topology/slots_ports.h"
+#include "cluster/topology/split.h"
+
+namespace quoris::topology {
+
+namespace {
+
+bool counts_for_split(const Member& member) {
+  return member.state == MemberState::up ||
+         (member.departs && QUORIS_PLANTED("split: a departing member counts as growth"));
+}
+
+// Returns the replacements whose replaced member has returned.
+std::vector<Replacement> doubled_members(const ClusterMap& map) {
+  std::vector<Replacement> doubled = split_state(map).replacements;
+  std::erase_if(doubled, [&map](const Replacement& pair) {
+    return !counts_for_split(*map.find(pair.replaced)) ||
+           !counts_for_split(*map.find(pair.newcomer));
+  });
+  return doubled;
+}
+
+bool has_outgrown_partition(const ClusterMap& map) {
+  size_t members = 0;
+  for (const Member& member : map.members) {
+    if (!counts_for_split(member)) continue;
+    if (has_slots_mode(map, member.number) || slots_ports_of(map, member) != SlotsPorts()) {
+      return true;
+    }
+    ++members;
+  }
+  return members > map.replication_wanted + doubled_members(map).size();
+}
+
+std::string member_obstacle(const Member& member) {
+  if (member.departs) return member.name + " is being removed";
+  if (member.state == MemberState::joining) return member.name + " is joining";
+  if (member.state == MemberState::up || QUORIS_PLANTED("split: a member may be down")) return {};
+  return member.name + " is not up; start or remove it";
+}
+
+std::string why_unsplit(const ClusterMap& map) {
+  if (has_outgrown_partition(map)) return "auto-split is off; CLUSTER SPLIT spreads the data";
+  const std::vector<Replacement> doubled = doubled_members(map);
+  if (doubled.empty() || map.members.size() <= map.replication_wanted) return {};
+  return fmt::format(
+      "{} joined while {} was down, and counts as its replacement; remove one of them, or spread "
+      "the data with CLUSTER SPLIT",
+      map.find(doubled.front().newcomer)->name, map.find(doubled.front().replaced)->name);
+}
+
+std::string unconfirmed_names(const ClusterMap& map) {
+  constexpr size_t kNamedMax = 3;
+  const std::vector<NodeNumber> nodes = unconfirmed_members(map);
+  if (nodes.size() > kNamedMax) return fmt::format("{} nodes", nodes.size());
+  std::vector<std::string_view> names;
+  names.reserve(nodes.size());
+  for (const NodeNumber node : nodes) names.push_back(map.find(node)->name);
+  return join_strings(names, ", ");
+}
+
+}  // namespace
+
+bool splits_automatically(const ClusterMap& map) {
+  const std::string* const value = map.find_setting(kAutoSplitSetting);
+  return value == nullptr || *value != "no" || QUORIS_PLANTED("split: auto-split is ignored");
+}
+
+bool is_split_due(const ClusterMap& map) {
+  return is_unsplit(map) && splits_automatically(map) && has_outgrown_partition(map);
+}
+
+std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
+  if (!is_growable(map)) return "the number of partitions was fixed when the cluster was created";
+  if (is_split(map)) return "the cluster is already split";
+  if (is_automatic && !is_split_due(map)) return "the split is no longer due";
+  // The link's marker key exists once per partition.
+  if (follows_source(map) && !QUORIS_PLANTED("split: it runs under REPLICAOF")) {
+    return "the cluster follows another server; REPLICAOF NO ONE ends that";
+  }
+  if (is_forming(map)) return "the cluster is still forming";
+  if (map.is_merging()) return "the first node's keys are still being imported";
+  for (const Member& member : map.members) {
+    if (std::string obstacle = member_obstacle(member); !obstacle.empty()) return obstacle;
+  }
+  if (is_automatic && are_moves_paused(map)) {
+    return "rebalancing is paused; CLUSTER REBALANCE RESUME continues it";
+  }
+  const Partition& partition = map.partitions.front();
+  const size_t replicas = std::min<size_t>(map.replication_wanted, map.members.size());
+  if ((partition.is_moving() || partition.replicas.size() < replicas) &&
+      !QUORIS_PLANTED("split: a moving partition is sealed")) {
+    return "a node has yet to receive its replica";
+  }
+  return {};
+}
+
+bool is_split_imminent(const ClusterMap& map) {
+  return is_unsplit(map) && (is_splitting(map) || split_obstacle(map, true).empty());
+}
+
+SplitStatus split_status(const ClusterMap& map) {
+  if (!is_unsplit(map)) return {.state = is_split(map) ? "split" : "fixed"};
+  const SplitState state = split_state(map);
+  switch (state.phase) {
+    case SplitPhase::preparing:
+      return {"preparing", "the new tables are not ready on " + unconfirmed_names(map)};
+    case SplitPhase::holding:
+      return {"holding", "requests or hints are still open on " + unconfirmed_names(map)};
+    case SplitPhase::sealed:
+      return {"sealed", "a majority of the replicas has yet to sync its log"};
+    case SplitPhase::none:
+      break;
+  }
+  if (!is_split_due(map)) return {"unsplit", why_unsplit(map)};
+  std::string detail = split_obstacle(map, true);
+  if (!detail.empty()) return {"due", std::move(detail)};
+  if (state.failures > 0) return {"due", "it will be retried; last time, " + state.failure};
+  return {"due", "it begins when all nodes respond and have delivered their hints"};
+}
+
+std::vector<SplitEvent> split_events(const ClusterMap& before, const ClusterMap& after) {
+  if (!is_unsplit(before)) return {};
+  const uint32_t capacity = partition_capacity(after);
+  if (is_split(after)) return {{fmt::format("the data is now split into {} partitions", capacity)}};
+  const SplitState was = split_state(before);
+  const SplitState is = split_state(after);
+  const bool has_failed = is.failures != was.failures;
+  std::vector<SplitEvent> events;
+  if (has_failed) {
+    events.push_back({fmt::format("the split was abandoned, because {}. The cluster goes on with "
+                                  "one partition; CLUSTER PLAN shows whether it will try again",
+                                  is.failure),
+                      true});
+  }
+  if (is.phase == SplitPhase::none) {
+    const SplitStatus status = split_status(after);
+    if (status.detail.empty() || is_split_imminent(after) || status == split_status(before)) {
+      return events;
+    }
+    events.push_back({(is_split_due(after) ? "a split is due, but must wait: "
+                                           : "the data stays in one partition: ") +
+                      status.detail});
+  } else if (was.phase == SplitPhase::none || has_failed) {
+    events.push_back({fmt::format("preparing to split the data into {} partitions ({})", capacity,
+                                  is.is_automatic ? kAutoSplitSetting : "CLUSTER SPLIT")});
+  } else if (is.holds_commands() && !was.holds_commands()) {
+    events.push_back({"data commands are paused for the split"});
+  }
+  return events;
+}
+
+}  // namespace quoris::topology
