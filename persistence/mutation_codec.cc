@@ -45,7 +45,7 @@ constexpr uint8_t kKey = 16;
 constexpr uint8_t kValue = 32;
 constexpr uint8_t kBase = 64;
 
-constexpr size_t kKinds = 18;
+constexpr size_t kKinds = 19;
 
 constexpr std::array<uint8_t, kKinds> kParts = [] {
   std::array<uint8_t, kKinds> parts{};
@@ -70,6 +70,7 @@ constexpr std::array<uint8_t, kKinds> kParts = [] {
   of(MutationKind::list_remove) = kForm | kDelta | kOffset | kCount | kValue;
   of(MutationKind::set_field_times) = kForm | kDelta | kValue;
   of(MutationKind::rename) = kKey | kBase | kValue;
+  of(MutationKind::split) = kCount;
   return parts;
 }();
 

@@ -212,7 +212,9 @@ Status Recovery::replay_chunk(const LogChunk& chunk) {
 }
 
 bool Recovery::is_left_out(const store::Mutation& mutation) {
-  if (mutation.kind == store::MutationKind::flush) return false;
+  if (mutation.kind == store::MutationKind::flush || mutation.kind == store::MutationKind::split) {
+    return false;
+  }
   if (mutation.kind != store::MutationKind::swap) {
     if (options_.is_wanted && !options_.is_wanted(mutation)) return true;
     return mutation.db == options_.left_out;

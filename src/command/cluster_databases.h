@@ -20,7 +20,7 @@ struct ClusterDatabases {
   };
 
   Support support = Support::none;
-  store::PartitionLayout layout{0};
+  store::PartitionLayout layout{PartitionCapacity{0}};
 
   [[nodiscard]] uint16_t count() const { return support == Support::none ? 1 : layout.databases(); }
 

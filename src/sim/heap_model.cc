@@ -6,7 +6,8 @@
 namespace quoris::sim {
 
 uint64_t modeled_heap_bytes(server::Node& node) {
-  uint64_t bytes = node.storage().store().memory() + node.storage().durability().memory();
+  uint64_t bytes = node.storage().store().memory() + node.storage().store().split_memory() +
+                   node.storage().durability().memory();
   for (const server::Session* session : node.connections().clients().all())
     bytes += session->memory();
   if (node.shared_data() == nullptr) return bytes;

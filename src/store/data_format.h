@@ -14,8 +14,10 @@ enum class DataFormat : uint8_t {
   producers = 5,    // there may be streams with idempotent producers
   renames = 6,      // the log may hold rename mutations
   modules = 7,      // there may be JSON documents and Bloom filters
+  // 8 is the format of a staged resync, which no store needs.
+  growable = 9,  // keyspaces follow the capacity, and log and snapshots may hold split mutations
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::modules;
+inline constexpr DataFormat kNewestFormat = DataFormat::growable;
 
 }  // namespace quoris::store

@@ -52,6 +52,7 @@ enum class MutationKind : uint8_t {
   // `key` takes the value and expiry of the key named in `value`, which must have `base_version`. A
   // remove of that key follows, so that listeners see each changed key in `key` (write/renames.h).
   rename = 17,
+  split = 18,  // one partition becomes `count` partitions, key empty (write/split.h)
 };
 
 // Kinds that change what is there; the others say all that the key is afterwards.
@@ -64,6 +65,7 @@ enum class MutationKind : uint8_t {
     case MutationKind::flush:
     case MutationKind::swap:
     case MutationKind::rename:
+    case MutationKind::split:
       return false;
     case MutationKind::set_expiry:
     case MutationKind::append:
@@ -90,7 +92,7 @@ struct Mutation {
   Version version = kNoVersion;
   int64_t expire_at_ms = kNoExpiry;
   uint64_t offset = 0;  // set_range; index or end of a list
-  uint64_t count = 0;   // list_erase, list_remove
+  uint64_t count = 0;   // list_erase, list_remove, split
   int64_t integer = 0;  // put_string with Encoding::integer
   std::string_view key;
   std::string_view value;

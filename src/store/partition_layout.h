@@ -1,6 +1,6 @@
 // PartitionLayout: which keyspace of a cluster member's store holds what. Pure.
 //
-// A partition has one keyspace per numbered database. With P partitions:
+// A partition has one keyspace per numbered database. With a capacity of P partitions:
 //   0 to P-1        database 0 of each partition
 //   P, P+1, P+2     replica states, hints for database 0, standalone keys
 //   from P+3 on     one row of P+1 keyspaces for each further database: its partitions, then its
@@ -16,6 +16,7 @@
 #include <cstdint>
 
 #include "base/ids.h"
+#include "base/partition_count.h"
 
 namespace quoris::store {
 
@@ -23,9 +24,11 @@ class PartitionLayout {
  public:
   static constexpr uint16_t kDatabasesMax = 16;
 
-  explicit constexpr PartitionLayout(uint16_t partitions) : partitions_(partitions) {}
+  explicit constexpr PartitionLayout(PartitionCapacity capacity) : capacity_(raw(capacity)) {}
 
-  [[nodiscard]] constexpr uint16_t partitions() const { return partitions_; }
+  [[nodiscard]] constexpr PartitionCapacity capacity() const {
+    return PartitionCapacity{capacity_};
+  }
 
   // The number of databases that clients have. Above 2,048 partitions, an index of 16 bits has no
   // room for kDatabasesMax.
@@ -35,7 +38,7 @@ class PartitionLayout {
   }
 
   // The number of keyspaces that always exist, and the number of all of them.
-  [[nodiscard]] constexpr size_t fixed() const { return size_t{partitions_} + 3; }
+  [[nodiscard]] constexpr size_t fixed() const { return size_t{capacity_} + 3; }
 
   [[nodiscard]] constexpr size_t size() const { return first_workspace() + databases(); }
 
@@ -45,7 +48,7 @@ class PartitionLayout {
   }
 
   [[nodiscard]] constexpr DbIndex hints(DbIndex number) const {
-    return number == DbIndex{0} ? static_cast<DbIndex>(row()) : in_row(number, partitions_);
+    return number == DbIndex{0} ? static_cast<DbIndex>(row()) : in_row(number, capacity_);
   }
 
   [[nodiscard]] constexpr DbIndex records(PartitionIndex partition) const {
@@ -69,17 +72,17 @@ class PartitionLayout {
     return static_cast<DbIndex>((raw(index) - fixed()) / row() + 1);
   }
 
-  // The result is partitions() or more for a keyspace that belongs to no partition.
+  // The result is capacity() or more for a keyspace that belongs to no partition.
   [[nodiscard]] constexpr PartitionIndex partition_of(DbIndex index) const {
     if (raw(index) < fixed()) [[likely]]
       return PartitionIndex{raw(index)};
-    if (is_workspace(index)) return PartitionIndex{partitions_};
+    if (is_workspace(index)) return PartitionIndex{capacity_};
     const size_t column = (raw(index) - fixed()) % row();
-    return static_cast<PartitionIndex>(column < partitions_ ? column : row());
+    return static_cast<PartitionIndex>(column < capacity_ ? column : row());
   }
 
   [[nodiscard]] constexpr bool is_replicated(DbIndex index) const {
-    return raw(partition_of(index)) < partitions_;
+    return raw(partition_of(index)) < capacity_;
   }
 
   [[nodiscard]] constexpr bool is_records(DbIndex index) const {
@@ -100,7 +103,7 @@ class PartitionLayout {
   }
 
  private:
-  [[nodiscard]] constexpr size_t row() const { return size_t{partitions_} + 1; }
+  [[nodiscard]] constexpr size_t row() const { return size_t{capacity_} + 1; }
 
   [[nodiscard]] constexpr size_t first_workspace() const { return fixed() + databases() * row(); }
 
@@ -108,7 +111,7 @@ class PartitionLayout {
     return static_cast<DbIndex>(fixed() + (raw(number) - 1U) * row() + column);
   }
 
-  uint16_t partitions_;
+  uint16_t capacity_;
 };
 
 }  // namespace quoris::store

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 
 namespace quoris::store {
 
@@ -77,6 +78,8 @@ void Store::reset() {
   for (const DbIndex index : created_) graveyard_.push_back(std::move(db(index)));
   std::ranges::fill(db_versions_, kNoVersion);
   begin_origins();
+  if (QUORIS_PLANTED("store: a dropped snapshot leaves the store split")) return;
+  if (std::exchange(has_split_, false)) partitions_ = PartitionCount{1};
 }
 
 size_t Store::free_some(size_t work_max) {

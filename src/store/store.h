@@ -15,6 +15,7 @@
 
 #include "base/breath.h"
 #include "base/hash.h"
+#include "base/partition_count.h"
 #include "store/collections/collection_limits.h"
 #include "store/data_format.h"
 #include "store/keyspace/access.h"
@@ -54,6 +55,26 @@ class Store {
 
   // Keyspace::memory() of all databases together, in constant time.
   [[nodiscard]] size_t memory() const { return *memory_; }
+
+  // The partitions among which the keys are divided now. A standalone node has 1.
+  [[nodiscard]] PartitionCount partitions() const { return partitions_; }
+
+  [[nodiscard]] PartitionCapacity capacity() const { return capacity_; }
+
+  // Returns true if a split mutation has raised partitions() (write/split.h).
+  [[nodiscard]] bool has_split() const { return has_split_; }
+
+  // Called before recovery. The store of a growable cluster always starts with a count of 1.
+  void set_partitions(PartitionCount count, PartitionCapacity capacity);
+
+  // Indexes about `work_max` more keys by partition, which a split then need not do. Returns true
+  // if none is left. Later changes keep the indexes current, but a flushed database starts over.
+  // REQUIRES: no change is under way, as one may be during a breath.
+  bool prepare_split(size_t work_max);
+  void cancel_split();
+
+  // The bytes of those indexes, which memory() leaves out.
+  [[nodiscard]] size_t split_memory() const { return *split_memory_; }
 
   // Version of the last change that touched the whole database (FLUSHDB, SWAPDB).
   [[nodiscard]] Version db_version(DbIndex db) const;
@@ -118,7 +139,7 @@ class Store {
   // The database that is at `origin` in that order. REQUIRES: raw(origin) < databases().
   [[nodiscard]] DbIndex db_of_origin(DbIndex origin) const;
 
-  // Empties the store: all is put aside, to be freed in slices; the clock stays.
+  // Empties the store: all is put aside, to be freed in slices; the clock stays. Undoes a split.
   void reset();
 
   // Frees up to `work_max` entries of databases that were flushed asynchronously, or elements of
@@ -151,12 +172,18 @@ class Store {
   // The doors of Writer and apply.
   void flush_db(DbIndex db, bool lazily, Version version, const std::function<void()>& step);
   void swap_dbs(DbIndex a, DbIndex b, Version version);
+  [[nodiscard]] bool split(const Mutation& mutation);
 
   [[nodiscard]] Keyspace& db_on_demand(DbIndex db);
   [[nodiscard]] Keyspace& create(DbIndex db);
   [[nodiscard]] DbIndex origin_of(DbIndex db) const;
 
   Tally::Sum memory_ = Tally::make_sum();
+  Tally::Sum split_memory_ = Tally::make_sum();
+  PartitionCount partitions_{1};
+  PartitionCapacity capacity_{1};
+  bool has_split_ = false;
+  bool is_preparing_split_ = false;
   std::vector<Keyspace> databases_;                   // never grows
   std::vector<std::unique_ptr<Keyspace>> on_demand_;  // up to the highest one that was created
   Keyspace empty_;

@@ -11,7 +11,7 @@ namespace quoris::store {
 TEST_CASE("partition layout: each keyspace has one index of 16 bits", "[store]") {
   const auto [partitions, databases] = GENERATE(
       table<int, int>({{1, 16}, {512, 16}, {2048, 16}, {4096, 14}, {8192, 6}, {16384, 2}}));
-  const PartitionLayout layout(static_cast<uint16_t>(partitions));
+  const PartitionLayout layout(static_cast<PartitionCapacity>(partitions));
   REQUIRE(layout.databases() == databases);
   CHECK(layout.size() <= size_t{1} << 16);
   size_t named = 0;
@@ -28,7 +28,7 @@ TEST_CASE("partition layout: each keyspace has one index of 16 bits", "[store]")
 }
 
 TEST_CASE("partition layout: the indexes of format 4", "[store]") {
-  const PartitionLayout layout(512);
+  const PartitionLayout layout(PartitionCapacity{512});
   CHECK(layout.keyspace(PartitionIndex{7}, DbIndex{0}) == DbIndex{7});
   CHECK(layout.hints(DbIndex{0}) == DbIndex{513});
   CHECK(layout.keyspace(PartitionIndex{7}, DbIndex{1}) == DbIndex{522});

@@ -653,7 +653,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   }
   store::Writer writer = exec_.writer(caller.db, expired);
   if (runtime_.replication() != nullptr &&
-      storage_.store().format() >= store::DataFormat::field_times && spec.has(command::readonly))
+      storage_.store().has_needed(store::DataFormat::field_times) && spec.has(command::readonly))
       [[unlikely]] {
     remove_expired_fields(writer, command, arguments, caller.databases);
   }

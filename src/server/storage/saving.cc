@@ -35,7 +35,7 @@ constexpr size_t kSlowPieceBytes = size_t{16} << 10;
 constexpr uint64_t kSlowPauseUs = 10'000;
 
 bool is_slowed_down(const store::Store& store) {
-  return store.format() >= store::DataFormat::modules &&
+  return store.has_needed(store::DataFormat::modules) &&
          QUORIS_LIMIT("server: snapshots are slow", false, true);
 }
 
@@ -166,8 +166,10 @@ void Saving::begin_walk() {
     const Error& error = opened.error();
     return conclude(&error);
   }
-  // A rename mutation from earlier in this turn must lie before the snapshot's part of the log.
-  if (storage_.store().has_needed(store::DataFormat::renames)) durability_.log()->finish_turn();
+  // A rename or a split from earlier in this turn must lie before the snapshot's part of the log.
+  if (storage_.store().has_needed(store::DataFormat::renames) || storage_.store().has_split()) {
+    durability_.log()->finish_turn();
+  }
   const persistence::LogPosition from = durability_.log()->appended();
   std::string name = persistence::snapshot_name(from);
   const auto is_taken = [&](const ManifestSnapshot& each) { return each.name == name; };

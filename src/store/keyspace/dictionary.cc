@@ -268,6 +268,11 @@ Dictionary::Place Dictionary::place_of(uint64_t hash, const void* item) const {
 }
 
 void Dictionary::erase(uint64_t hash, const void* item) {
+  erase_without_shrinking(hash, item);
+  shrink_if_sparse(canonical(index_of(hash)));
+}
+
+void Dictionary::erase_without_shrinking(uint64_t hash, const void* item) {
   const Place place = place_of(hash, item);
   const size_t index = canonical(index_of(hash));
   Segment& segment = directory_[index];
@@ -281,7 +286,6 @@ void Dictionary::erase(uint64_t hash, const void* item) {
   refill(segment, place.index, place.slot);
   --segment.used;
   --size_;
-  shrink_if_sparse(index);
 }
 
 // The furthest item of `home` went: finds the new furthest, and returns how far that is.

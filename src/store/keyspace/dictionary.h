@@ -95,6 +95,7 @@ class Dictionary {
 
   // The item itself must be there, which is not read (but others may be).
   void erase(uint64_t hash, const void* item);
+  void erase_without_shrinking(uint64_t hash, const void* item);  // keeps reserved room
   void replace(uint64_t hash, const void* item, void* by);
 
   // The item became due at `due`, if that is earlier than it was.

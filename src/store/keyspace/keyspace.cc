@@ -9,11 +9,9 @@
 #include "base/assert.h"
 #include "base/large_bytes.h"
 #include "base/text.h"
-#include "store/collections/hash/hash_value.h"
 #include "store/keyspace/allocation.h"
 #include "store/keyspace/due_time.h"
 #include "store/keyspace/size_class.h"
-#include "store/record_value.h"
 
 namespace quoris::store {
 
@@ -27,25 +25,6 @@ constexpr size_t kSlackMax = size_t{1024} * 1024;
 constexpr size_t kZerosMin = size_t{1024} * 1024;
 
 constexpr size_t kClearStep = 10'000;
-
-uint64_t hash_of_entry(const void* item, uint64_t seed) {
-  return hash_bytes(static_cast<const Entry*>(item)->key(), HashSecret{.seed = seed});
-}
-
-uint32_t due_of_entry(const void* item) {
-  const auto& entry = *static_cast<const Entry*>(item);
-  const uint32_t due = due_unit(entry.expire_at_ms());
-  if (is_record_type(entry.type()) && entry.is_large()) {
-    return std::min(due, due_unit(record_value(entry).next_expiry_ms()));
-  }
-  return entry.has_field_times() ? std::min(due, earliest_field_due(entry)) : due;
-}
-
-// Header, expiry and a short key.
-constexpr size_t kEntryHead = 40;
-
-constexpr ItemTraits kEntryTraits = {
-    .hash = &hash_of_entry, .due = &due_of_entry, .head = kEntryHead};
 
 }  // namespace
 
@@ -61,56 +40,33 @@ NewString best_string(std::string_view bytes) {
 
 // --- life ----------------------------------------------------------------------------------------
 
-Keyspace::Keyspace(HashSecret secret) : dictionary_(kEntryTraits, secret.seed), secret_(secret) {}
+Keyspace::Keyspace(HashSecret secret) : index_(secret) {}
 
 Keyspace::~Keyspace() { clear(); }
 
-Keyspace::Keyspace(Keyspace&& other) noexcept
-    : dictionary_(std::move(other.dictionary_)),
-      secret_(other.secret_),
-      doomed_(std::move(other.doomed_)),
-      entry_memory_(other.entry_memory_.take()),
-      large_memory_(other.large_memory_.take()),
-      expiring_(std::exchange(other.expiring_, 0)),
-      expiry_sum_ms_(std::exchange(other.expiry_sum_ms_, 0)),
-      digest_(std::exchange(other.digest_, 0)) {}
+Keyspace::Keyspace(Keyspace&& other) noexcept = default;
 
 Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   if (this == &other) return *this;
   clear();
-  dictionary_ = std::move(other.dictionary_);
-  secret_ = other.secret_;
+  index_ = std::move(other.index_);
   doomed_ = std::move(other.doomed_);
-  entry_memory_.set(other.entry_memory_.take());
-  large_memory_.set(other.large_memory_.take());
-  expiring_ = std::exchange(other.expiring_, 0);
-  expiry_sum_ms_ = std::exchange(other.expiry_sum_ms_, 0);
-  digest_ = std::exchange(other.digest_, 0);
   return *this;
 }
 
-size_t Keyspace::size() const { return dictionary_.size(); }
+size_t Keyspace::size() const { return index_.table().size(); }
 
-size_t Keyspace::expiring() const { return expiring_; }
+size_t Keyspace::expiring() const { return index_.expiring(); }
 
-int64_t Keyspace::mean_expire_at_ms() const {
-  if (expiring_ == 0) return 0;
-  return static_cast<int64_t>(expiry_sum_ms_ / static_cast<int64_t>(expiring_));
-}
+int64_t Keyspace::mean_expire_at_ms() const { return index_.mean_expire_at_ms(); }
 
-size_t Keyspace::memory() const {
-  return entry_memory_.value() + large_memory_.value() + dictionary_.memory();
-}
+size_t Keyspace::memory() const { return index_.memory(); }
 
-void Keyspace::count_memory_in(const Tally::Sum& sum) {
-  entry_memory_.attach(sum);
-  large_memory_.attach(sum);
-  dictionary_.count_memory_in(sum);
-}
+void Keyspace::count_memory_in(const Tally::Sum& sum) { index_.count_memory_in(sum); }
 
-size_t Keyspace::table_memory() const { return dictionary_.memory(); }
+size_t Keyspace::table_memory() const { return index_.table().memory(); }
 
-size_t Keyspace::table_slots() const { return dictionary_.slots(); }
+size_t Keyspace::table_slots() const { return index_.table().slots(); }
 
 // --- entries ------------------------------------------------------------------------------------
 
@@ -123,24 +79,6 @@ Entry* Keyspace::allocate(size_t size, bool has_zeros) {
   return new (memory) Entry();
 }
 
-void Keyspace::account_new(const Entry& entry) {
-  digest_ += mix_bits(raw(entry.version()));
-  entry_memory_ += with_padding(entry.own_memory());
-  if (entry.is_large()) large_memory_ += entry.large().memory();
-  if (!entry.has_expiry()) return;
-  ++expiring_;
-  expiry_sum_ms_ += entry.expire_at_ms();
-}
-
-void Keyspace::account_gone(const Entry& entry) {
-  digest_ -= mix_bits(raw(entry.version()));
-  entry_memory_ -= with_padding(entry.own_memory());
-  if (entry.is_large()) large_memory_ -= entry.large().memory();
-  if (!entry.has_expiry()) return;
-  --expiring_;
-  expiry_sum_ms_ -= entry.expire_at_ms();
-}
-
 // The allocator takes an entry back faster if it is told the size.
 void Keyspace::release(Entry* entry, [[maybe_unused]] size_t size) {
 #ifdef __cpp_sized_deallocation
@@ -151,7 +89,7 @@ void Keyspace::release(Entry* entry, [[maybe_unused]] size_t size) {
 }
 
 void Keyspace::destroy(Entry* entry) {
-  account_gone(*entry);
+  index_.account_gone(*entry);
   discard(entry);
 }
 
@@ -185,7 +123,7 @@ Entry* Keyspace::rebuild(const Entry& entry, const EntryLayout& layout, size_t s
 
 // `by` takes the place of `entry`, which is freed.
 Entry* Keyspace::replace_allocation(const HashedKey& key, Entry* entry, Entry* by) {
-  dictionary_.replace(key.hash, entry, by);
+  index_.replace(key.hash, *entry, *by);
   release(entry, entry->own_memory());
   return by;
 }
@@ -232,7 +170,7 @@ Entry& Keyspace::put(const HashedKey& key, const NewValue& value, Version versio
   const EntryLayout layout = Entry::layout(key.bytes.size(), length, expire_at_ms != kNoExpiry);
   Entry* entry = present;
   if (present != nullptr) {
-    account_gone(*present);
+    index_.account_gone(*present);
     if (present->is_large()) doom(std::unique_ptr<LargeValue>(&present->large()));
   }
   const bool in_place = present != nullptr && size_class(layout.size) == present->own_memory() &&
@@ -253,15 +191,15 @@ Entry& Keyspace::put(const HashedKey& key, const NewValue& value, Version versio
     std::memcpy(entry->at(entry->expiry_offset()), &expire_at_ms, sizeof expire_at_ms);
   }
   copy_bytes(entry->at(layout.value_offset), value.bytes);
-  account_new(*entry);
+  index_.account_new(*entry);
   const bool has_inner_times = entry->has_field_times() || is_record_type(value.type);
-  const uint32_t due = has_inner_times ? due_of_entry(entry) : due_unit(expire_at_ms);
+  const uint32_t due = has_inner_times ? KeyIndex::due_of(*entry) : due_unit(expire_at_ms);
   if (present == nullptr) {
-    dictionary_.insert(key.hash, entry, due);
+    index_.insert(key.hash, *entry, due);
     return *entry;
   }
   if (!in_place) replace_allocation(key, present, entry);
-  dictionary_.lower_due(key.hash, entry, due);
+  index_.lower_due(key.hash, *entry, due);
   return *entry;
 }
 
@@ -285,7 +223,7 @@ Entry& Keyspace::reshape(const HashedKey& key, Entry& entry, size_t offset, size
     return entry;
   }
   Entry* changed = rebuild(entry, layout);
-  entry_memory_ += with_padding(size_class(layout.size)) - with_padding(memory);
+  index_.account_entry_bytes(entry, with_padding(size_class(layout.size)) - with_padding(memory));
   const char* value = entry.at(entry.value_offset());
   std::memcpy(changed->at(layout.value_offset), value, offset);
   std::memcpy(changed->at(layout.value_offset + offset + inserted), value + offset + erased, tail);
@@ -314,7 +252,7 @@ Entry& Keyspace::grow_large(const HashedKey& key, Entry& entry, std::unique_ptr<
                             Encoding encoding) {
   const Type type = entry.type();
   Entry& changed = splice_block(key, entry, 0, entry.block().size(), Entry::kPointerSize);
-  large_memory_ += value->memory();
+  index_.account_large_bytes(changed, value->memory());
   const LargeValue* large = value.release();
   std::memcpy(changed.at(changed.value_offset()), &large, Entry::kPointerSize);
   changed.set_type(type, encoding);
@@ -329,7 +267,7 @@ void Keyspace::begin_field_times(Entry& entry) {
 std::unique_ptr<LargeValue> Keyspace::take_large(Entry& entry) {
   QUORIS_ASSERT(entry.is_large());
   std::unique_ptr<LargeValue> value(&entry.large());
-  large_memory_ -= value->memory();
+  index_.account_large_bytes(entry, 0 - value->memory());
   entry.set_type(Type::string, Encoding::raw);
   return value;
 }
@@ -361,7 +299,7 @@ Entry& Keyspace::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_a
   const EntryLayout layout = Entry::layout(key_length, value_length, expire_at_ms != kNoExpiry);
   Entry* changed = &entry;
   const size_t memory = entry.own_memory();
-  account_gone(entry);
+  index_.account_gone(entry);
   // What has slack keeps it: its allocation has room for eight bytes more or asks for another.
   const bool has_slack = (entry.flags_ & Entry::kSlack) != 0;
   const bool in_place = has_slack ? layout.size <= memory : size_class(layout.size) == memory;
@@ -377,9 +315,9 @@ Entry& Keyspace::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_a
   if (layout.expires) {
     std::memcpy(changed->at(changed->expiry_offset()), &expire_at_ms, sizeof expire_at_ms);
   }
-  account_new(*changed);
+  index_.account_new(*changed);
   if (!in_place) replace_allocation(key, &entry, changed);
-  dictionary_.lower_due(key.hash, changed, due_unit(expire_at_ms));
+  index_.lower_due(key.hash, *changed, due_unit(expire_at_ms));
   return *changed;
 }
 
@@ -392,7 +330,7 @@ Entry& Keyspace::resize_string(const HashedKey& key, Entry& entry, size_t size, 
   const size_t key_length = entry.key_length();
   const EntryLayout layout = Entry::layout(key_length, size, entry.has_expiry());
   const size_t memory = entry.own_memory();
-  account_gone(entry);
+  index_.account_gone(entry);
   Entry* changed = &entry;
   bool has_zeros = false;
   if (layout.size <= memory && layout.wide == entry.is_wide()) {
@@ -411,7 +349,7 @@ Entry& Keyspace::resize_string(const HashedKey& key, Entry& entry, size_t size, 
   if (!has_zeros) {
     std::memset(changed->at(layout.value_offset + text.size()), 0, size - text.size());
   }
-  account_new(*changed);
+  index_.account_new(*changed);
   if (changed != &entry) replace_allocation(key, &entry, changed);
   return *changed;
 }
@@ -424,7 +362,7 @@ bool Keyspace::remove(const HashedKey& key) {
 }
 
 void Keyspace::remove(const HashedKey& key, Entry& present) {
-  dictionary_.erase(key.hash, &present);
+  index_.erase(key.hash, present);
   destroy(&present);
 }
 
@@ -437,22 +375,22 @@ void Keyspace::clear(const std::function<void()>& step) {
 }
 
 size_t Keyspace::clear_some(size_t entries_max) {
-  return dictionary_.take_some(entries_max, [this](void* item) { destroy(as_entry(item)); });
+  return index_.take_some(entries_max, [this](void* item) { destroy(as_entry(item)); });
 }
 
 // --- undo ----------------------------------------------------------------------------------------
 
 void Keyspace::detach(const HashedKey& key, Entry& entry) {
-  dictionary_.erase(key.hash, &entry);
-  account_gone(entry);
+  index_.erase(key.hash, entry);
+  index_.account_gone(entry);
 }
 
 void Keyspace::attach(Entry* entry) {
   const HashedKey key = hashed(entry->key());
-  account_new(*entry);
+  index_.account_new(*entry);
   Entry* const present = find(key);
-  if (present == nullptr) return dictionary_.insert(key.hash, entry, due_of_entry(entry));
-  dictionary_.replace(key.hash, present, entry);
+  if (present == nullptr) return index_.insert(key.hash, *entry, KeyIndex::due_of(*entry));
+  index_.replace(key.hash, *present, *entry);
   destroy(present);
   mark_due(key, *entry);
 }
@@ -479,18 +417,40 @@ Entry& Keyspace::truncate_string(const HashedKey& key, Entry& entry, size_t size
   }
   if (size_class(layout.size) != memory) entry.flags_ |= Entry::kSlack;
   entry.set_layout(layout, entry.key_length(), size);
-  entry_memory_ += with_padding(entry.own_memory()) - with_padding(memory);
+  index_.account_entry_bytes(entry, with_padding(entry.own_memory()) - with_padding(memory));
   return entry;
+}
+
+// --- the split -----------------------------------------------------------------------------------
+
+void Keyspace::split(const std::function<Keyspace&(PartitionIndex)>& keyspace_of) {
+  std::vector<KeyIndex> parts = index_.take_parts();
+  for (size_t i = 0; i < parts.size(); ++i) {
+    if (parts[i].table().size() > 0) keyspace_of(static_cast<PartitionIndex>(i)).adopt(parts[i]);
+  }
+}
+
+void Keyspace::adopt(KeyIndex& part) {
+  if (size() == 0) {
+    index_ = std::move(part);
+    return;
+  }
+  // A repair has cut the original split out of the log, so the keys here were written later.
+  part.take_some(part.table().size(), [this](void* item) {
+    Entry* const entry = as_entry(item);
+    if (find(hashed(entry->key())) != nullptr) return discard(entry);
+    attach(entry);
+  });
 }
 
 // --- walks ---------------------------------------------------------------------------------------
 
 uint64_t Keyspace::scan(uint64_t cursor, size_t count, const std::function<void(Entry&)>& visit) {
-  return dictionary_.scan(cursor, count, [&visit](void* item) { visit(*as_entry(item)); });
+  return index_.table().scan(cursor, count, [&visit](void* item) { visit(*as_entry(item)); });
 }
 
 void Keyspace::for_each(const std::function<bool(Entry&)>& visit) {
-  dictionary_.for_each([&visit](void* item) { return visit(*as_entry(item)); });
+  index_.table().for_each([&visit](void* item) { return visit(*as_entry(item)); });
 }
 
 bool Keyspace::relocate(Entry& entry, Relocator& relocator, Entry*& moved_to) {
@@ -501,15 +461,15 @@ bool Keyspace::relocate(Entry& entry, Relocator& relocator, Entry*& moved_to) {
   const uint64_t hash = hashed(entry.key()).hash;
   std::memcpy(place, static_cast<const void*>(&entry), size);
   moved_to = static_cast<Entry*>(place);
-  dictionary_.replace(hash, &entry, moved_to);
+  index_.replace(hash, entry, *moved_to);
   relocator.release(&entry, size);
   return true;
 }
 
 void Keyspace::sample(Rng& rng, size_t count, bool expiring_only,
                       const std::function<void(Entry&)>& visit) {
-  if (expiring_only && expiring_ == 0) return;
-  dictionary_.sample(rng, count, expiring_only, [&](void* item) {
+  if (expiring_only && expiring() == 0) return;
+  index_.table().sample(rng, count, expiring_only, [&](void* item) {
     // Some stay and have fields that go, or share a bucket with one that goes.
     if (expiring_only && !as_entry(item)->has_expiry()) return false;
     visit(*as_entry(item));
@@ -517,24 +477,24 @@ void Keyspace::sample(Rng& rng, size_t count, bool expiring_only,
   });
 }
 
-Entry* Keyspace::random(Rng& rng) { return as_entry(dictionary_.random(rng)); }
+Entry* Keyspace::random(Rng& rng) { return as_entry(index_.table().random(rng)); }
 
 // --- active expiry -------------------------------------------------------------------------------
 
 void Keyspace::mark_due(const HashedKey& key, const Entry& entry) {
-  dictionary_.lower_due(key.hash, &entry, due_of_entry(&entry));
+  index_.lower_due(key.hash, entry, KeyIndex::due_of(entry));
 }
 
 Keyspace::ExpireResult Keyspace::expire_some(int64_t now_ms, size_t work_max,
                                              const std::function<void(Entry&)>& expire) {
   if (now_ms < kVersionEpochMs) return {.removed = 0, .looked_at = 0, .finished = true};
-  const Dictionary::DueResult result = dictionary_.take_due(
+  const Dictionary::DueResult result = index_.take_due(
       now_unit(now_ms), work_max, [&expire](void* item) { expire(*as_entry(item)); });
   return {.removed = result.removed, .looked_at = result.looked_at, .finished = result.finished};
 }
 
 size_t Keyspace::expired_backlog(int64_t now_ms) const {
-  return now_ms < kVersionEpochMs ? 0 : dictionary_.estimate_due(now_unit(now_ms));
+  return now_ms < kVersionEpochMs ? 0 : index_.table().estimate_due(now_unit(now_ms));
 }
 
 }  // namespace quoris::store

@@ -1,6 +1,6 @@
 // Keyspace: the dictionary of one database (alone) or one partition (in a cluster), with expiry.
 //
-// Built on Dictionary (dictionary.h); owns its entries. Knows nothing of versions' origin,
+// Built on KeyIndex (key_index.h); owns its entries. Knows nothing of versions' origin,
 // mutations, commands: store::Writer and store::apply are its only writers.
 //
 // Invariants: a key stands at most once. Walks follow the hash's top bits. An Entry* is valid
@@ -19,7 +19,7 @@
 #include "base/env.h"
 #include "base/hash.h"
 #include "store/entry.h"
-#include "store/keyspace/dictionary.h"
+#include "store/keyspace/key_index.h"
 #include "store/large_value.h"
 
 namespace quoris::store {
@@ -60,7 +60,7 @@ class Keyspace {
   [[nodiscard]] HashedKey hashed(std::string_view key) const;
 
   // The secret of this table's hash, and of the tables of its large collections.
-  [[nodiscard]] HashSecret secret() const { return secret_; }
+  [[nodiscard]] HashSecret secret() const { return index_.secret(); }
 
   // Entries that are there, expired ones that nobody has removed yet included.
   [[nodiscard]] size_t size() const;
@@ -76,7 +76,7 @@ class Keyspace {
   void count_memory_in(const Tally::Sum& sum);
 
   // The same in two keyspaces that hold the same writes. Kept up with each change.
-  [[nodiscard]] uint64_t digest() const { return digest_; }
+  [[nodiscard]] uint64_t digest() const { return index_.digest(); }
 
   [[nodiscard]] size_t table_memory() const;
   [[nodiscard]] size_t table_slots() const;
@@ -89,12 +89,12 @@ class Keyspace {
   void prefetch_bucket(uint64_t hash) const;
   void prefetch_entry(uint64_t hash) const;
 
-  void prefetch_segment(uint64_t hash) const { dictionary_.prefetch_segment(hash); }
+  void prefetch_segment(uint64_t hash) const { index_.table().prefetch_segment(hash); }
 
   // --- change -------------------------------------------------------------------------------
   // Makes room for so many entries that are about to come in the order of a walk.
   // REQUIRES: size() is 0.
-  void reserve(size_t entries) { dictionary_.reserve(entries); }
+  void reserve(size_t entries) { index_.reserve(entries); }
 
   // Inserts or replaces. Returns the new entry (access clock as given).
   // `present`, where given, is what find(key) just returned, null included.
@@ -127,7 +127,7 @@ class Keyspace {
 
   // Something in the entry is due at `due` (due_time.h), if that is earlier than it was.
   void lower_due(const HashedKey& key, const Entry& entry, uint32_t due) {
-    dictionary_.lower_due(key.hash, &entry, due);
+    index_.lower_due(key.hash, entry, due);
   }
 
   // The entry was found to be due, and stays: says when it is due again.
@@ -137,13 +137,13 @@ class Keyspace {
   [[nodiscard]] std::unique_ptr<LargeValue> take_large(Entry& entry);
 
   void set_version(Entry& entry, Version version) {
-    digest_ += mix_bits(raw(version)) - mix_bits(raw(entry.version_));
+    index_.account_version(entry, version);
     entry.version_ = version;
   }
 
-  // A large value took so many bytes before it was changed by its owner's hand.
-  void note_large_change(const LargeValue& value, size_t memory_before) {
-    large_memory_ += value.memory() - memory_before;
+  // The caller has changed the entry's large value, which took so many bytes before.
+  void note_large_change(const Entry& entry, const LargeValue& value, size_t memory_before) {
+    index_.account_large_bytes(entry, value.memory() - memory_before);
   }
 
   // Changes the expiry (kNoExpiry takes it away) and the version. May move the entry.
@@ -191,6 +191,17 @@ class Keyspace {
     entry.set_type(entry.type(), encoding);
   }
 
+  // --- the split (key_index.h) ----------------------------------------------------------------
+  bool prepare_split(PartitionCapacity parts, const Tally::Sum& memory, size_t& work) {
+    return index_.prepare_split(parts, memory, work);
+  }
+
+  void cancel_split() { index_.cancel_split(); }
+
+  // Hands the entries to the keyspaces of their partitions, which may include this one.
+  // REQUIRES: prepare_split() has returned true.
+  void split(const std::function<Keyspace&(PartitionIndex)>& keyspace_of);
+
   // --- walks --------------------------------------------------------------------------------
   // SCAN: calls `visit` for at least the entries of one bucket, about `count` slots, and returns
   // the cursor to go on with; 0 when through. Every entry that is there from the first call to
@@ -221,7 +232,7 @@ class Keyspace {
 
   // Something may expire.
   [[nodiscard]] bool has_times() const {
-    return dictionary_.earliest_due() != Dictionary::kNeverDue;
+    return index_.table().earliest_due() != Dictionary::kNeverDue;
   }
 
   // Finds entries whose time has come, or that of a field, and hands them to `expire`: it removes
@@ -249,8 +260,7 @@ class Keyspace {
   Entry& put(const HashedKey& key, const NewValue& value, Version version, int64_t expire_at_ms,
              uint32_t access, Entry* present);
   Entry& reshape(const HashedKey& key, Entry& entry, size_t offset, size_t erased, size_t inserted);
-  void account_new(const Entry& entry);
-  void account_gone(const Entry& entry);
+  void adopt(KeyIndex& part);
   void doom(std::unique_ptr<LargeValue> value);
   void destroy(Entry* entry);
   static void release(Entry* entry, size_t size);
@@ -258,31 +268,25 @@ class Keyspace {
   Entry* replace_allocation(const HashedKey& key, Entry* entry, Entry* by);
   [[nodiscard]] static bool is_inside(const Entry& entry, std::string_view bytes);
 
-  Dictionary dictionary_;
-  HashSecret secret_;
+  KeyIndex index_;
   std::vector<std::unique_ptr<LargeValue>> doomed_;
-  Tally entry_memory_;  // without large values
-  Tally large_memory_;
-  size_t expiring_ = 0;
-  __extension__ __int128 expiry_sum_ms_ = 0;
-  uint64_t digest_ = 0;  // the sum of all versions, each mixed
 };
 
 // --- the hot path --------------------------------------------------------------------------------
 
 inline HashedKey Keyspace::hashed(std::string_view key) const {
-  return {.bytes = key, .hash = hash_bytes(key, secret_)};
+  return {.bytes = key, .hash = hash_bytes(key, secret())};
 }
 
 inline Entry* Keyspace::find(const HashedKey& key) {
-  return as_entry(dictionary_.find(
+  return as_entry(index_.table().find(
       key.hash, [&key](void* item) { return as_entry(item)->key() == key.bytes; }));
 }
 
-inline void Keyspace::prefetch_bucket(uint64_t hash) const { dictionary_.prefetch_bucket(hash); }
+inline void Keyspace::prefetch_bucket(uint64_t hash) const { index_.table().prefetch_bucket(hash); }
 
 inline void Keyspace::prefetch_entry(uint64_t hash) const {
-  dictionary_.prefetch_items(hash, entry_memory_.value() > kCacheLine * dictionary_.size());
+  index_.table().prefetch_items(hash, index_.entry_memory() > kCacheLine * index_.table().size());
 }
 
 }  // namespace quoris::store

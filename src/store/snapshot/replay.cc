@@ -37,7 +37,9 @@ Outcome outcome_of(bool applied) { return applied ? Outcome::applied : Outcome::
 
 Outcome Replay::load(const Mutation& mutation) {
   if (raw(mutation.db) >= store_.databases()) return Outcome::damage;
-  if (mutation.kind == MutationKind::flush) return outcome_of(apply(store_, mutation));
+  if (mutation.kind == MutationKind::flush || mutation.kind == MutationKind::split) {
+    return outcome_of(apply(store_, mutation));
+  }
   const bool is_piece =
       mutation.kind == MutationKind::set_elements || mutation.kind == MutationKind::list_insert;
   if ((!is_put(mutation.kind) && !is_piece) || mutation.key.size() > kLengthMax) {
@@ -61,6 +63,7 @@ Outcome Replay::replay(const Mutation& mutation) {
     if (mutation.version <= store_.db_version(mutation.db)) return Outcome::skipped;
     return outcome_of(apply(store_, mutation));
   }
+  if (mutation.kind == MutationKind::split) return outcome_of(apply(store_, mutation));
   if (mutation.key.size() > kLengthMax) return Outcome::damage;
   if (follows_put(mutation)) return outcome_of(apply(store_, mutation));
   const Outcome outcome = replay_on_key(mutation);

@@ -4,10 +4,12 @@
 #include <limits>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "store/collections/elements.h"
 #include "store/collections/packed.h"
 #include "store/keyspace/prefetch.h"
 #include "store/snapshot/record_pieces.h"
+#include "store/write/split.h"
 
 namespace quoris::store {
 
@@ -21,7 +23,7 @@ size_t work_of(size_t bytes) { return 1 + bytes / StoreWalk::kBytesPerUnit; }
 }  // namespace
 
 StoreWalk::StoreWalk(Store& store, size_t piece_bytes, LongStringSink* strings)
-    : store_(store), piece_bytes_(piece_bytes), strings_(strings) {
+    : store_(store), partitions_(store.partitions()), piece_bytes_(piece_bytes), strings_(strings) {
   store_.begin_origins();
   for (const DbIndex db : store_.created()) db_versions_.push_back(store_.db_version(db));
 }
@@ -29,7 +31,8 @@ StoreWalk::StoreWalk(Store& store, size_t piece_bytes, LongStringSink* strings)
 StoreWalk::~StoreWalk() = default;
 
 bool StoreWalk::step(MutationSink& out, size_t work_max) {
-  if (!db_versions_.empty()) emit_db_versions(out);
+  QUORIS_ASSERT(store_.partitions() == partitions_);
+  if (!db_versions_.empty()) emit_preamble(out);
   size_t work = 0;
   while (work < work_max) {
     if (large_ != nullptr) {
@@ -49,7 +52,10 @@ bool StoreWalk::step(MutationSink& out, size_t work_max) {
 }
 
 // What touches a whole database later is in the log.
-void StoreWalk::emit_db_versions(MutationSink& out) {
+void StoreWalk::emit_preamble(MutationSink& out) {
+  if (store_.has_split() && !QUORIS_PLANTED("store: a snapshot lacks the split")) {
+    out.emit(split_mutation(store_.capacity(), store_.versions().last()));
+  }
   for (size_t i = 0; i < db_versions_.size(); ++i) {
     if (db_versions_[i] == kNoVersion) continue;
     out.emit({.kind = MutationKind::flush,

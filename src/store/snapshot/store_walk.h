@@ -14,6 +14,7 @@
 // A long string keeps the length that it had at its first piece. Its bytes are read from the live
 // value, since replaying a set_range twice does no harm, and are zeros once that value is gone.
 // A store has one walk at a time, because the walk sets the origins.
+// A walk must not span a split. The walk of a store that has split begins with a split mutation.
 #pragma once
 
 #include <cstdint>
@@ -78,7 +79,7 @@ class StoreWalk {
     size_t size = 0;      // of a string
   };
 
-  void emit_db_versions(MutationSink& out);
+  void emit_preamble(MutationSink& out);
   size_t visit_entries(MutationSink& out, size_t count);
   size_t emit_small(MutationSink& out, const Entry& entry);
   size_t begin_large(MutationSink& out);
@@ -102,6 +103,7 @@ class StoreWalk {
   [[nodiscard]] DbIndex origin() const { return store_.created()[origin_]; }
 
   Store& store_;
+  PartitionCount partitions_;  // at the beginning
   size_t piece_bytes_;
   LongStringSink* strings_;
   size_t origin_ = 0;  // the origin of the database that is being read, in Store::created()

@@ -84,6 +84,7 @@ bool apply_to_key(Store& store, Keyspace& db, const HashedKey& key, Entry* prese
       return apply_to_collection(store, db, key, present, mutation);
     case MutationKind::flush:
     case MutationKind::swap:
+    case MutationKind::split:
       break;
   }
   return false;
@@ -100,6 +101,8 @@ bool apply(Store& store, const Mutation& mutation, bool flushes_lazily) {
     store.before_replace(mutation.db);
     store.before_replace(mutation.other_db);
     store.swap_dbs(mutation.db, mutation.other_db, mutation.version);
+  } else if (mutation.kind == MutationKind::split) {
+    applied = store.split(mutation);
   } else {
     if (mutation.key.size() > kLengthMax) return false;
     Keyspace& db = store.db(mutation.db);

@@ -46,7 +46,7 @@ bool apply_later_run(Store& store, Keyspace& db, const HashedKey& key, Entry* en
   if (value.format() != DataFormat::first && QUORIS_PLANTED("store: replicas forget iids")) {
     const size_t memory = value.memory();
     value.downgrade();
-    db.note_large_change(value, memory);
+    db.note_large_change(*entry, value, memory);
   }
   if (entry->expire_at_ms() != mutation.expire_at_ms) {
     entry = &db.set_expiry(key, *entry, mutation.expire_at_ms, mutation.version);

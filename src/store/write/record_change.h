@@ -20,7 +20,7 @@ namespace quoris::store {
                                           .breath = store.breath(),
                                           .undo = undo,
                                           .undo_bytes_max = undo_bytes_max});
-  keyspace.note_large_change(value, memory);
+  keyspace.note_large_change(entry, value, memory);
   store.need_format(value.format());
   if (value.next_expiry_ms() != kNoExpiry) keyspace.mark_due(key, entry);
   return fits;

@@ -21,7 +21,8 @@ class Beside final : Journal, Executor, LogSink {
  public:
   explicit Beside(Member& member)
       : log_(*this),
-        store_(store::PartitionLayout(kPartitions).fixed(), HashSecret{.seed = 7}, NodeNumber{2}),
+        store_(store::PartitionLayout(PartitionCapacity{kPartitions}).fixed(),
+               HashSecret{.seed = 7}, NodeNumber{2}),
         replication({.env = env_.env(),
                      .log = log_,
                      .member = member,

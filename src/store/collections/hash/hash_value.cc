@@ -186,7 +186,7 @@ bool HashValue::set_large(std::string_view field, std::string_view value, int64_
   } else {
     table.set_value(*item, hash, value, expire_at_ms);
   }
-  keyspace_.note_large_change(table, memory);
+  keyspace_.note_large_change(*entry_, table, memory);
   return item == nullptr;
 }
 
@@ -205,7 +205,7 @@ bool HashValue::remove(std::string_view field) {
   if (item == nullptr) return false;
   const size_t memory = table.memory();
   table.erase(*item, hash);
-  keyspace_.note_large_change(table, memory);
+  keyspace_.note_large_change(*entry_, table, memory);
   return true;
 }
 
@@ -220,7 +220,7 @@ bool HashValue::set_expiry(std::string_view field, int64_t expire_at_ms) {
     if (item == nullptr) return false;
     const size_t memory = table.memory();
     table.set_value(*item, hash, item->value(), expire_at_ms);
-    keyspace_.note_large_change(table, memory);
+    keyspace_.note_large_change(*entry_, table, memory);
   } else {
     const PackedView view(entry_->block());
     const size_t at = view.find(packed::Wanted(packed::best_element(field)), 3);
@@ -240,7 +240,7 @@ size_t HashValue::take_over(int64_t now_ms, size_t work_max,
   const size_t memory = table.memory();
   const size_t count = table.take_over(
       now_ms, work_max, [&taken](const HashTable::Item& item) { taken({.bytes = item.member()}); });
-  keyspace_.note_large_change(table, memory);
+  keyspace_.note_large_change(*entry_, table, memory);
   return count;
 }
 

@@ -42,10 +42,10 @@ auto ListValue::change_blocks(Change&& change) {
   const size_t memory = blocks.memory();
   if constexpr (std::is_void_v<decltype(change(blocks))>) {
     change(blocks);
-    keyspace_.note_large_change(blocks, memory);
+    keyspace_.note_large_change(*entry_, blocks, memory);
   } else {
     const auto result = change(blocks);
-    keyspace_.note_large_change(blocks, memory);
+    keyspace_.note_large_change(*entry_, blocks, memory);
     return result;
   }
 }

@@ -128,7 +128,7 @@ bool SetValue::add_large(std::string_view member) {
   if (table.find(member, hash) != nullptr) return false;
   const size_t memory = table.memory();
   table.insert(member, hash);
-  keyspace_.note_large_change(table, memory);
+  keyspace_.note_large_change(*entry_, table, memory);
   return true;
 }
 
@@ -140,7 +140,7 @@ bool SetValue::remove(std::string_view member) {
     if (item == nullptr) return false;
     const size_t memory = table.memory();
     table.erase(*item, hash);
-    keyspace_.note_large_change(table, memory);
+    keyspace_.note_large_change(*entry_, table, memory);
     return true;
   }
   const StringView element = packed::best_element(member);

@@ -138,7 +138,7 @@ void SetValue::take_random(Rng& rng, Taken&& taken) {
     taken(StringView{.bytes = item->member()});
     const size_t memory = table.memory();
     table.erase(*item);
-    keyspace_.note_large_change(table, memory);
+    keyspace_.note_large_change(*entry_, table, memory);
     return;
   }
   const size_t index = rng.below(size());

@@ -218,7 +218,7 @@ ScoreOutcome ZsetValue::set_large(std::string_view member, double score, const S
   } else {
     return outcome;
   }
-  keyspace_.note_large_change(members, memory);
+  keyspace_.note_large_change(*entry_, members, memory);
   return outcome;
 }
 
@@ -236,7 +236,7 @@ bool ZsetValue::remove(std::string_view member) {
   if (item == nullptr) return false;
   const size_t memory = members.memory();
   members.erase(*item, hash);
-  keyspace_.note_large_change(members, memory);
+  keyspace_.note_large_change(*entry_, members, memory);
   return true;
 }
 

@@ -174,7 +174,7 @@ void ZsetValue::remove_range(size_t rank, size_t count, Visit&& visit) {
     const size_t memory = members.memory();
     members.erase_range(rank, count,
                         [&visit](std::string_view member) { visit(StringView{.bytes = member}); });
-    return keyspace_.note_large_change(members, memory);
+    return keyspace_.note_large_change(*entry_, members, memory);
   }
   const ZsetView view(*entry_);
   view.for_each(rank, count, false, [&visit](const StringView& member, double /*score*/) {

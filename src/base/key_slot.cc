@@ -1,8 +1,8 @@
-#include "cluster/topology/slot.h"
+#include "base/key_slot.h"
 
 #include <array>
 
-namespace quoris::topology {
+namespace quoris::key_slot {
 
 namespace {
 
@@ -53,4 +53,4 @@ Slot slot_of(std::string_view key) noexcept {
   return static_cast<Slot>(crc16(hash_tag(key)) & (kSlots - 1));
 }
 
-}  // namespace quoris::topology
+}  // namespace quoris::key_slot

@@ -1,0 +1,135 @@
+// KeyIndex: the hash table of a Keyspace, and the totals over its entries. It owns no entry.
+//
+// To prepare a split, it builds one more index of the same entries for each partition, in slices
+// and in hash order. The table and the totals are private, and each method that changes them makes
+// the same change in the entry's part. So no caller can leave a stale pointer in a part.
+//
+// Invariant: an entry is in its part exactly if its position is below the preparation's cursor.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "base/hash.h"
+#include "base/partition_count.h"
+#include "base/tally.h"
+#include "store/entry.h"
+#include "store/keyspace/dictionary.h"
+
+namespace quoris::store {
+
+class KeyIndex {
+ public:
+  explicit KeyIndex(HashSecret secret);
+  ~KeyIndex();
+  // A preparation moves with the entries. The sums that the indexes count in stay.
+  KeyIndex(KeyIndex&& other) noexcept;
+  KeyIndex& operator=(KeyIndex&& other) noexcept;
+
+  // When the entry, or something in its value, expires (due_time.h).
+  [[nodiscard]] static uint32_t due_of(const Entry& entry);
+
+  [[nodiscard]] const Dictionary& table() const { return table_; }
+
+  [[nodiscard]] HashSecret secret() const { return secret_; }
+
+  // --- the table: see Dictionary ----------------------------------------------------------------
+  void reserve(size_t entries) { table_.reserve(entries); }
+
+  void insert(uint64_t hash, Entry& entry, uint32_t due) {
+    change(entry, [&](KeyIndex& index) { index.table_.insert(hash, &entry, due); });
+  }
+
+  void erase(uint64_t hash, const Entry& entry) {
+    if (split_ != nullptr) [[unlikely]]
+      erase_from_part(hash, entry);
+    table_.erase(hash, &entry);
+  }
+
+  void replace(uint64_t hash, const Entry& entry, Entry& by) {
+    change(entry, [&](KeyIndex& index) { index.table_.replace(hash, &entry, &by); });
+  }
+
+  void lower_due(uint64_t hash, const Entry& entry, uint32_t due) {
+    if (due == Dictionary::kNeverDue) return;
+    change(entry, [&](KeyIndex& index) { index.table_.lower_due(hash, &entry, due); });
+  }
+
+  // Cancels a preparation.
+  size_t take_some(size_t count_max, const std::function<void(void*)>& take);
+
+  // The parts keep their due marks, which are lower bounds.
+  Dictionary::DueResult take_due(uint32_t now, size_t work_max,
+                                 const std::function<void(void*)>& take) {
+    return table_.take_due(now, work_max, take);
+  }
+
+  // --- the totals: see Keyspace -----------------------------------------------------------------
+  [[nodiscard]] size_t expiring() const { return expiring_; }
+
+  [[nodiscard]] uint64_t digest() const { return digest_; }
+
+  // Without large values.
+  [[nodiscard]] size_t entry_memory() const { return entry_memory_.value(); }
+
+  [[nodiscard]] int64_t mean_expire_at_ms() const;
+  [[nodiscard]] size_t memory() const;
+  void count_memory_in(const Tally::Sum& sum);
+
+  void account_new(const Entry& entry);
+  void account_gone(const Entry& entry);
+
+  // The entry is about to get this version.
+  void account_version(const Entry& entry, Version version) {
+    const uint64_t difference = mix_bits(raw(version)) - mix_bits(raw(entry.version()));
+    change(entry, [difference](KeyIndex& index) { index.digest_ += difference; });
+  }
+
+  // Both take a difference, which wraps around if it is negative.
+  void account_entry_bytes(const Entry& entry, size_t bytes) {
+    change(entry, [bytes](KeyIndex& index) { index.entry_memory_ += bytes; });
+  }
+
+  void account_large_bytes(const Entry& entry, size_t bytes) {
+    change(entry, [bytes](KeyIndex& index) { index.large_memory_ += bytes; });
+  }
+
+  // --- the split --------------------------------------------------------------------------------
+  // Prepares about `work` entries, and subtracts what it has done. Returns true when all entries
+  // are in their parts. The parts' tables count in `memory`.
+  bool prepare_split(PartitionCapacity parts, const Tally::Sum& memory, size_t& work);
+  void cancel_split();
+
+  // Returns the parts by partition, and leaves this index empty.
+  // REQUIRES: prepare_split() has returned true.
+  [[nodiscard]] std::vector<KeyIndex> take_parts();
+
+ private:
+  class Preparation;
+
+  template <class Change>
+  void change(const Entry& entry, const Change& apply_to) {
+    apply_to(*this);
+    if (split_ == nullptr) [[likely]]
+      return;
+    if (KeyIndex* const part = part_with(entry)) apply_to(*part);
+  }
+
+  // Returns null if the preparation has not reached the entry's key.
+  [[nodiscard]] KeyIndex* part_with(const Entry& entry);
+  void erase_from_part(uint64_t hash, const Entry& entry);
+
+  Dictionary table_;
+  HashSecret secret_;
+  std::unique_ptr<Preparation> split_;
+  Tally entry_memory_;
+  Tally large_memory_;
+  size_t expiring_ = 0;
+  uint64_t digest_ = 0;  // the sum of all versions, each mixed
+  __extension__ __int128 expiry_sum_ms_ = 0;
+};
+
+}  // namespace quoris::store

@@ -1,0 +1,82 @@
+// Store: its partitions, and the split.
+#include "store/write/split.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/key_slot.h"
+#include "base/planted.h"
+#include "store/partition_layout.h"
+#include "store/store.h"
+
+namespace quoris::store {
+
+namespace {
+
+// Calls visit(number, keyspace) for each database of partition 0 that exists.
+template <class Visit>
+void for_each_unsplit(Store& store, const Visit& visit) {
+  const PartitionLayout layout(store.capacity());
+  for (uint16_t number = 0; number < layout.databases(); ++number) {
+    Keyspace* const keyspace = store.find(layout.keyspace(PartitionIndex{0}, DbIndex{number}));
+    if (keyspace != nullptr) visit(DbIndex{number}, *keyspace);
+    if (QUORIS_PLANTED("store: a split divides only database 0")) return;
+  }
+}
+
+}  // namespace
+
+void Store::set_partitions(PartitionCount count, PartitionCapacity capacity) {
+  partitions_ = count;
+  capacity_ = capacity;
+  if (raw(count) == raw(capacity)) return;
+  QUORIS_ASSERT(count == PartitionCount{1});
+  need_format(DataFormat::growable);
+}
+
+bool Store::prepare_split(size_t work_max) {
+  if (raw(partitions_) == raw(capacity_)) return true;
+  is_preparing_split_ = true;
+  bool is_prepared = true;
+  for_each_unsplit(*this, [&](DbIndex, Keyspace& keyspace) {
+    if (keyspace.size() == 0) return keyspace.cancel_split();
+    is_prepared = is_prepared && keyspace.prepare_split(capacity_, split_memory_, work_max);
+  });
+  return is_prepared;
+}
+
+void Store::cancel_split() {
+  if (!std::exchange(is_preparing_split_, false)) return;
+  // A swap may have moved a prepared keyspace anywhere.
+  for (const DbIndex index : created_) db(index).cancel_split();
+}
+
+bool Store::split(const Mutation& mutation) {
+  const PartitionCapacity capacity{raw(mutation.db)};
+  if (mutation.count != raw(capacity) || !key_slot::is_partition_count(raw(capacity))) return false;
+  // A tool's store learns its capacity here.
+  if (capacity_ != capacity && capacity_ != PartitionCapacity{1}) return false;
+  if (raw(partitions_) == raw(capacity)) return true;
+  const PartitionLayout layout(capacity);
+  if (layout.size() > databases()) return false;
+  QUORIS_ASSERT(undo_log_ == nullptr);
+  set_partitions(partitions_, capacity);
+
+  for_each_unsplit(*this, [&](DbIndex number, Keyspace&) {
+    before_replace(layout.keyspace(PartitionIndex{0}, number));
+  });
+  while (!prepare_split(Breath::kUnits)) breath_.work(Breath::kUnits);
+  for_each_unsplit(*this, [&](DbIndex number, Keyspace& keyspace) {
+    if (keyspace.size() == 0) return;
+    keyspace.split([&](PartitionIndex partition) -> Keyspace& {
+      return db(layout.keyspace(partition, number));
+    });
+  });
+  cancel_split();
+  partitions_ = PartitionCount{raw(capacity)};
+  has_split_ = true;
+  return true;
+}
+
+}  // namespace quoris::store
