@@ -53,13 +53,13 @@ void AccessSync::send_to_primary(AccessClocks& clocks) {
 
 void AccessSync::tick() {
   if (std::exchange(read_bytes_, 0) > 0) {
-    for (AccessClocks& clocks : reads_) send_to_primary(clocks);
+    for (size_t i = 0; i < partitions_.size(); ++i) send_to_primary(reads_[i]);
   }
   spent_ = 0;
   if (store_.access().guides_eviction &&
       context_.now_us() >= planned_us_ + member::timing().access_scan_interval_us) {
     planned_us_ = context_.now_us();
-    for (size_t i = 0; i < scans_.size(); ++i) plan(PartitionIndex{static_cast<uint16_t>(i)});
+    for (size_t i = 0; i < partitions_.size(); ++i) plan(PartitionIndex{static_cast<uint16_t>(i)});
   }
   work();
 }
@@ -158,7 +158,7 @@ void AccessSync::on_restart(NodeNumber node) {
 }
 
 bool AccessSync::on_clocks(const AccessClocks& clocks) {
-  if (raw(clocks.partition) >= scans_.size()) return false;
+  if (raw(clocks.partition) >= partitions_.size()) return false;
   const store::AccessPolicy& policy = store_.access();
   if (clocks.is_lfu != (policy.mode == store::AccessMode::lfu)) return true;
   // The other replicas learn these clocks from the primary's next scan.

@@ -27,8 +27,12 @@ namespace quoris::data {
 
 class AccessSync {
  public:
-  AccessSync(Context& context, store::Store& store, const Partitions& partitions, uint16_t count)
-      : context_(context), store_(store), partitions_(partitions), scans_(count), reads_(count) {}
+  AccessSync(Context& context, store::Store& store, const Partitions& partitions, uint16_t capacity)
+      : context_(context),
+        store_(store),
+        partitions_(partitions),
+        scans_(capacity),
+        reads_(capacity) {}
 
   // Notes that a command runs in the partition.
   void note_used(PartitionIndex partition) { scans_[raw(partition)].is_used = true; }

@@ -4,23 +4,28 @@
 
 namespace quoris::data {
 
-Context::Context(const ReplicatorParts& parts, uint16_t count, const Partitions& partitions,
+Context::Context(const ReplicatorParts& parts, uint16_t capacity, const Partitions& partitions,
                  HintDelivery* hint_delivery)
     : parts_(parts),
-      count_(count),
-      result_limits_(ResultTable::Limits::of(parts.waiting_bytes_max, count)),
+      count_(parts.store.can_split() ? raw(parts.store.partitions()) : capacity),
+      result_limits_(ResultTable::Limits::of(parts.waiting_bytes_max, count_)),
       hint_delivery_(hint_delivery),
-      replica_store_(parts.store, parts.outbox, count),
-      rounds_(count),
+      replica_store_(parts.store, parts.outbox, capacity),
+      rounds_(capacity),
       log_progress_(parts.journal, partitions),
       backlog_(parts.backlog_bytes_max),
-      scheduler_(parts_, peers_, partitions, count),
-      touched_(count) {}
+      scheduler_(parts_, peers_, partitions, capacity),
+      touched_(capacity) {}
 
 void Context::set_buffer_limit(size_t bytes) {
   parts_.waiting_bytes_max = bytes;
   result_limits_ = ResultTable::Limits::of(bytes, count_);
   peers_.apply_buffer_limit();
+}
+
+void Context::on_fork() {
+  count_ = capacity();
+  result_limits_ = ResultTable::Limits::of(parts_.waiting_bytes_max, count_);
 }
 
 void Context::set_map(const topology::ClusterMap& map) {

@@ -70,7 +70,7 @@ struct HeldChanges {
 class Context {
  public:
   // The constructor only stores `partitions` and `hint_delivery`, so they may be built later.
-  Context(const ReplicatorParts& parts, uint16_t count, const Partitions& partitions,
+  Context(const ReplicatorParts& parts, uint16_t capacity, const Partitions& partitions,
           HintDelivery* hint_delivery);
   Context(const Context&) = delete;
   Context& operator=(const Context&) = delete;
@@ -130,7 +130,13 @@ class Context {
 
   void open() { is_open_ = true; }
 
+  // The number of partitions that this node has now. A fork raises it from 1 to capacity().
   [[nodiscard]] uint16_t partitions() const { return count_; }
+
+  // The size of arrays that are indexed by partition.
+  [[nodiscard]] uint16_t capacity() const { return raw(replica_store_.layout().capacity()); }
+
+  void on_fork();
 
   [[nodiscard]] PartitionIndex partition_of(std::string_view key) const {
     if (parts_.partition_of) return parts_.partition_of(key);
@@ -297,7 +303,7 @@ class Context {
   ResultTable::Limits result_limits_;
   HintDelivery* hint_delivery_;
   ReplicaStore replica_store_;
-  Records records_{parts_.store, parts_.outbox, count_};
+  Records records_{parts_.store, parts_.outbox, capacity()};
   Peers peers_{parts_};
   BusyWatch busy_{parts_, map_, peers_};
   TransferWatch transfers_{parts_, map_, peers_, busy_};

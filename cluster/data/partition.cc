@@ -91,6 +91,20 @@ void Partition::open() {
   if (entry_.epoch != Epoch{0}) begin(nullptr);
 }
 
+void Partition::end_for_fork() {
+  if (leadership_ != nullptr) std::exchange(leadership_, nullptr)->end();
+  replica_.end_for_fork();
+}
+
+void Partition::fork_from(const Partition& parent) {
+  is_open_ = parent.is_open_;
+  replica_.fork_from(parent.replica_);
+  // Without the entry, the next epoch would seem to follow a gap, and wait for a lease to end.
+  if (QUORIS_PLANTED("fork: new partitions have no earlier epoch")) return;
+  entry_ = parent.entry_;
+  predecessors_ = parent.predecessors_;
+}
+
 void Partition::begin(Leadership* last) {
   if (is_primary_) {
     leadership_ =

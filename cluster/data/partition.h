@@ -99,6 +99,10 @@ class Partition {
 
   void enter(const topology::Partition& entry, BootNumber boot);
   void open();
+  // Ends this node's part in the current epoch. enter() follows after the fork.
+  void end_for_fork();
+  // Makes this new partition continue the history of the one that was divided.
+  void fork_from(const Partition& parent);
   // Returns true if tick() has nothing to do.
   [[nodiscard]] bool is_at_rest() const;
   void tick();

@@ -28,15 +28,15 @@ constexpr size_t kAnswersAhead = 4;
 
 }  // namespace
 
-Replicator::Replicator(const Parts& parts, uint16_t partitions)
-    : context_(parts, partitions, partitions_, &hint_delivery_),
+Replicator::Replicator(const Parts& parts, uint16_t capacity)
+    : context_(parts, capacity, partitions_, &hint_delivery_),
       hint_delivery_(
           {.context = context_,
            .store = parts.store,
            .outbox = parts.outbox,
-           .partitions = partitions,
+           .capacity = capacity,
            .partition_of = [this](std::string_view key) { return context_.partition_of(key); }}),
-      access_sync_(context_, parts.store, partitions_, partitions),
+      access_sync_(context_, parts.store, partitions_, capacity),
       receiver_{
           .on_item = [this](NodeNumber from, std::string_view item) { return on_item(from, item); },
           .preview =
@@ -44,11 +44,15 @@ Replicator::Replicator(const Parts& parts, uint16_t partitions)
                 prefetcher_.for_items(from, items);
               }},
       anti_entropy_interval_us_(parts.anti_entropy_interval_us) {
-  for (uint16_t i = 0; i < partitions; ++i) {
-    partitions_.push_back(std::make_unique<Partition>(
-        context_, PartitionIndex{i}, Partition::Times{.lease_us = parts.lease_us}));
-  }
+  add_partitions();
   parts.outbox.add_listener(*this);
+}
+
+void Replicator::add_partitions() {
+  for (auto i = static_cast<uint16_t>(partitions_.size()); i < count(); ++i) {
+    partitions_.push_back(std::make_unique<Partition>(
+        context_, PartitionIndex{i}, Partition::Times{.lease_us = context_.parts().lease_us}));
+  }
 }
 
 void Replicator::restore(const std::vector<ReplicaState>& replica_states, bool is_truncated,
@@ -77,6 +81,7 @@ void Replicator::set_memory_limits(const member::MemoryLimits& limits) {
 void Replicator::log_replica_states() {
   ReplicaStore& replica_store = context_.replica_store();
   replica_store.begin();
+  if (context_.parts().store.has_split()) replica_store.split(context_.now_ms());
   for (uint16_t i = 0; i < count(); ++i) {
     replica_store.keep(PartitionIndex{i}, partitions_[i]->replica().state(), context_.now_ms());
   }
@@ -148,6 +153,8 @@ void Replicator::note_boot(NodeNumber node, BootNumber boot) {
 
 void Replicator::on_map(const topology::ClusterMap& map) {
   if (map.version <= context_.map().version) return;
+  const bool forks = is_fork_due(map);
+  if (forks && !try_fork(map)) return;
   for (const topology::Member& member : context_.map().members) {
     if (map.find(member.number) != nullptr) continue;
     context_.peers().remove(member.number);
@@ -156,6 +163,7 @@ void Replicator::on_map(const topology::ClusterMap& map) {
   }
   context_.set_map(map);
   context_.refresh_lease();
+  if (forks) end_requests_at_fork();
   if (QUORIS_PLANTED("data: a start waits for no lease")) open();
   // Send hints first. note_boot() resends lost requests, which must not overtake the hints.
   if (!QUORIS_PLANTED("data: a repeated read overtakes a hint")) hint_delivery_.send_due_hints();

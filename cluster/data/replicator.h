@@ -39,7 +39,10 @@ class Replicator final : public store::BatchListener {
  public:
   using Parts = ReplicatorParts;
 
-  Replicator(const Parts& parts, uint16_t partitions);
+  // The node has `capacity` partitions, or one if its store has yet to split.
+  Replicator(const Parts& parts, uint16_t capacity);
+
+  [[nodiscard]] uint16_t count() const { return context_.partitions(); }
 
   // Restores the replicas from the states that ReplicaStateScanner has read. Call it before the
   // first map. `is_truncated` means that the log's end may be lost. `is_forgotten` means that the
@@ -51,7 +54,11 @@ class Replicator final : public store::BatchListener {
   void log_replica_states();
 
   // --- the cluster ------------------------------------------------------------------------------
+  // Applies the map, unless it needs a fork that has to wait. The caller then offers it again.
   void on_map(const topology::ClusterMap& map);
+
+  [[nodiscard]] LogIndex map_version() const { return context_.map().version; }
+
   // Starts handling data messages. Called once this process has its first lease from the Raft
   // leader, and has applied the map version named in that lease.
   void open();
@@ -129,6 +136,12 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] Invalidations& invalidations() { return invalidations_; }
 
+  // --- the split (replicator_fork.cc) -----------------------------------------------------------
+  // Returns true if this node has no open request and no hint.
+  [[nodiscard]] bool is_drained() const;
+  // Returns true if this node is the primary of that sealed epoch, and may propose the split.
+  [[nodiscard]] bool is_seal_durable(Epoch epoch) const;
+
   // --- anti-entropy -----------------------------------------------------------------------------
   // Sends the partition's digest to its in-sync replicas, and returns how many there are. Returns 0
   // if this node is not the primary.
@@ -201,14 +214,18 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] size_t backlog_bytes() const { return context_.backlog().bytes(); }
 
  private:
-  [[nodiscard]] uint16_t count() const { return static_cast<uint16_t>(partitions_.size()); }
-
   [[nodiscard]] Partition& at(PartitionIndex index) const { return *partitions_[raw(index)]; }
 
   void note_boot(NodeNumber node, BootNumber boot);
   // Drops the requests and subscriptions of a node that has restarted or left the cluster.
   void forget_process(NodeNumber node);
   void enter_epochs();
+  void add_partitions();
+  [[nodiscard]] bool is_fork_due(const topology::ClusterMap& map) const;
+  // Returns false if the fork has to wait for the installation of a resync.
+  [[nodiscard]] bool try_fork(const topology::ClusterMap& map);
+  void fork_replica();
+  void end_requests_at_fork();
   // Sends the hints and requests that have waited for a map or a link.
   void resume_waiting();
   void receive_all();
@@ -241,7 +258,7 @@ class Replicator final : public store::BatchListener {
   Admission admission_{context_, partitions_, batched_reads_, sequencer_, &coordinator_};
   ConnectionOrder order_{context_, &coordinator_};
   Forwarder forwarder_{context_, admission_, invalidations_, order_};
-  Coordinator coordinator_{forwarder_, member::sequencer_of(context_.partitions())};
+  Coordinator coordinator_{forwarder_, member::sequencer_of(context_.capacity())};
   Scrub scrub_{context_, partitions_};
   AccessSync access_sync_;
   LocalReads local_reads_{context_, partitions_, order_, coordinator_, access_sync_};

@@ -90,6 +90,7 @@ struct ReplicatorParts {
   size_t staging_bytes_max = member::MemoryLimits().staging;
   Disk* disk = nullptr;  // null without a data directory; resyncs are then staged in memory
   std::string directory = {};
+  std::function<void()> before_fork = {};  // called just before the store is divided
 };
 
 }  // namespace quoris::data

@@ -9,13 +9,14 @@ namespace quoris::member {
 
 using persistence::Awaited;
 
-void ReplicaRecovery::watch(persistence::Recovery::Options& recovery) {
-  recovery.imposing = data::state_db_of(partitions_);
-  recovery.is_hidden = [layout = store::PartitionLayout(partitions_)](DbIndex db) {
+void ReplicaRecovery::watch(persistence::Recovery::Options& recovery, const store::Store& store) {
+  recovery.imposing = data::state_db_of(capacity_);
+  recovery.is_hidden = [layout = store::PartitionLayout(PartitionCapacity{capacity_})](DbIndex db) {
     return layout.is_records(db);
   };
-  recovery.on_batch = [this](std::span<const store::Mutation> batch) {
+  recovery.on_batch = [this, &store](std::span<const store::Mutation> batch) {
     state_scanner_.on_batch(batch);
+    tombstones_.set_partitions(raw(store.partitions()));
     tombstones_.on_batch(batch);
   };
 }

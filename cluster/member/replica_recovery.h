@@ -27,13 +27,13 @@ struct RecoveredReplicas {
 
 class ReplicaRecovery {
  public:
-  ReplicaRecovery(uint16_t partitions, HashSecret secret, size_t tombstone_bytes_max)
-      : partitions_(partitions), state_scanner_(partitions), tombstones_(partitions, secret) {
+  ReplicaRecovery(uint16_t capacity, HashSecret secret, size_t tombstone_bytes_max)
+      : capacity_(capacity), state_scanner_(capacity), tombstones_(capacity, secret) {
     tombstones_.set_memory_limit(tombstone_bytes_max);
   }
 
   // Makes recovery pass each log batch to this object, which must outlive the recovery.
-  void watch(persistence::Recovery::Options& recovery);
+  void watch(persistence::Recovery::Options& recovery, const store::Store& store);
 
   // Returns true if the log contains replica state records.
   [[nodiscard]] bool has_any() const { return state_scanner_.has_states(); }
@@ -45,7 +45,7 @@ class ReplicaRecovery {
                                        BootNumber boot);
 
  private:
-  uint16_t partitions_;
+  uint16_t capacity_;
   data::ReplicaStateScanner state_scanner_;
   data::Tombstones tombstones_;
 };

@@ -23,6 +23,7 @@
 #include "cluster/member/replica_recovery.h"
 #include "cluster/member/routes.h"
 #include "cluster/topology/node_numbers.h"
+#include "cluster/topology/split.h"
 
 namespace quoris::member {
 
@@ -107,9 +108,9 @@ Replication::~Replication() = default;
 
 void Replication::watch(persistence::Recovery::Options& recovery) {
   recovery_ = std::make_unique<ReplicaRecovery>(
-      static_cast<uint16_t>(parts_.member.map().partitions.size()),
+      static_cast<uint16_t>(topology::partition_capacity(parts_.member.map())),
       parts_.store.db(DbIndex{0}).secret(), memory_limits_.tombstones);
-  recovery_->watch(recovery);
+  recovery_->watch(recovery, parts_.store);
 }
 
 bool Replication::has_recovered_replicas() const {
@@ -173,8 +174,9 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
           .busy = &parts_.member.busy(),
           .staging_bytes_max = memory_limits_.staging,
           .disk = directory != nullptr ? &parts_.env.disk : nullptr,
-          .directory = directory != nullptr ? directory->path() : std::string()},
-      partitions_);
+          .directory = directory != nullptr ? directory->path() : std::string(),
+          .before_fork = parts_.before_fork},
+      raw(layout_.capacity()));
 }
 
 void Replication::start(RecoveredReplicas found, const persistence::DataDirectory* directory) {
@@ -182,7 +184,8 @@ void Replication::start(RecoveredReplicas found, const persistence::DataDirector
   const topology::ClusterMap& map = parts_.member.map();
   QUORIS_ASSERT(map.shares_data());
   parts_.member.set_has_hints(true);  // assumed until keeps_something() is first checked
-  partitions_ = static_cast<uint16_t>(map.partitions.size());
+  layout_ =
+      store::PartitionLayout(static_cast<PartitionCapacity>(topology::partition_capacity(map)));
   create_replicator(directory);
   parts_.member.busy().set_grant([this](NodeNumber from, const Withdrawal& withdrawal) {
     return replicator_->grant_withdrawal(from, withdrawal);
@@ -213,7 +216,8 @@ void Replication::log_replica_states() { replicator_->log_replica_states(); }
 // --- frequent queries ----------------------------------------------------------------------------
 
 bool Replication::is_led_here(PartitionIndex partition) const {
-  return raw(partition) < partitions_ && replicator_->is_led_here(partition);
+  return has_begun() && raw(partition) < replicator_->count() &&
+         replicator_->is_led_here(partition);
 }
 
 bool Replication::supports(topology::Feature feature) const {
@@ -261,7 +265,8 @@ uint64_t Replication::lease_until_us() const {
 bool Replication::can_move_later(PartitionIndex partition) const {
   const topology::Partition* const entry = parts_.member.map().find(partition);
   return entry != nullptr && topology::contains(entry->future, parts_.member.number()) &&
-         !data::ReplicaStore(parts_.store, parts_.outbox, partitions_).is_empty(partition);
+         !data::ReplicaStore(parts_.store, parts_.outbox, raw(layout_.capacity()))
+              .is_empty(partition);
 }
 
 // Allow time after a majority returns: delayed messages of the old leader can postpone elections.
@@ -291,6 +296,10 @@ void Replication::tick() {
   static_cast<void>(parts_.env.timers.schedule(timing().tick_us, [this] { tick(); }));
 }
 
+bool Replication::awaits_fork() const {
+  return parts_.member.map().partitions.size() > replicator_->count();
+}
+
 void Replication::receive() {
   if (replicator_ == nullptr) return;
   parts_.member.busy().note_turn();
@@ -299,7 +308,8 @@ void Replication::receive() {
   if (QUORIS_FAULT_POINT("member: maps and frames are handled late")) return;
   entered_map_ = parts_.member.map().version;
   replicator_->on_map(parts_.member.map());
-  if (is_leased_) replicator_->open();
+  entered_map_ = replicator_->map_version();  // a fork may have waited, or have taken long
+  if (is_leased_ && !awaits_fork()) replicator_->open();
   follow_links();
   // Start the transfers first, so that new requests wait for another primary instead of failing.
   if (std::exchange(has_disk_failed_, false)) hand_over();
@@ -325,7 +335,7 @@ void Replication::receive() {
       parts_.member.set_behind(behind.map, behind.partitions);
       parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
       parts_.member.set_has_hints(keeps_something());
-      if (parts_.member.has_lease()) {
+      if (parts_.member.has_lease() && !awaits_fork()) {
         readiness_.update(parts_.member.map(), parts_.member.number(), *replicator_,
                           parts_.env.clock.monotonic_ns() / kNsPerUs);
       }
@@ -385,7 +395,7 @@ void Replication::hand_over() {
     parts_.log.write(LogLevel::notice, "the disk has recovered: this node can be a primary again");
   }
   primary_transfers_->give_all(is_leaving_ || is_disk_failing_);
-  primary_transfers_->check(*replicator_, now_us);
+  if (!awaits_fork()) primary_transfers_->check(*replicator_, now_us);
   primary_transfers_->propose();
   if (left_ == nullptr || (now_us < leave_by_us_ && !primary_transfers_->is_through())) return;
   std::exchange(left_, nullptr)();

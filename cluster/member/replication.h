@@ -43,6 +43,7 @@
 #include "persistence/data_directory.h"
 #include "persistence/recovery.h"
 #include "store/partition_layout.h"
+#include "store/store.h"
 #include "store/write/outbox.h"
 
 namespace quoris::data {
@@ -73,6 +74,8 @@ class Replication final : public DataPath, public store::BatchListener {
     // Called periodically on a node that is leaving the cluster and holds no more data, to release
     // its clients. Returns true while some clients remain. May be empty if there are no clients.
     std::function<bool()> let_go_of_clients = {};
+    // Called just before the store is divided into partitions.
+    std::function<void()> before_fork = {};
   };
 
   // Registers this object with the member. REQUIRES: the member has not been started.
@@ -130,12 +133,23 @@ class Replication final : public DataPath, public store::BatchListener {
 
   // These convert between partitions, database numbers and keyspaces; see store::PartitionLayout.
   [[nodiscard]] DbIndex keyspace(PartitionIndex partition, DbIndex number) const {
-    return store::PartitionLayout(partitions_).keyspace(partition, number);
+    return layout_.keyspace(partition, number);
   }
 
   [[nodiscard]] PartitionIndex partition_of(DbIndex keyspace) const {
-    return store::PartitionLayout(partitions_).partition_of(keyspace);
+    return layout_.partition_of(keyspace);
   }
+
+  [[nodiscard]] store::PartitionLayout layout() const { return layout_; }
+
+  // --- the split. All REQUIRE: has_begun() -------------------------------------------------------
+  // Returns the number of partitions in the store. Around the split, the map may have another.
+  [[nodiscard]] uint16_t partitions() const { return raw(parts_.store.partitions()); }
+
+  // Returns true if this node has no open request and no hint.
+  [[nodiscard]] bool is_drained() const;
+  // Returns true if this node is the primary of that sealed epoch, and may propose the split.
+  [[nodiscard]] bool is_seal_durable(Epoch epoch) const;
 
   // --- memory -----------------------------------------------------------------------------------
   // Returns the bytes in the replication backlog, in send buffers, and in data received for local
@@ -294,6 +308,7 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true if a majority is reachable and may still elect a leader. Updates no_majority_us_.
   [[nodiscard]] bool awaits_election(uint64_t now_us);
   void hand_over();
+  [[nodiscard]] bool awaits_fork() const;
   void renew_sequencer_epoch();
 
   struct LinkChange {
@@ -312,7 +327,7 @@ class Replication final : public DataPath, public store::BatchListener {
   std::unique_ptr<MessageOrder> message_order_;
   std::optional<Requests> requests_;
   std::optional<RemoteEviction> remote_eviction_;
-  uint16_t partitions_ = 0;
+  store::PartitionLayout layout_{PartitionCapacity{0}};
 
   MemoryLimits memory_limits_;
   Timeouts timeouts_;

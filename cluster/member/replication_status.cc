@@ -38,6 +38,10 @@ size_t Replication::good_replicas(PartitionIndex partition, uint64_t lag_max_us)
   return replicator_->partition(partition).leadership().good_replicas(lag_max_us);
 }
 
+bool Replication::is_drained() const { return replicator_->is_drained(); }
+
+bool Replication::is_seal_durable(Epoch epoch) const { return replicator_->is_seal_durable(epoch); }
+
 bool Replication::is_ready() const {
   return readiness_.is_ready(parts_.env.clock.monotonic_ns() / kNsPerUs);
 }

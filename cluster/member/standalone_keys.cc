@@ -7,6 +7,7 @@
 #include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/split.h"
 
 namespace quoris::member {
 
@@ -31,7 +32,9 @@ uint16_t StandaloneKeys::partitions() const {
   return static_cast<uint16_t>(member_.map().partitions.size());
 }
 
-DbIndex StandaloneKeys::standalone_db() const { return data::standalone_db_of(partitions()); }
+DbIndex StandaloneKeys::standalone_db() const {
+  return data::standalone_db_of(static_cast<uint16_t>(topology::partition_capacity(member_.map())));
+}
 
 uint64_t StandaloneKeys::size() const { return store_.db(standalone_db()).size(); }
 

@@ -37,6 +37,9 @@ inline constexpr uint64_t kTransactionCursorBit = 1;
   return (cursor & kTransactionCursorBit) != 0;
 }
 
+// The next bit marks a cursor from before the cluster's split. Afterwards such a scan starts over.
+inline constexpr uint64_t kUnsplitCursorBit = 2;
+
 enum class ScanKind : uint8_t { keys, elements, fields, scored_members };
 
 // The words behind the cursor. TYPE is an option of `keys` only, NOVALUES of `fields` only.

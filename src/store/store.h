@@ -61,6 +61,8 @@ class Store {
 
   [[nodiscard]] PartitionCapacity capacity() const { return capacity_; }
 
+  [[nodiscard]] bool can_split() const { return raw(partitions_) < raw(capacity_); }
+
   // Returns true if a split mutation has raised partitions() (write/split.h).
   [[nodiscard]] bool has_split() const { return has_split_; }
 

@@ -444,6 +444,20 @@ void ConnectionOrder::advance() {
   due_.clear();
 }
 
+void ConnectionOrder::on_fork() {
+  const HintStore& hints = context_.hint_delivery().hints();
+  for (auto& [id, connection] : connections_) {
+    fail_held(id, member::Held::all);
+    if (connection.unsettled.empty()) continue;
+    // Any of the node's hints may be this connection's.
+    for (uint16_t i = 0; i < context_.partitions(); ++i) {
+      const PartitionIndex partition{i};
+      if (hints.waiting_for(partition) != 0) note_unsettled(id, partition, WriteRank::none);
+    }
+  }
+  std::ranges::sort(due_);  // the order of `connections_` is not deterministic
+}
+
 void ConnectionOrder::prune() {
   const uint64_t now_us = context_.now_us();
   const bool has_hints = context_.hint_delivery().hints().size() > 0;

@@ -73,6 +73,8 @@ class ConnectionOrder {
   void advance();
   // Forgets idle connections, and the partitions that have settled without a probe.
   void prune();
+  // Makes the next advance() fail all held work, which was routed to the only partition.
+  void on_fork();
 
   void report_tables(TableSizes& tables) const {
     tables.add("ordered_connections", connections_.size());

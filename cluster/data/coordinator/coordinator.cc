@@ -477,6 +477,20 @@ void Coordinator::give_up_batched_reads() {
   });
 }
 
+void Coordinator::end_all() {
+  std::vector<uint64_t> ids;
+  lanes_.for_each([&](OpenRequest& request) {
+    QUORIS_REACHED("data: a fork ends an open request");
+    ids.push_back(request.id);
+    request.lower(Demand::given_up);
+    if (QUORIS_PLANTED("fork: open writes count as refused")) return;
+    if (request.waits_in_place() || !take_back(request)) request.raise(request.effect_if_lost);
+  });
+  for (const uint64_t id : ids) {
+    if (OpenRequest* const request = lanes_.find(id)) end(*request, Outcome::refused);
+  }
+}
+
 void Coordinator::on_restart(NodeNumber node, BootNumber boot) {
   std::vector<uint64_t> lost;
   lanes_.for_each([&](const OpenRequest& request) {

@@ -123,6 +123,9 @@ class Coordinator {
   // Gives up all open batched reads; called when any partition enters a new epoch. If a partition
   // moved away and back, a delayed read could otherwise run after a later one sent elsewhere.
   void give_up_batched_reads();
+  // Ends all open requests: as uncertain if they may have written, and otherwise as refused.
+  // REQUIRES: their epochs have ended, so that they need no cancellation.
+  void end_all();
   void on_restart(NodeNumber node, BootNumber boot);
   // Marks these requests as unsent, because their primary has promised to refuse them.
   void on_withdrawn(const topology::Primary& executor, const member::Withdrawal& withdrawal);

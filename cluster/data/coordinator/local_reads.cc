@@ -200,6 +200,7 @@ void LocalReads::note_all_changed() {
 void LocalReads::on_map() {
   const topology::ClusterMap& map = context_.map();
   const bool is_supported = topology::supports(map, topology::Feature::local_reads);
+  summaries_.resize(partitions_.size());
   for (size_t i = 0; i < summaries_.size(); ++i) {
     const Partition& partition = *partitions_[i];
     const topology::Partition& entry = partition.entry();

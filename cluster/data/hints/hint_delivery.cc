@@ -36,16 +36,29 @@ HintDelivery::HintDelivery(const Parts& parts)
     : context_(parts.context),
       store_(parts.store),
       outbox_(parts.outbox),
-      layout_(parts.partitions),
+      layout_(PartitionCapacity{parts.capacity}),
       hints_(parts.store, layout_, parts.partition_of),
-      tombstones_(parts.partitions, parts.store.db(DbIndex{0}).secret()) {}
+      tombstones_(parts.capacity, parts.store.db(DbIndex{0}).secret()) {
+  tombstones_.set_partitions(context_.partitions());
+}
 
 void HintDelivery::restore(Tombstones&& tombstones, bool is_doubtful) {
   tombstones_ = std::move(tombstones);
+  tombstones_.set_partitions(context_.partitions());
   for (uint16_t number = 0; is_doubtful && number < layout_.databases(); ++number) {
     discard_hints(database(DbIndex{number}));
   }
   hints_.restore();
+}
+
+// A tombstone has its key's hash but not its slot, so every partition gets a merged one.
+void HintDelivery::fork() {
+  if (!QUORIS_PLANTED("fork: hints keep their partition")) hints_.repartition();
+  tombstones_.set_partitions(context_.partitions());
+  const TombstoneSet merged = tombstones_.merged(PartitionIndex{0});
+  if (merged == TombstoneSet() || QUORIS_PLANTED("fork: new partitions get no tombstone")) return;
+  for (uint16_t i = 0; i < context_.partitions(); ++i)
+    replace_tombstones(PartitionIndex{i}, merged);
 }
 
 void HintDelivery::discard_hints(DbIndex keyspace) {

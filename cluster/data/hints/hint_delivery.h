@@ -48,7 +48,7 @@ class HintDelivery {
     Context& context;
     store::Store& store;
     store::Outbox& outbox;
-    uint16_t partitions = 0;
+    uint16_t capacity = 0;
     HintStore::PartitionOf partition_of;
   };
 
@@ -57,6 +57,8 @@ class HintDelivery {
   // Restores the tombstones read from the log, and the hints in the store. If `is_doubtful`, the
   // log is incomplete, so the hints may have been delivered already and are discarded.
   void restore(Tombstones&& tombstones, bool is_doubtful);
+  // Adapts hints and tombstones to the new partitions. Call it within the fork's batch.
+  void fork();
 
   // --- hints stored on this node -----------------------------------------------------------------
   // A command that writes to this keyspace creates a hint for database `number`.

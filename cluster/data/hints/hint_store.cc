@@ -23,6 +23,14 @@ void HintStore::restore() {
   }
 }
 
+void HintStore::repartition() {
+  waiting_.clear();
+  for (auto& [stamp, write] : writes_) {
+    write.partition = partition_of_(write.key);
+    await(stamp);
+  }
+}
+
 HintStore::Change HintStore::note(DbIndex database, std::string_view key) {
   Change change;
   Stamps& stamps = stamps_.at(raw(database));

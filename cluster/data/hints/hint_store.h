@@ -46,6 +46,8 @@ class HintStore {
 
   // Indexes the hints that are in the database at startup.
   void restore();
+  // Recomputes each hint's partition after a fork, and queues the hints for sending.
+  void repartition();
 
   // The version of a key's hint before and after a batch. 0 means that there is no hint.
   struct Change {

@@ -30,8 +30,12 @@ bool is_installation_slice(std::span<const Mutation> batch, size_t state_db) {
 
 }  // namespace
 
-Tombstones::Tombstones(uint16_t partitions, HashSecret secret, size_t keys_max)
-    : secret_(secret), keys_max_(keys_max), layout_(partitions), partitions_(partitions) {}
+Tombstones::Tombstones(uint16_t capacity, HashSecret secret, size_t keys_max)
+    : secret_(secret),
+      keys_max_(keys_max),
+      count_(capacity),
+      layout_(PartitionCapacity{capacity}),
+      partitions_(capacity) {}
 
 Tombstones::Memory& Tombstones::memory_of(DbIndex keyspace) {
   if (raw(keyspace) < partitions_.size()) return partitions_[raw(keyspace)];
@@ -86,7 +90,7 @@ void Tombstones::drop_until(Memory& memory, uint64_t version) {
 }
 
 void Tombstones::enforce_limit(Memory& memory) {
-  const size_t keyspaces = partitions_.size() + numbered_.size();
+  const size_t keyspaces = count_ + numbered_.size();
   while (keys_ > keys_max_ && memory.keys.size() > keys_max_ / keyspaces) {
     remember_all(memory, memory.keys.median_version());
   }
@@ -114,6 +118,17 @@ TombstoneSet Tombstones::whole(PartitionIndex partition) const {
     tombstones.numbered.push_back(
         {.number = one->first.second, .all = one->second.all, .keys = one->second.keys.sorted()});
   }
+  return tombstones;
+}
+
+TombstoneSet Tombstones::merged(PartitionIndex partition) const {
+  const auto merge = [](auto& database) {
+    for (const KeyVersion& key : database.keys) database.all = std::max(database.all, key.version);
+    database.keys.clear();
+  };
+  TombstoneSet tombstones = whole(partition);
+  merge(tombstones);
+  std::ranges::for_each(tombstones.numbered, merge);
   return tombstones;
 }
 

@@ -34,7 +34,10 @@ class Tombstones {
   // The limit for all partitions together.
   static constexpr size_t kKeysMax = size_t{1} << 20;
 
-  Tombstones(uint16_t partitions, HashSecret secret, size_t keys_max = kKeysMax);
+  Tombstones(uint16_t capacity, HashSecret secret, size_t keys_max = kKeysMax);
+
+  // Sets how many partitions share the limits. At first, that is the capacity.
+  void set_partitions(uint16_t count) { count_ = count; }
 
   // A merge loses the hints that are older than it. So this lower limit spares the last seconds'
   // tombstones, and no longer applies once this node has seen a hint.
@@ -48,6 +51,9 @@ class Tombstones {
   // Returns the version at which an absent key was deleted, or kNoVersion if it has no tombstone.
   [[nodiscard]] store::Version of(PartitionIndex partition, uint64_t hash,
                                   DbIndex number = DbIndex{0}) const;
+
+  // Returns one tombstone for each database of the partition, at the version of its newest delete.
+  [[nodiscard]] TombstoneSet merged(PartitionIndex partition) const;
 
   [[nodiscard]] bool is_empty() const { return keys_ == 0 && newest_of_all_ == 0; }
 
@@ -125,6 +131,7 @@ class Tombstones {
 
   HashSecret secret_;
   size_t keys_max_;
+  size_t count_;
   size_t budgeted_keys_ = SIZE_MAX;
   bool has_seen_hint_ = false;
   uint64_t newest_ = 0;  // the version of the newest delete

@@ -6,6 +6,7 @@
 
 #include "base/invariant.h"
 #include "base/planted.h"
+#include "cluster/topology/split.h"
 
 namespace quoris::data {
 
@@ -15,7 +16,8 @@ Leadership::Leadership(Context& context, PartitionIndex index, Replica& replica,
       index_(index),
       replica_(replica),
       entry_(std::move(entry)),
-      wait_until_us_(wait_until_us) {}
+      wait_until_us_(wait_until_us),
+      is_sealed_(context.partitions() == 1 && topology::is_sealed(context.map())) {}
 
 // --- phases -------------------------------------------------------------------------------------
 
@@ -52,10 +54,22 @@ void Leadership::advance() {
       resync(node, position_report);
   }
   if (context_.now_us() < wait_until_us_) return;
+  if (is_sealed_ && !QUORIS_PLANTED("split: a sealed primary serves requests")) return;
   is_active_ = true;
   participant_.start();
   queue_.set_open(true);
   participant_.serve_waiting();
+}
+
+bool Leadership::is_seal_durable() const {
+  // A replica that misses the seal's last changes needs a Merkle resync of every new partition.
+  constexpr uint64_t kLastReplicaWaitUs = 100'000;
+  const uint64_t now_us = context_.now_us();
+  if (!is_sealed_ || !has_begun_ || now_us < wait_until_us_) return false;
+  if (QUORIS_PLANTED("split: a seal needs no majority")) return true;
+  const uint64_t count = progress_.first();
+  return progress_.is_on_quorum(count) &&
+         (progress_.is_on_all(count) || now_us > progress_.began_us() + kLastReplicaWaitUs);
 }
 
 void Leadership::resync(NodeNumber node, const PositionReport& position_report) {

@@ -7,6 +7,8 @@
 //      each reply until Progress shows enough acknowledgements. Participant serves the sequencer.
 //   4. Transfer may pause them, to end the epoch without failing any.
 //
+// A *sealed* epoch, which precedes the split, stays in phase 2.
+//
 // Invariant: every request that is pending at the end of the epoch is answered by end(), or carried
 // over by inherit() if the next epoch has the same primary.
 // docs/protocol.md, "Takeover".
@@ -38,6 +40,9 @@ class Leadership {
 
   // Returns true once the takeover is complete and requests are served.
   [[nodiscard]] bool is_active() const { return is_active_; }
+
+  // Returns true if the epoch is sealed, and a majority has fsynced its position.
+  [[nodiscard]] bool is_seal_durable() const;
 
   // Returns false during the takeover, and while a transfer pauses requests.
   [[nodiscard]] bool is_serving() const { return queue_.is_open(); }
@@ -125,6 +130,7 @@ class Leadership {
   Replica& replica_;
   topology::Partition entry_;
   uint64_t wait_until_us_;
+  bool is_sealed_;
   bool has_begun_ = false;
   bool is_active_ = false;
   // The parts that every request uses come first, so that they can be prefetched together.

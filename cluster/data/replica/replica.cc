@@ -175,6 +175,19 @@ void Replica::drop() {
   replica_store.end();
 }
 
+void Replica::end_for_fork() {
+  leave_stream(epoch_);
+  results_.lose();
+  if (!QUORIS_PLANTED("fork: the backlog is kept")) resync_sender_.forget_changes();
+}
+
+void Replica::fork_from(const Replica& parent) {
+  epoch_ = parent.epoch_;
+  state_ = parent.state_;
+  if (QUORIS_PLANTED("fork: new replicas count as complete")) state_.repair();
+  if (QUORIS_PLANTED("fork: new replicas claim the newest epoch")) state_.enter(epoch_);
+}
+
 void Replica::begin_epoch(Epoch epoch) {
   // Cancel any unfinished resync, which would replace the data that this epoch begins with.
   leave_resync();

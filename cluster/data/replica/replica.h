@@ -80,6 +80,10 @@ class Replica {
   void tick(NodeNumber primary);
   // Drops the data, because a newer map entry no longer lists this node as a replica.
   void drop();
+  // Drops the resyncs, the backlog and the results, which all name this partition for every key.
+  void end_for_fork();
+  // Copies the state of the replica that was divided. The caller logs it.
+  void fork_from(const Replica& parent);
   // Begins the epoch with this replica's data. Only the primary calls it.
   void begin_epoch(Epoch epoch);
   // Prepares a new primary to copy a more up-to-date replica. Returns the request number.

@@ -12,14 +12,14 @@ namespace quoris::data {
 void ReplicaStateScanner::on_batch(std::span<const store::Mutation> batch) {
   std::vector<uint16_t> has_state;
   std::vector<uint16_t> changed;
-  const store::PartitionLayout layout(static_cast<uint16_t>(replica_states_.size()));
+  const store::PartitionLayout layout(static_cast<PartitionCapacity>(replica_states_.size()));
   for (const store::Mutation& mutation : batch) {
     if (layout.is_replicated(mutation.db)) {
       const uint16_t of = raw(layout.partition_of(mutation.db));
       if (changed.empty() || changed.back() != of) changed.push_back(of);
       continue;
     }
-    if (mutation.db != state_db_of(layout.partitions())) continue;
+    if (mutation.db != state_db_of(raw(layout.capacity()))) continue;
     uint16_t partition = 0;
     const char* const end = mutation.key.data() + mutation.key.size();
     const auto [at, error] = std::from_chars(mutation.key.data(), end, partition);

@@ -18,7 +18,7 @@ namespace quoris::data {
 
 class ReplicaStateScanner {
  public:
-  explicit ReplicaStateScanner(uint16_t partitions) : replica_states_(partitions) {}
+  explicit ReplicaStateScanner(uint16_t capacity) : replica_states_(capacity) {}
 
   void on_batch(std::span<const store::Mutation> batch);
 

@@ -11,6 +11,7 @@
 #include "persistence/mutation_codec.h"
 #include "store/snapshot/content_hash.h"
 #include "store/snapshot/value_parts.h"
+#include "store/write/split.h"
 
 namespace quoris::data {
 
@@ -53,9 +54,9 @@ unsigned leaf_bits_for(uint64_t keys, uint32_t keys_of_leaf) {
   return std::min(static_cast<unsigned>(std::bit_width(leaves)) - 1, kLeafBitsMax);
 }
 
-ReplicaStore::ReplicaStore(store::Store& store, store::Outbox& outbox, uint16_t partitions)
-    : store_(store), outbox_(outbox), layout_(partitions) {
-  QUORIS_ASSERT(store.databases() > partitions);
+ReplicaStore::ReplicaStore(store::Store& store, store::Outbox& outbox, uint16_t capacity)
+    : store_(store), outbox_(outbox), layout_(PartitionCapacity{capacity}) {
+  QUORIS_ASSERT(store.databases() > capacity);
 }
 
 template <class Visit>
@@ -173,6 +174,13 @@ void ReplicaStore::clear(PartitionIndex partition) {
   });
 }
 
+void ReplicaStore::split(int64_t now_ms) {
+  QUORIS_ASSERT(is_writing_);
+  const bool is_split =
+      write(store::split_mutation(layout_.capacity(), store_.versions().next(now_ms)));
+  QUORIS_ASSERT(is_split);
+}
+
 void ReplicaStore::drop_parts(PartitionIndex partition) {
   for_each_keyspace(partition, [&](DbIndex db, store::Keyspace& keyspace) {
     std::vector<std::string> keys;
@@ -207,7 +215,7 @@ std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex parti
   const auto is_odd = [this, partition](const Mutation& mutation) {
     return layout_.partition_of(mutation.db) != partition ||
            raw(mutation.db) >= store_.databases() || mutation.kind == MutationKind::swap ||
-           mutation.version > kVersionMax;
+           mutation.version > kVersionMax || mutation.kind == MutationKind::split;
   };
   if (std::ranges::any_of(mutations_, is_odd)) return std::nullopt;
   return mutations_;

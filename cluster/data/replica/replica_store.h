@@ -40,24 +40,24 @@ inline constexpr unsigned kLeafBitsMax = 24;
 [[nodiscard]] unsigned leaf_bits_for(uint64_t keys, uint32_t keys_of_leaf);
 
 // The database that holds the replica states.
-[[nodiscard]] constexpr DbIndex state_db_of(uint16_t partitions) {
-  return static_cast<DbIndex>(partitions);
+[[nodiscard]] constexpr DbIndex state_db_of(uint16_t capacity) {
+  return static_cast<DbIndex>(capacity);
 }
 
 // The database of this node's hints for database 0 (hint_store.h).
-[[nodiscard]] constexpr DbIndex hint_db_of(uint16_t partitions) {
-  return store::PartitionLayout(partitions).hints(DbIndex{0});
+[[nodiscard]] constexpr DbIndex hint_db_of(uint16_t capacity) {
+  return store::PartitionLayout(PartitionCapacity{capacity}).hints(DbIndex{0});
 }
 
 // The database of the node's standalone keys, until they are merged into the cluster. This database
 // and that of the hints are not replicated.
-[[nodiscard]] constexpr DbIndex standalone_db_of(uint16_t partitions) {
-  return static_cast<DbIndex>(partitions + 2U);
+[[nodiscard]] constexpr DbIndex standalone_db_of(uint16_t capacity) {
+  return static_cast<DbIndex>(capacity + 2U);
 }
 
 // Returns the number of databases that a store needs from the start.
-[[nodiscard]] constexpr size_t databases_of(size_t partitions) {
-  return store::PartitionLayout(static_cast<uint16_t>(partitions)).fixed();
+[[nodiscard]] constexpr size_t databases_of(size_t capacity) {
+  return store::PartitionLayout(static_cast<PartitionCapacity>(capacity)).fixed();
 }
 
 // The set of Merkle tree leaves that a resync has brought in sync so far.
@@ -103,7 +103,7 @@ class Covered {
 class ReplicaStore {
  public:
   // REQUIRES: the store has a database for each partition and one more; both outlive this.
-  ReplicaStore(store::Store& store, store::Outbox& outbox, uint16_t partitions);
+  ReplicaStore(store::Store& store, store::Outbox& outbox, uint16_t capacity);
 
   // Returns true between begin() and end(), so listeners can tell replicated writes from new ones.
   [[nodiscard]] bool is_writing() const { return is_writing_; }
@@ -124,6 +124,8 @@ class ReplicaStore {
   }
 
   void clear(PartitionIndex partition);
+  // Divides partition 0 among all partitions. If that is done already, only logs that it is.
+  void split(int64_t now_ms);
   // Removes the values that a resync has delivered only in part (store/snapshot/value_parts.h).
   void drop_parts(PartitionIndex partition);
   void keep(PartitionIndex partition, const ReplicaState& state, int64_t now_ms);
@@ -224,7 +226,7 @@ class ReplicaStore {
     return static_cast<DbIndex>(raw(partition));
   }
 
-  [[nodiscard]] DbIndex state_db() const { return state_db_of(layout_.partitions()); }
+  [[nodiscard]] DbIndex state_db() const { return state_db_of(raw(layout_.capacity())); }
 
   [[nodiscard]] bool write(const store::Mutation& mutation);
   [[nodiscard]] bool write_beside(const std::string& name, std::string_view value, int64_t now_ms);

@@ -19,8 +19,8 @@ namespace quoris::data {
 class ResyncScheduler {
  public:
   ResyncScheduler(const ReplicatorParts& parts, const Peers& peers, const Partitions& partitions,
-                  uint16_t count)
-      : parts_(parts), peers_(peers), partitions_(partitions), is_working_(count) {}
+                  uint16_t capacity)
+      : parts_(parts), peers_(peers), partitions_(partitions), is_working_(capacity) {}
 
   // --- how many run -----------------------------------------------------------------------------
   [[nodiscard]] bool may_begin_resync(NodeNumber to);

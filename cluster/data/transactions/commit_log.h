@@ -16,7 +16,7 @@ namespace quoris::data {
 class CommitLog {
  public:
   CommitLog(Context& context, StepSender& sender)
-      : context_(context), sender_(sender), unapplied_(context.partitions()) {}
+      : context_(context), sender_(sender), unapplied_(context.capacity()) {}
 
   // Reads the commit records that earlier sequencers have left.
   void load();

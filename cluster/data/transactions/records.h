@@ -50,8 +50,8 @@ struct CommitRecord {
 
 class Records {
  public:
-  Records(store::Store& store, store::Outbox& outbox, uint16_t partitions)
-      : store_(store), outbox_(outbox), layout_(partitions), known_(partitions) {}
+  Records(store::Store& store, store::Outbox& outbox, uint16_t capacity)
+      : store_(store), outbox_(outbox), layout_(PartitionCapacity{capacity}), known_(capacity) {}
 
   // The fields of a PartitionRecord that can be read in constant time.
   struct Summary {

@@ -297,7 +297,7 @@ void Workspace::split(std::span<const store::Mutation> mutations) {
     } else if (mutation.kind != store::MutationKind::flush) {
       add(context_.partition_of(mutation.key), mutation);
     } else {
-      for (uint16_t i = 0; i < layout_.partitions(); ++i) add(PartitionIndex{i}, mutation);
+      for (uint16_t i = 0; i < context_.partitions(); ++i) add(PartitionIndex{i}, mutation);
     }
   }
 }

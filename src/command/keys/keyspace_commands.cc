@@ -64,7 +64,9 @@ Scanned scan(DataContext& context, uint64_t cursor, const ScanOptions& options) 
     }
   };
   if (context.store().observer() == nullptr) {
-    result.next_cursor = context.keyspace().scan(cursor, options.count, visit);
+    const uint64_t mark = context.store().can_split() ? kUnsplitCursorBit : 0;
+    result.next_cursor = context.keyspace().scan(cursor & ~mark, options.count, visit);
+    if (result.next_cursor != 0) result.next_cursor |= mark;
     return result;
   }
   // A plain cursor is no position in this order. Starting again repeats keys, but misses none.

@@ -51,6 +51,11 @@ class ClientPause {
   // Drops a session that is about to be destroyed.
   void forget(const Session& session);
 
+  // True if commands are postponed only for the split, which takes a bounded time.
+  [[nodiscard]] bool is_brief() const {
+    return runtime_.split_gate() == SplitGate::holding && !runtime_.is_paused();
+  }
+
   // Number of sessions whose commands are held back.
   [[nodiscard]] size_t postponed_count() const { return postponed_.size(); }
 

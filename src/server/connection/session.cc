@@ -143,7 +143,8 @@ bool Session::has_unfinished_commands() const {
   if (close_dropping_) return false;
   if (open_writes > 0) return true;  // a failover retries only the writes of existing sessions
   if (QUORIS_PLANTED("order: a hang-up drops the commands that wait")) return false;
-  const bool may_wait_for_ever = postponed_ || is_blocked() || awaits_replicas;
+  const bool is_paused = postponed_ && !connections_.client_pause().is_brief();
+  const bool may_wait_for_ever = is_paused || is_blocked() || awaits_replicas;
   return !closing_ && !may_wait_for_ever && !reader_.commands().empty();
 }
 

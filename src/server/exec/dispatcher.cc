@@ -213,7 +213,9 @@ bool Dispatcher::run(const Planned& planned) {
     if ((pause.is_active() &&
          pause.holds_back(session, command, planned.arguments,
                           flags_to_run(session, command, planned.arguments))) ||
-        (gate.is_closed() && gate.holds_back(command, planned.arguments))) {
+        (gate.is_closed() && gate.holds_back(command, planned.arguments)) ||
+        (runtime_.split_gate() == SplitGate::holding &&
+         depends_on_partitions(command, planned.arguments))) {
       session.has_counted_next = true;
       return false;
     }
@@ -416,6 +418,8 @@ std::string Dispatcher::error_of(Session& session, const command::Command& comma
   if (error.empty() && runtime_.formation_gate().is_closed()) [[unlikely]]
     error = runtime_.formation_gate().refusal(command);
   if (!error.empty()) return error;
+  if (runtime_.split_gate() == SplitGate::refusing && depends_on_partitions(command, arguments))
+    return std::string(errors::kLoading);
   // What shared data is asked passes the gates of the data where it runs.
   const bool runs_away = command.spec->handler != nullptr && runtime_.replication() != nullptr &&
                          !runtime_.is_merging();

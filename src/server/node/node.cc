@@ -153,6 +153,7 @@ void Node::run_turn() {
   if (shared != nullptr && !runtime_.is_sealed()) shared->run();
   storage_.resident_memory().note_peak();
   storage_.outbox().end_turn();
+  if (shared != nullptr && !runtime_.is_sealed()) shared->split_progress().end_turn();
   if (!tracer_->runs().empty()) [[unlikely]]
     tracer_->runs().end_turn();
   if (exec_.tracking().is_on()) [[unlikely]]

@@ -340,7 +340,8 @@ PlanContext Driver::context_of(const Run& run, const Session& session) const {
           .rng = runtime_.env().rng,
           .only_primary = is_per_node ? std::optional(cluster.number()) : std::nullopt,
           .directory = is_per_node ? std::optional(directory_for(cluster, session)) : std::nullopt,
-          .newest_committed = requests().newest_committed()};
+          .newest_committed = requests().newest_committed(),
+          .stored_partitions = shared_.replication().partitions()};
 }
 
 void Driver::take_step(const RunPtr& run, Session& session, Step next) {

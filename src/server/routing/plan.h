@@ -4,6 +4,7 @@
 // (driver.h) carries out. A plan is never called again after it has replied or its client has gone.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -136,9 +137,10 @@ struct PlanContext {
   // If set, `only_primary` also answers for the partitions for which it is the proxy.
   std::optional<topology::ClientDirectory> directory = {};
   member::BatchId newest_committed{0};  // the newest batch of transactions that this node knows of
+  size_t stored_partitions = SIZE_MAX;  // fewer than the map has, until this node has forked
 
   [[nodiscard]] uint32_t partition_count() const {
-    return static_cast<uint32_t>(map.partitions.size());
+    return static_cast<uint32_t>(std::min(map.partitions.size(), stored_partitions));
   }
 
   // Returns the partitions that a keyless command such as DBSIZE covers, in ascending order.

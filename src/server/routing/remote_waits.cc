@@ -10,6 +10,7 @@
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/routing/shared_data.h"
+#include "server/routing/slot_checks.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -79,6 +80,18 @@ std::vector<std::string_view> RemoteWaits::keys_with_priority(const Wait& wait) 
   wait.for_each_key([&keys](std::string_view key) { keys.push_back(key); });
   keys.erase(std::ranges::find(keys, wait.filled.front()), keys.end());
   return keys;
+}
+
+// Registrations name keyspaces of partition 0, so all keys have to be polled again.
+void RemoteWaits::on_fork() {
+  registrations_ = {};
+  watched_.clear();
+  if (QUORIS_PLANTED("fork: blocked commands keep their partition")) return;
+  for (const auto& [id, wait] : waits_.all()) {
+    const std::optional<Slot> slot = only_slot_of(*wait.request.command, wait.arguments());
+    waits_.at(id).partition = slot ? topology::partition_of(*slot, runtime_.partitions())
+                                   : member::sequencer_of(runtime_.partitions());
+  }
 }
 
 void RemoteWaits::fail_all() {

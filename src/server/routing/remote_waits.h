@@ -65,6 +65,9 @@ class RemoteWaits final : public store::KeyWaiters {
   // Retries the blocked clients that a CLIENT PAUSE has kept from taking elements.
   void resume() { poll(false); }
 
+  // Routes the blocked commands anew. Call resume() afterwards.
+  void on_fork();
+
   // --- on the primary ---------------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
   void key_filled(DbIndex db, std::string_view key) override;

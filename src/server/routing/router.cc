@@ -20,6 +20,7 @@
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
 #include "server/routing/shared_data.h"
+#include "server/routing/slot_checks.h"
 #include "server/routing/sort_patterns.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/routing/transaction_plans.h"
@@ -145,6 +146,9 @@ Routed Router::route(Session& session, const command::Command& command, Argument
     reply.error(errors::kReadOnlyReplica);
     return Routed::away;
   }
+  if (is_limited_before_split(runtime_, session) &&
+      refuse_cross_slot(session, command, arguments, reply))
+    return Routed::away;
   if (!driver_.routes_itself(session) && !Scripts::is_debugged(session, command) &&
       !(is_kept_whole(session, command) &&
         arguments.size() > 1 + static_cast<size_t>(command.key_step)) &&
@@ -173,6 +177,9 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
       !refuse_if_cut_off(session, has_data_command(transaction, true), reply)) {
     const bool may_span = has_transactions(session);
     std::optional<PartitionIndex> partition = transaction_partition(session, partitions());
+    if (is_limited_before_split(runtime_, session) &&
+        !transaction_partition(session, topology::kSlots))
+      partition.reset();
     if (session.is_source && partition && is_exec_sequenced_for_link(session)) partition.reset();
     const bool may_redirect = may_span && partition && !session.is_source;
     if (partition || may_span) {
@@ -372,9 +379,7 @@ void Router::finish_prefetching() {
 
 // --- the partition ------------------------------------------------------------------------------
 
-uint32_t Router::partitions() const {
-  return static_cast<uint32_t>(runtime_.cluster()->map().partitions.size());
-}
+uint32_t Router::partitions() const { return runtime_.partitions(); }
 
 bool Router::has_transactions(const Session& session) const {
   // Every holder of a fenced link must route alike, so this node's settings don't count for it.
@@ -475,7 +480,8 @@ std::optional<std::string> Router::remote_primary(const Session& session,
 
 bool Router::lies_apart(const Session& session, const command::Command& command,
                         Arguments arguments) const {
-  if (command.spec->handler == nullptr || has_one_key(command) || partitions() == 1) return false;
+  if (command.spec->handler == nullptr || has_one_key(command)) return false;
+  if (partitions() == 1 && !is_limited_before_split(runtime_, session)) return false;
   if (has_transactions(session)) return false;
   const auto keys = command::find_keys(command, arguments);
   return keys && !are_in_one_slot(*keys, arguments);

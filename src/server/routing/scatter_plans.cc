@@ -200,6 +200,7 @@ class ScanPlan final : public Plan {
         count_keys_(std::move(count_keys)) {}
 
   Step start(const PlanContext& context) override {
+    if ((cursor_ & command::kUnsplitCursorBit) != 0 && cursor_ >> kInnerBits == 0) cursor_ = 0;
     const int dropped = dropped_bits(context);
     const uint64_t range = uint64_t{1} << (kInnerBits - dropped);
     partition_ = std::min<uint64_t>(cursor_ / range, context.partition_count());

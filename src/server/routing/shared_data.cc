@@ -26,7 +26,8 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
                     .outbox = storage.outbox(),
                     .journal = *this,
                     .executor = executor_,
-                    .let_go_of_clients = [this] { return connections_.clients().let_go(); }}),
+                    .let_go_of_clients = [this] { return connections_.clients().let_go(); },
+                    .before_fork = [this] { split_progress_.before_fork(); }}),
       router_(runtime, storage, connections, exec, *this, replication_),
       notifier_(runtime, storage, exec, *this, replication_),
       backpressure_(connections.replies(), replication_),
@@ -68,6 +69,7 @@ void SharedData::run() {
 void SharedData::receive(ClusterObserver& observer) {
   replication_.note_disk(!storage_.durability().refuses());
   replication_.receive();
+  split_progress_.begin_turn();
   if (storage_.store().has_needed(store::DataFormat::databases)) cluster_.note_databases();
   if (storage_.store().has_needed(store::DataFormat::producers)) cluster_.note_producers();
   if (storage_.store().has_needed(store::DataFormat::renames)) cluster_.note_renames();

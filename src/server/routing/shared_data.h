@@ -21,6 +21,7 @@
 #include "server/routing/remote_subscribers.h"
 #include "server/routing/router.h"
 #include "server/routing/shared_scripts.h"
+#include "server/routing/split_progress.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -87,6 +88,8 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] Isolation& isolation() { return isolation_; }
 
+  [[nodiscard]] SplitProgress& split_progress() { return split_progress_; }
+
   [[nodiscard]] RemoteSubscribers& subscribers() { return subscribers_; }
 
   [[nodiscard]] MessageFilter& message_filter() { return message_filter_; }
@@ -129,6 +132,7 @@ class SharedData final : private member::Journal {
   SharedScripts scripts_;
   KeyMerge key_merge_;
   Isolation isolation_{runtime_, connections_, replication_, router_};
+  SplitProgress split_progress_{runtime_, storage_, connections_, *this};
 };
 
 }  // namespace quoris::server

@@ -41,6 +41,8 @@ class ReplicaWaitPlan final : public Plan {
   explicit ReplicaWaitPlan(const ReplicaWait& wait) : wait_(wait) {}
 
   Step start(const PlanContext& context) override {
+    partition_count_ = context.partition_count();
+    tally_.reset();
     probed_ = context.scope();
     return probe_each(probed_, level_,
                       encode_command(context.client, std::array<std::string_view, 1>{"DBSIZE"}));
@@ -52,6 +54,7 @@ class ReplicaWaitPlan final : public Plan {
     const bool has_failed = !tally_ && error_of(responses, false);
     if ((was_paused || has_failed) && close_if_leaving(context))
       return step::Reply{timeout_reply()};
+    if (partition_count_ != context.partition_count()) return start(context);
     if (tally_) return was_paused ? ask_fsync() : count(*tally_, responses);
     if (was_paused) return pause(kHangUpCheckUs);
     if (has_failed) return start(context);
@@ -126,6 +129,7 @@ class ReplicaWaitPlan final : public Plan {
 
   ReplicaWait wait_;
   Level level_ = Level::quorum;
+  uint32_t partition_count_ = 0;  // when the probes were sent; the split raises it
   std::vector<PartitionIndex> probed_;
   AckCount known_;
   std::optional<FsyncTally> tally_;  // set once WAITAOF has its quorum
@@ -139,6 +143,8 @@ class ReplicaWaitPlan final : public Plan {
 class ConvergencePlan final : public Plan {
  public:
   Step start(const PlanContext& context) override {
+    partition_count_ = context.partition_count();
+    left_.clear();
     for (uint32_t i = 0; i < context.partition_count(); ++i) {
       left_.push_back(static_cast<PartitionIndex>(i));
     }
@@ -146,6 +152,7 @@ class ConvergencePlan final : public Plan {
   }
 
   Step next(const PlanContext& context, Responses responses) override {
+    if (partition_count_ != context.partition_count()) return start(context);
     if (responses.empty()) {  // a pause has ended, so poll again
       return close_if_leaving(context) ? step::Reply{timeout_reply()} : probe(context, 1);
     }
@@ -177,6 +184,7 @@ class ConvergencePlan final : public Plan {
                       RemoteRequestWriter(RemoteRequestKind::in_sync, context.client).take());
   }
 
+  uint32_t partition_count_ = 0;
   std::vector<PartitionIndex> left_;  // the partitions not yet known to be in sync
 };
 

@@ -4,7 +4,9 @@
 #include "base/units.h"
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
+#include "cluster/member/replication.h"
 #include "cluster/topology/node_name.h"
+#include "cluster/topology/split.h"
 #include "command/upgrade_errors.h"
 #include "server/runtime/random_hex.h"
 
@@ -37,7 +39,15 @@ void Runtime::identify(const std::string* stored_id) {
 }
 
 uint16_t Runtime::partitions() const {
-  return static_cast<uint16_t>(cluster_->map().partitions.size());
+  const auto in_map = static_cast<uint16_t>(cluster_->map().partitions.size());
+  return replication_ == nullptr ? in_map : std::min(in_map, replication_->partitions());
+}
+
+store::PartitionLayout Runtime::layout() const {
+  if (replication_ != nullptr) [[likely]]
+    return replication_->layout();
+  return store::PartitionLayout(
+      static_cast<PartitionCapacity>(topology::partition_capacity(cluster_->map())));
 }
 
 command::ClusterDatabases Runtime::cluster_databases() const {

@@ -22,6 +22,7 @@
 #include "server/runtime/drain.h"
 #include "server/runtime/formation_gate.h"
 #include "server/runtime/node_edge.h"
+#include "server/runtime/split_gate.h"
 #include "server/runtime/upstream.h"
 #include "server/settings/settings_table.h"
 #include "server/stats/hot_keys.h"
@@ -161,13 +162,12 @@ class Runtime {
 
   void serve(member::Replication& replication) { replication_ = &replication; }
 
-  // REQUIRES: cluster().
+  // The number of partitions that both the store and the map have. It rises at the split, but
+  // never while data commands run. REQUIRES: cluster().
   [[nodiscard]] uint16_t partitions() const;
 
   // REQUIRES: cluster().
-  [[nodiscard]] store::PartitionLayout layout() const {
-    return store::PartitionLayout(partitions());
-  }
+  [[nodiscard]] store::PartitionLayout layout() const;
 
   // The numbered databases that this node offers now. REQUIRES: cluster().
   [[nodiscard]] command::ClusterDatabases cluster_databases() const;
@@ -234,6 +234,11 @@ class Runtime {
 
   [[nodiscard]] FormationGate& formation_gate() { return formation_gate_; }
 
+  [[nodiscard]] SplitGate split_gate() const { return split_gate_; }
+
+  // For SplitProgress only.
+  void set_split_gate(SplitGate state) { split_gate_ = state; }
+
   [[nodiscard]] Pause pause() const { return pause_; }
 
   // For ClientPause only.
@@ -260,6 +265,7 @@ class Runtime {
   DataPhase data_phase_;
   StopPhase stop_phase_ = StopPhase::running;
   Pause pause_ = Pause::none;
+  SplitGate split_gate_ = SplitGate::open;
   bool knows_time_ = false;
   int64_t now_us_ = 0;
   int64_t data_time_ms_ = 0;

@@ -155,7 +155,7 @@ void Durability::end_loading() {
   retention_.begin_with(saving_.manifest(), report, retained);
   if (runtime_.cluster() != nullptr) {
     // The keyspace of the replica states follows those of the partitions.
-    time_marker_.use_in_cluster(static_cast<DbIndex>(runtime_.cluster()->map().partitions.size()));
+    time_marker_.use_in_cluster(static_cast<DbIndex>(raw(runtime_.layout().capacity())));
   }
   ceiling_ = std::make_unique<persistence::CeilingKeeper>(runtime_.env().disk, directory_->path(),
                                                           directory_->ceiling());

@@ -268,6 +268,14 @@ void Saving::fail(const Error& error) {
   retry_when_there_is_room();
 }
 
+void Saving::restart_walk() {
+  if (!is_walking()) return;
+  QUORIS_REACHED("server: a fork restarts a snapshot");
+  writer_.reset();
+  waits_for_room_ = true;
+  retry_when_there_is_room();
+}
+
 void Saving::retry_when_there_is_room() {
   static_cast<void>(runtime_.env().timers.schedule(kRoomPollUs, [this] {
     runtime_.refresh_time();

@@ -83,6 +83,9 @@ class Saving {
   // Begins one as soon as the one that runs is done.
   void schedule_another(Kind kind, Waiter done);
 
+  // Drops a snapshot that is still reading the store, and begins it again shortly.
+  void restart_walk();
+
   // Returns true while a snapshot reads the store: what is logged now is replayed over that walk.
   [[nodiscard]] bool is_walking() const;
 
@@ -162,7 +165,7 @@ class Saving {
   bool publishing_ = false;
   bool follows_repair_ = false;  // the log that was loaded has been repaired
   bool waits_for_log_ = false;   // the one before it is being closed
-  bool waits_for_room_ = false;  // retained files are being removed from a full disk
+  bool waits_for_room_ = false;  // retained files, or a dropped snapshot, are being removed
   std::optional<persistence::LogPosition> flush_end_;  // of a flush while publishing
   uint64_t changes_before_ = 0;                        // of the walk that runs
   uint64_t retry_at_ns_ = 0;                           // none is begun by itself before

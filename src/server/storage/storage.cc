@@ -4,6 +4,7 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/topology/split.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -24,11 +25,16 @@ HashSecret draw_secret(Rng& rng) {
 // All members hash alike, and each stamps its writes with its number.
 store::Store member_store(const member::Member& cluster, const SettingValues& settings) {
   const topology::ClusterMap& map = cluster.map();
-  const store::PartitionLayout layout(static_cast<uint16_t>(map.partitions.size()));
+  const store::PartitionLayout layout(
+      static_cast<PartitionCapacity>(topology::partition_capacity(map)));
   // The directory of a node that ran alone may tell of all that it had.
   const size_t databases = std::max(layout.size(), static_cast<size_t>(settings.databases));
-  return {layout.fixed(), HashSecret{.seed = map.hash_seed}, cluster.number(),
-          databases - layout.fixed()};
+  store::Store store(layout.fixed(), HashSecret{.seed = map.hash_seed}, cluster.number(),
+                     databases - layout.fixed());
+  // Only the log can tell whether this node has forked.
+  const auto count = topology::is_growable(map) ? uint16_t{1} : raw(layout.capacity());
+  if (count > 0) store.set_partitions(PartitionCount{count}, layout.capacity());
+  return store;
 }
 
 // A newcomer's holds nothing, and is replaced when it is let in.

@@ -63,7 +63,8 @@ void for_each_in_slot(NodeContext& context, Slot slot, Visit visit) {
     const DbIndex number = session.is_in_partition ? layout.number_of(session.db) : session.db;
     // A client may have selected it before this node knew the number of partitions.
     if (raw(number) >= layout.databases()) return;
-    db = layout.keyspace(topology::partition_of(slot, layout.partitions()), number);
+    db = layout.keyspace(topology::partition_of(slot, raw(node.storage.store().partitions())),
+                         number);
     if (session.is_in_partition && layout.is_workspace(session.db)) workspace = session.db;
   }
   bool goes_on = true;

@@ -71,6 +71,9 @@ void SnapshotExport::on_begun(const Responses& responses) {
     resume_sequencer();
     return retry(response.answer.error);
   }
+  // After a split, partition 0 has only some of the keys.
+  if (runtime().replication() != nullptr && responses.size() != runtime().partitions())
+    return go_on();
   if (std::ranges::any_of(responses, &Response::has_newer_batch)) {
     is_pausing_ = true;
     return go_on();

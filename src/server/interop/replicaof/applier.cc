@@ -30,7 +30,7 @@ Applier::Applier(Runtime& runtime, Connections& connections, std::string address
       address_(std::move(address)),
       sequencer_(sequencer),
       events_(std::move(events)) {
-  if (sequencer != nullptr) batcher_.emplace(runtime.commands(), address_, runtime.partitions());
+  if (sequencer != nullptr) batcher_.emplace(runtime.commands(), address_, sequencer->partitions());
 }
 
 Applier::~Applier() { runtime_.env().timers.cancel(timer_); }

@@ -34,6 +34,8 @@ class LinkSequencer {
 
   LinkSequencer(const command::CommandTable& commands, uint64_t generation, size_t partitions);
 
+  [[nodiscard]] uint32_t partitions() const { return static_cast<uint32_t>(previous_.size()); }
+
   // --- told by the applier
   // Commands go through this session from now on. None of an earlier session runs any more.
   // 0: there is no session.

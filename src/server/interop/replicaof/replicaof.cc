@@ -190,8 +190,8 @@ void Replicaof::fence(topology::MapChange& change) const {
 
 void Replicaof::begin(bool may_resume) {
   if (source_->is_fenced()) {
-    sequencer_ =
-        std::make_unique<LinkSequencer>(runtime_.commands(), generation(), runtime_.partitions());
+    sequencer_ = std::make_unique<LinkSequencer>(runtime_.commands(), generation(),
+                                                 runtime_.cluster()->map().partitions.size());
     upstream_.link = this;
   }
   const std::string address = format_host_port(source_->address);

@@ -48,7 +48,7 @@ member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
   Trace& trace = traces_.at(current_);
   const size_t part = trace.parts.size();
   const topology::ClusterMap& map = runtime_.cluster()->map();
-  const PartitionIndex sequencer = member::sequencer_of(map.partitions.size());
+  const PartitionIndex sequencer = member::sequencer_of(runtime_.partitions());
   const bool is_sequenced =
       request.partition == sequencer ||
       (request.script != 0 && runtime_.replication()->requests().is_redirected(request.script));
