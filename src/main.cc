@@ -236,11 +236,12 @@ int run_recover(const CommandLine& line) {
   if (!loop) return fail(loop.error());
   net::UvDisk disk(**loop);
   net::UvRng rng;
-  const std::vector<std::string> transactions =
-      tools::restore::describe_transactions(disk, line.data_dir, net::UvClock().wall_us() / 1000);
-  const Status done = control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line);
+  const tools::restore::Survivor survivor =
+      tools::restore::inspect_survivor(disk, line.data_dir, net::UvClock().wall_us() / 1000);
+  const Status done =
+      control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line, survivor.is_sharded);
   if (!done) return fail(done.error());
-  for (const std::string& text : transactions) print_line(text);
+  for (const std::string& text : survivor.transactions) print_line(text);
   return EXIT_SUCCESS;
 }
 

@@ -17,6 +17,8 @@
 #include "cluster/topology/map_change.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_changes.h"
 #include "persistence/data_directory.h"
 #include "persistence/paths.h"
 
@@ -100,6 +102,14 @@ class Rebuilder {
  public:
   Rebuilder(ClusterMap& map, NodeNumber self) : map_(map), self_(self) {}
 
+  // A node serves nothing during a hold, or while its data has split and its map has not.
+  void end_split(bool is_sharded) {
+    if (topology::is_splitting(map_)) {
+      apply(topology::AbortSplit{.since = topology::split_state(map_).since});
+    }
+    if (is_sharded && topology::is_unsplit(map_)) topology::divide_partition(map_);
+  }
+
   void keep_self_in_service() {
     const Member self = *map_.find(self_);
     if (self.state != MemberState::up && self.state != MemberState::leaving) {
@@ -164,6 +174,19 @@ class Rebuilder {
   const NodeNumber self_;
 };
 
+std::string describe_holdings(const Holdings& holdings) {
+  const size_t partitions = holdings.whole + holdings.incomplete + holdings.none;
+  if (partitions > 1) {
+    return fmt::format(
+        "Of {} partitions, {} are complete on this node, {} are incomplete, and {} have "
+        "NO REPLICA here and start EMPTY.",
+        partitions, holdings.whole, holdings.incomplete, holdings.none);
+  }
+  if (holdings.none > 0) return "The only partition has NO REPLICA here and starts EMPTY.";
+  return fmt::format("The only partition is {} on this node.",
+                     holdings.whole > 0 ? "complete" : "INCOMPLETE");
+}
+
 void tell_losses(const ClusterMap& before, const Kept& kept, const Holdings& holdings,
                  const LineSink& print) {
   const Member& self = *before.find(kept.file.number);
@@ -190,10 +213,7 @@ void tell_losses(const ClusterMap& before, const Kept& kept, const Holdings& hol
                     raw(kept.raft.hard_state.commit), raw(end)));
   }
   print("POSSIBLE DATA LOSS: writes that other nodes acknowledged without this one.");
-  print(
-      fmt::format("Of {} partitions, {} are complete on this node, {} are incomplete, and {} have "
-                  "NO REPLICA here and start EMPTY.",
-                  before.partitions.size(), holdings.whole, holdings.incomplete, holdings.none));
+  print(describe_holdings(holdings));
   for (const Member& member : before.members) {
     if (member.number == self.number) continue;
     const HostPort place{.host = member.addresses.host, .port = member.addresses.cluster_port};
@@ -220,7 +240,7 @@ Status write_all(Disk& disk, const std::string& directory, const NodeFile& file,
 }  // namespace
 
 Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory,
-                              const std::function<void(std::string_view)>& print) {
+                              const std::function<void(std::string_view)>& print, bool is_sharded) {
   Result<Kept> kept = read_kept(disk, rng, directory);
   if (!kept) return kept.error();
   const NodeNumber self = kept->file.number;
@@ -235,6 +255,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
 
   const ClusterMap before = *map;
   Rebuilder rebuilder(*map, self);
+  rebuilder.end_split(is_sharded);
   rebuilder.keep_self_in_service();
   rebuilder.give_up_others();
   const Holdings holdings = rebuilder.take_all_partitions();

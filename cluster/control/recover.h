@@ -24,7 +24,9 @@ namespace quoris::control {
 // Says what is lost, and what was done; `print` gets lines, without their end.
 // Errors: already_exists if a node runs in the directory; not_found if it holds no member of a
 // cluster; corrupt, unsupported, those of the disk.
+// `is_sharded`: the node's data has several partitions, even if its Raft log has lost the split.
 [[nodiscard]] Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory,
-                                            const std::function<void(std::string_view)>& print);
+                                            const std::function<void(std::string_view)>& print,
+                                            bool is_sharded = false);
 
 }  // namespace quoris::control

@@ -201,7 +201,9 @@ void KeyIndex::account_gone(const Entry& entry) {
 
 // --- the split -----------------------------------------------------------------------------------
 
-KeyIndex* KeyIndex::part_with(const Entry& entry) { return split_->part_with(entry); }
+KeyIndex* KeyIndex::part_with(const Entry& entry) {
+  return QUORIS_PLANTED("store: prepared tables miss changes") ? nullptr : split_->part_with(entry);
+}
 
 void KeyIndex::erase_from_part(uint64_t hash, const Entry& entry) {
   KeyIndex* const part = part_with(entry);

@@ -370,6 +370,7 @@ Entry& Writer::put_block(const HashedKey& key, const NewBlock& block, int64_t ex
   Entry& entry =
       keyspace_.put_block(key, block, stamp(), expire_at_ms, access, replaced(key, present));
   if (is_record_type(block.type)) store_.need_format(format_of(block.type, nullptr));
+  if (entry.has_field_times()) store_.need_format(DataFormat::field_times);
   ++stats_.changes;
   if (present == nullptr) notify(EventClass::new_key, "new", key.bytes);
   emit_whole(entry, base);
@@ -385,6 +386,7 @@ Entry& Writer::put_large(const HashedKey& key, Type type, std::unique_ptr<LargeV
   Entry& entry = keyspace_.put_large(key, type, std::move(value), stamp(), expire_at_ms, access,
                                      replaced(key, present), encoding);
   if (is_record_type(type)) store_.need_format(format_of(type, &record_value(entry)));
+  if (entry.has_field_times()) store_.need_format(DataFormat::field_times);
   ++stats_.changes;
   if (present == nullptr) notify(EventClass::new_key, "new", key.bytes);
   emit_whole(entry, base);

@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "cluster/control/kept_map.h"
@@ -16,6 +17,7 @@
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/function_texts.h"
 #include "cluster/topology/slot.h"
+#include "cluster/topology/split.h"
 #include "persistence/mutation_codec.h"
 #include "persistence/paths.h"
 #include "persistence/restore_files.h"
@@ -124,6 +126,8 @@ Status Backup::find_cluster() {
   cluster_id_ = map->id;
   cluster_name_ = map->name;
   partitions_ = static_cast<uint16_t>(map->partitions.size());
+  capacity_ = static_cast<PartitionCapacity>(topology::partition_capacity(*map));
+  is_growable_ = topology::is_growable(*map);
   member_ = (*file)->number;
   map_partitions_ = map->partitions;
   return ok();
@@ -147,7 +151,11 @@ Status Backup::read_own_libraries() {
 
 std::unique_ptr<store::Store> Backup::make_store() const {
   // Databases are created as they occur.
-  return std::make_unique<store::Store>(1, identity_.secret, NodeNumber{0}, kDatabasesMax - 1);
+  auto made = std::make_unique<store::Store>(1, identity_.secret, NodeNumber{0}, kDatabasesMax - 1);
+  if (partitions_ > 0) {
+    made->set_partitions(is_growable_ ? PartitionCount{1} : PartitionCount{partitions_}, capacity_);
+  }
+  return made;
 }
 
 Recovery::Options Backup::recovery_options() const {
@@ -157,7 +165,7 @@ Recovery::Options Backup::recovery_options() const {
                             .now_ms = now_ms_,
                             .same_boot = persistence::is_same_boot(identity_, disk_),
                             .is_read_only = true};
-  if (partitions_ > 0) options.imposing = data::state_db_of(partitions_);
+  if (partitions_ > 0) options.imposing = data::state_db_of(raw(capacity_));
   return options;
 }
 
@@ -185,14 +193,14 @@ void Backup::apply_stops(Recovery::Options& options) const {
 // All but the keys of clients.
 Status Backup::find_copies() {
   std::unique_ptr<store::Store> beside = make_store();
-  HistoryScanner scanner(*beside, partitions_);
+  HistoryScanner scanner(*beside, capacity_);
   Recovery::Options options = recovery_options();
   options.on_batch = [&](std::span<const store::Mutation> batch) { scanner.on_batch(batch); };
   options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
   options.is_wanted = [this](const store::Mutation& mutation) {
     if (mutation.kind == store::MutationKind::rename) renamed_.emplace(mutation.value);
     if (mutation.key == store::kLinkMarkerKey) return true;
-    return partitions_ > 0 && !store::PartitionLayout(partitions_).holds_keys(mutation.db);
+    return partitions_ > 0 && !layout().holds_keys(mutation.db);
   };
   apply_stops(options);
   const Result<Recovery::Report> report = read_all(disk_, *beside, std::move(options));
@@ -200,9 +208,9 @@ Status Backup::find_copies() {
   bytes_ = report->snapshot_bytes + report->log_bytes;
   replicas_ = scanner.replica_states();
   history_ = scanner.finish();
-  history_.member = member_;
-  history_.map = map_partitions_;
+  if (beside->has_split()) partitions_ = raw(capacity_);
   take_hints(std::move(beside));
+  fit_to_partitions();
   // What a repair left out may lie anywhere.
   if (report->log.follows_repair) {
     for (data::ReplicaState& replica : replicas_)
@@ -211,15 +219,44 @@ Status Backup::find_copies() {
   return ok();
 }
 
+void Backup::fit_to_partitions() {
+  history_.member = member_;
+  history_.map = map_partitions_;
+  if (!is_growable_) return;
+  const auto copy_first = [this](auto& all) { all = std::vector(partitions_, all.front()); };
+  if (history_.map.size() < partitions_) copy_first(history_.map);
+  if (beside_->has_split()) return;
+  copy_first(replicas_);
+  copy_first(history_.replicas);
+  history_.commits.resize(partitions_);
+}
+
+void Backup::assume_split() {
+  QUORIS_ASSERT(is_growable_);
+  partitions_ = raw(capacity_);
+  take_hints(std::move(beside_));
+  fit_to_partitions();
+}
+
+PartitionIndex Backup::partition_of(std::string_view key) const {
+  return topology::partition_of(topology::slot_of(key), partitions_);
+}
+
+bool Backup::is_in_share(const Share& share, std::string_view key) const {
+  if (is_growable_ && !share.partitions[raw(partition_of(key))]) return false;
+  return share.parts == 1 || share.has(hash_bytes(key, identity_.secret));
+}
+
 bool Backup::is_loading(const Share& share) const {
   const auto is_marked = [this](DbIndex db) {
     store::Keyspace* const keyspace = beside_->find(db);
     return keyspace != nullptr && store::link_marker_in(*keyspace).position.is_loading();
   };
+  if (beside_->partitions() == PartitionCount{1}) return is_marked(DbIndex{0});
   for (uint16_t i = 0; i < partitions_; ++i) {
     if (share.partitions[i] && is_marked(DbIndex{i})) return true;
   }
-  return partitions_ == 0 && is_marked(DbIndex{0});
+  return false;
 }
 
 void Backup::take_hints(std::unique_ptr<store::Store> beside) {
@@ -227,9 +264,7 @@ void Backup::take_hints(std::unique_ptr<store::Store> beside) {
   beside_ = std::move(beside);
   if (partitions_ == 0) return;
   hints_ = std::make_unique<data::HintStore>(
-      *beside_, store::PartitionLayout(partitions_), [this](std::string_view key) {
-        return topology::partition_of(topology::slot_of(key), partitions_);
-      });
+      *beside_, layout(), [this](std::string_view key) { return partition_of(key); });
   hints_->restore();
 }
 
@@ -244,7 +279,9 @@ Result<Timeline> Backup::scan(const LogStart& start, const Bounds& bounds) const
   const Result<persistence::LogFiles> files = persistence::find_log_files(disk_, directory_);
   if (!files) return files.error();
   const persistence::ManifestSnapshot& snapshot = start.point.snapshot;
-  TimelineScanner scanner(bounds);
+  Bounds padded = bounds;
+  padded.partitions.resize(raw(capacity_));
+  TimelineScanner scanner(std::move(padded), is_growable_);
   const auto consume = [&](const persistence::LogChunk& chunk) {
     size_t at = 0;
     for (const size_t size : chunk.batches) {
@@ -282,9 +319,8 @@ Status Backup::rewind(const LogStart& start, const Stops& stops) {
 void Backup::leave_out() {
   replicas_.assign(partitions_, {});
   history_ = TransactionHistory(partitions_);
-  history_.member = member_;
-  history_.map = map_partitions_;
   take_hints(make_store());
+  fit_to_partitions();
 }
 
 bool Backup::use_older_snapshot() {
@@ -297,25 +333,25 @@ bool Backup::use_older_snapshot() {
 }
 
 Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
-  const store::PartitionLayout layout(partitions_);
+  const store::PartitionLayout layout(capacity_);
   Loaded loaded{.store = make_store(), .tombstones = std::nullopt};
   Recovery::Options options = recovery_options();
-  options.is_wanted = [&, secret = identity_.secret](const store::Mutation& mutation) {
-    const size_t db = raw(layout.partition_of(mutation.db));
-    if (!share.partitions.empty() && (db >= share.partitions.size() || !share.partitions[db])) {
-      return false;
+  options.is_wanted = [&](const store::Mutation& mutation) {
+    // Before a split the keyspace doesn't tell a key's partition, and renames cross partitions.
+    if (partitions_ > 0 && !(is_growable_ && layout.holds_keys(mutation.db))) {
+      const size_t partition = raw(layout.partition_of(mutation.db));
+      if (partition >= partitions_ || !share.partitions[partition]) return false;
+      if (layout.is_records(mutation.db)) return true;
     }
-    if (partitions_ > 0 && layout.is_records(mutation.db)) return true;
-    return share.parts == 1 || share.has(hash_bytes(mutation.key, secret)) ||
-           renamed_.contains(mutation.key);
+    return is_in_share(share, mutation.key) || renamed_.contains(mutation.key);
   };
-  std::vector<bool> is_past_cut(partitions_);
+  std::vector<bool> is_past_cut(raw(capacity_));
   const auto is_rolled_back = [&](const store::Mutation& mutation) {
     return layout.is_replicated(mutation.db) && is_past_cut[raw(layout.partition_of(mutation.db))];
   };
   std::vector<store::Mutation> kept;
   if (partitions_ > 0) {
-    loaded.tombstones.emplace(partitions_, identity_.secret);
+    loaded.tombstones.emplace(raw(capacity_), identity_.secret);
     options.is_ignored = is_rolled_back;
     options.on_batch = [&](std::span<const store::Mutation> batch) {
       for (const store::Mutation& mutation : batch) {
@@ -343,18 +379,18 @@ void Backup::drop_foreign_sources(const Share& share, store::Store& store) const
   for (const DbIndex db : store.created()) {
     store::Keyspace& keyspace = store.db(db);
     if (keyspace.size() == 0) continue;
-    if (partitions_ > 0 && !store::PartitionLayout(partitions_).holds_keys(db)) continue;
+    if (partitions_ > 0 && !layout().holds_keys(db)) continue;
     for (const std::string& key : renamed_) {
-      if (!share.has(hash_bytes(key, identity_.secret))) keyspace.remove(keyspace.hashed(key));
+      if (!is_in_share(share, key)) keyspace.remove(keyspace.hashed(key));
     }
   }
 }
 
 Status Backup::apply_prepared(PartitionIndex partition, const Share& share, Loaded& loaded) const {
-  const store::PartitionLayout layout(partitions_);
+  const store::PartitionLayout layout(capacity_);
   store::Outbox unused;
   const data::PartitionRecord record =
-      data::Records(*loaded.store, unused, partitions_).read(partition);
+      data::Records(*loaded.store, unused, raw(capacity_)).read(partition);
   if (!record.prepared || record.prepared->mutations.empty()) return ok();
   std::vector<store::Mutation> mutations;
   const auto apply = [&](const store::Mutation& mutation) {

@@ -5,6 +5,9 @@
 // them stands (cluster/data/replica/replica_state.h), so that of several directories the newest
 // copy can be taken. Beside them stands what the node owed: writes at ANY that their primaries may
 // not have had yet. Blocks. Errors name the directory.
+//
+// If the cluster has split and this node's log has not, as far as it is read, then its one replica
+// appears as a replica of every partition, just as the node's own fork would make it.
 #pragma once
 
 #include <cstdint>
@@ -56,6 +59,11 @@ class Backup {
   // 0: the node ran alone.
   [[nodiscard]] uint16_t partitions() const { return partitions_; }
 
+  [[nodiscard]] store::PartitionLayout layout() const { return store::PartitionLayout(capacity_); }
+
+  // Another directory shows that the cluster has split. REQUIRES: it is growable.
+  void assume_split();
+
   // Of each partition.
   [[nodiscard]] const std::vector<data::ReplicaState>& replicas() const { return replicas_; }
 
@@ -103,6 +111,11 @@ class Backup {
   struct Loaded {
     std::unique_ptr<store::Store> store;         // a database for each partition
     std::optional<data::Tombstones> tombstones;  // of a cluster
+
+    // Returns the partition under which the store and the tombstones know a partition's keys.
+    [[nodiscard]] PartitionIndex stored_in(PartitionIndex partition) const {
+      return raw(store->partitions()) > 1 ? partition : PartitionIndex{0};
+    }
   };
 
   [[nodiscard]] Result<Loaded> load(const Share& share, const Cut& cut) const;
@@ -117,6 +130,10 @@ class Backup {
   [[nodiscard]] Status read_own_libraries();
   [[nodiscard]] Status read_copy_time();
   [[nodiscard]] Status find_copies();
+  // Sizes what is known of each partition by partitions().
+  void fit_to_partitions();
+  [[nodiscard]] PartitionIndex partition_of(std::string_view key) const;
+  [[nodiscard]] bool is_in_share(const Share& share, std::string_view key) const;
   void take_hints(std::unique_ptr<store::Store> beside);
   // Hides what lies beyond `stops_` from the recovery and its callbacks.
   void apply_stops(persistence::Recovery::Options& options) const;
@@ -141,6 +158,8 @@ class Backup {
   LogIndex map_version_{0};
   std::vector<std::string> libraries_;
   uint16_t partitions_ = 0;
+  PartitionCapacity capacity_{0};
+  bool is_growable_ = false;
   NodeNumber member_{0};
   std::vector<topology::Partition> map_partitions_;
   std::vector<data::ReplicaState> replicas_;

@@ -63,8 +63,10 @@ void sort_and_filter(std::vector<FlushPart>& parts, const FlushFilter& filter) {
 // Returns how many of the newest parts belong to one flush. REQUIRES: there is a part.
 size_t count_last_flush(const std::vector<FlushPart>& parts) {
   const FlushPart& newest = parts.front();
+  if (newest.is_whole) return 1;
   std::set<PartitionIndex> seen;
   for (const FlushPart& part : parts) {
+    if (part.is_whole) break;
     const bool is_same = newest.batch == BatchId{0} ? newest.time_ms - part.time_ms <= kSpreadMsMax
                                                     : part.id == newest.id;
     if (!is_same || part.batch != newest.batch || !seen.insert(part.partition).second) break;
@@ -95,7 +97,7 @@ Result<ChosenFlush> choose_flush(std::vector<FlushPart> parts, uint16_t partitio
                     .time_ms = first.time_ms,
                     .batch = first.batch,
                     .databases = {},
-                    .missed = partitions - std::min<size_t>(partitions, count),
+                    .missed = first.is_whole ? 0 : partitions - std::min<size_t>(partitions, count),
                     .previous_ms = std::nullopt};
   for (const FlushPart& part : std::span(parts).first(count)) {
     if (partitions > 0) flush.bounds.partitions[raw(part.partition)].version = part.version;
@@ -105,8 +107,8 @@ Result<ChosenFlush> choose_flush(std::vector<FlushPart> parts, uint16_t partitio
   if (count == parts.size()) return flush;
   const int64_t previous_ms = parts[count].time_ms;
   const int64_t spread_ms = parts.front().time_ms - first.time_ms;
-  if (partitions > 1 && first.batch == BatchId{0} && first.time_ms - previous_ms <= spread_ms &&
-      first.time_ms >= previous_ms) {
+  const bool may_mix = partitions > 1 && first.batch == BatchId{0} && !parts[count].is_whole;
+  if (may_mix && first.time_ms - previous_ms <= spread_ms && first.time_ms >= previous_ms) {
     return Error{Errc::invalid_argument,
                  fmt::format("the flushes around {} are too close together to tell them apart. Use "
                              "--until with a time before them, without --before-flush",

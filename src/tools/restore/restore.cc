@@ -97,6 +97,11 @@ class Restorer {
                         first.directory(), directory)};
       }
     }
+    const uint16_t most =
+        (*std::ranges::max_element(backups_, {}, &Backup::partitions))->partitions();
+    for (const auto& backup : backups_) {
+      if (backup->partitions() < most) backup->assume_split();
+    }
     return ok();
   }
 
@@ -277,14 +282,14 @@ class Restorer {
         }
         loaded_.emplace(std::move(loaded).value());
       }
-      if (Status read = read_store(*loaded_->store, job.from->partitions(), visit); !read)
-        return read;
+      if (Status read = read_store(*loaded_->store, *job.from, visit); !read) return read;
     }
     return ok();
   }
 
-  Status read_store(store::Store& store, uint16_t partitions, const KeyVisitor& visit) {
-    const store::PartitionLayout layout(partitions);
+  Status read_store(store::Store& store, const Backup& from, const KeyVisitor& visit) {
+    const store::PartitionLayout layout = from.layout();
+    const uint16_t partitions = from.partitions();
     std::map<DbIndex, std::vector<DbIndex>> keyspaces;  // by the number of their database
     uint64_t keys = 0;
     for (const DbIndex db : store.created()) {
@@ -309,12 +314,13 @@ class Restorer {
       last = next;
       const uint64_t stamp = next.second;
       const data::HintStore::Write& write = *hints.find(stamp);
-      const store::PartitionLayout layout(static_cast<uint16_t>(share.partitions.size()));
-      const DbIndex db = layout.keyspace(write.partition, write.database);
+      const store::PartitionLayout layout(loaded.store->capacity());
+      const PartitionIndex stored_in = loaded.stored_in(write.partition);
+      const DbIndex db = layout.keyspace(stored_in, write.database);
       const uint64_t hash = loaded.store->db(db).hashed(write.key).hash;
       if (!share.partitions[raw(write.partition)] || !share.has(hash)) continue;
       const store::Version removed =
-          std::max(loaded.tombstones->of(write.partition, hash, write.database),
+          std::max(loaded.tombstones->of(stored_in, hash, write.database),
                    loaded.tombstones->forgotten_until());
       if (store::Version{stamp} <= removed) continue;
       const bool is_good = data::take_writes(*loaded.store, nullptr, db, hints.batch_of(write));

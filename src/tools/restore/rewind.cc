@@ -292,7 +292,7 @@ class Rewinder {
     bool has_later = false;
     for (const Timeline& timeline : timelines_) {
       for (const FlushPart& part : timeline.flushes) {
-        if (std::abs(part.time_ms - rewound_.time_ms) > kNearMs) continue;
+        if (part.is_whole || std::abs(part.time_ms - rewound_.time_ms) > kNearMs) continue;
         (part.time_ms <= rewound_.time_ms ? has_earlier : has_later) = true;
       }
     }

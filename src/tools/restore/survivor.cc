@@ -10,11 +10,9 @@
 
 namespace quoris::tools::restore {
 
-std::vector<std::string> describe_transactions(Disk& disk, const std::string& directory,
-                                               int64_t now_ms) {
-  const auto opened = Backup::open(disk, directory, now_ms);
-  if (!opened) return {"TRANSACTIONS COULD NOT BE CHECKED: " + opened.error().message};
-  Backup& backup = **opened;
+namespace {
+
+std::vector<std::string> describe_transactions(Backup& backup) {
   if (backup.history().newest_seen == BatchId{0}) return {};
   while (backup.use_older_snapshot()) {
   }
@@ -40,7 +38,18 @@ std::vector<std::string> describe_transactions(Disk& disk, const std::string& di
   }
   return {"TRANSACTIONS MAY BE TORN: some partitions have transactions that others may lack.",
           "For whole ones, don't start this node: roll back into a new node or cluster with",
-          fmt::format("`quoris restore {} --to HOST:PORT`.", directory)};
+          fmt::format("`quoris restore {} --to HOST:PORT`.", backup.directory())};
+}
+
+}  // namespace
+
+Survivor inspect_survivor(Disk& disk, const std::string& directory, int64_t now_ms) {
+  const auto opened = Backup::open(disk, directory, now_ms);
+  if (!opened) {
+    return {.transactions = {"TRANSACTIONS COULD NOT BE CHECKED: " + opened.error().message}};
+  }
+  Backup& backup = **opened;
+  return {.transactions = describe_transactions(backup), .is_sharded = backup.partitions() > 1};
 }
 
 }  // namespace quoris::tools::restore

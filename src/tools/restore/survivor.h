@@ -14,9 +14,12 @@
 
 namespace quoris::tools::restore {
 
-// Reads the directory, changes nothing, and returns the lines to print. Blocks.
-[[nodiscard]] std::vector<std::string> describe_transactions(Disk& disk,
-                                                             const std::string& directory,
-                                                             int64_t now_ms);
+struct Survivor {
+  std::vector<std::string> transactions;  // the lines to print
+  bool is_sharded = false;                // by its map or by its data
+};
+
+// Reads the directory, and changes nothing. Blocks.
+[[nodiscard]] Survivor inspect_survivor(Disk& disk, const std::string& directory, int64_t now_ms);
 
 }  // namespace quoris::tools::restore

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/data/replica/replica_store.h"
 #include "store/flush_cause.h"
@@ -16,11 +17,15 @@ using store::Mutation;
 
 // Returns the partition whose keys, transaction records or replica state the mutation changes.
 std::optional<size_t> owner_of(const Mutation& mutation, const store::PartitionLayout& layout) {
-  if (layout.partitions() == 0) return std::nullopt;
+  if (raw(layout.capacity()) == 0) return std::nullopt;
   if (layout.is_replicated(mutation.db)) return raw(layout.partition_of(mutation.db));
-  if (mutation.db != data::state_db_of(layout.partitions())) return std::nullopt;
+  if (mutation.db != data::state_db_of(raw(layout.capacity()))) return std::nullopt;
   const std::optional<uint64_t> partition = parse_uint64(mutation.key);
-  return partition && *partition < layout.partitions() ? partition : std::nullopt;
+  return partition && *partition < raw(layout.capacity()) ? partition : std::nullopt;
+}
+
+bool is_split_mutation(const Mutation& mutation) {
+  return mutation.kind == store::MutationKind::split;
 }
 
 bool is_partial(const data::ReplicaState& state) {
@@ -40,7 +45,7 @@ FlushPart::Kind infer_flush_kind(const FlushPart& part, std::span<const Mutation
     return mutation.kind != store::MutationKind::flush && layout.holds_keys(mutation.db) &&
            mutation.key != store::kLinkMarkerKey;
   });
-  const bool is_one_command = layout.partitions() > 1 && part.batch == BatchId{0};
+  const bool is_one_command = raw(layout.capacity()) > 1 && part.batch == BatchId{0};
   if (is_one_command && flushes == 2 && (has_writes || !has_all)) return Kind::swap;
   return has_writes ? Kind::ambiguous : Kind::likely_flush;
 }
@@ -49,17 +54,19 @@ FlushPart::Kind infer_flush_kind(const FlushPart& part, std::span<const Mutation
 
 bool Stops::excludes(const Mutation& mutation, uint64_t batch) const {
   if (batch < others) return false;
-  const store::PartitionLayout layout(static_cast<uint16_t>(partitions.size()));
+  if (is_split_mutation(mutation) && !partitions.empty()) return batch >= partitions.front();
+  const store::PartitionLayout layout(static_cast<PartitionCapacity>(partitions.size()));
   const std::optional<size_t> owner = owner_of(mutation, layout);
   return !owner || batch >= partitions[*owner];
 }
 
-TimelineScanner::TimelineScanner(Bounds bounds)
+TimelineScanner::TimelineScanner(Bounds bounds, bool is_growable)
     : bounds_(std::move(bounds)),
-      layout_(static_cast<uint16_t>(bounds_.partitions.size())),
-      states_(layout_.partitions()) {
-  timeline_.stops.partitions.assign(layout_.partitions(), Stops::kNever);
-  timeline_.replicas.resize(layout_.partitions());
+      layout_(static_cast<PartitionCapacity>(bounds_.partitions.size())),
+      states_(raw(layout_.capacity())),
+      is_unsplit_(is_growable) {
+  timeline_.stops.partitions.assign(raw(layout_.capacity()), Stops::kNever);
+  timeline_.replicas.resize(raw(layout_.capacity()));
 }
 
 bool TimelineScanner::is_late(const Bound& bound, store::Version version) const {
@@ -69,15 +76,35 @@ bool TimelineScanner::is_late(const Bound& bound, store::Version version) const 
 void TimelineScanner::on_batch(std::span<const Mutation> batch, bool is_in_snapshot) {
   if (clock_.on_batch(batch)) {
     note_directory(batch, is_in_snapshot);
-    if (layout_.partitions() == 0) {
+    if (raw(layout_.capacity()) == 0) {
       note_flush({.version = persistence::newest_version(batch)}, batch);
     } else {
-      const std::map<size_t, Touch> touches = find_touches(batch);
-      states_.on_batch(batch);
-      for (const auto& [partition, touch] : touches) note_partition(partition, touch, batch);
+      note_member(batch);
     }
   }
   ++batch_;
+}
+
+void TimelineScanner::note_member(std::span<const Mutation> batch) {
+  if (is_unsplit_ && std::ranges::any_of(batch, is_split_mutation)) {
+    fork();
+    // The fork's state records are copies, and change no replica. At the start of the log the
+    // mutation only marks a store that had split before.
+    if (states_.has_states()) return states_.on_batch(batch);
+  }
+  const std::map<size_t, Touch> touches = find_touches(batch);
+  states_.on_batch(batch);
+  for (const auto& [partition, touch] : touches) note_partition(partition, touch, batch);
+}
+
+void TimelineScanner::fork() {
+  is_unsplit_ = false;
+  keep_state(0);
+  for (size_t i = 1; i < timeline_.replicas.size(); ++i) {
+    timeline_.replicas[i] = timeline_.replicas.front();
+    if (QUORIS_PLANTED("restore: a stop before the split holds for partition 0 only")) continue;
+    timeline_.stops.partitions[i] = timeline_.stops.partitions.front();
+  }
 }
 
 void TimelineScanner::note_directory(std::span<const Mutation> batch, bool is_in_snapshot) {
@@ -88,7 +115,7 @@ void TimelineScanner::note_directory(std::span<const Mutation> batch, bool is_in
     timeline_.stops.others = batch_;
     timeline_.stops_in_snapshot = is_in_snapshot;
   }
-  const uint16_t partitions = layout_.partitions();
+  const uint16_t partitions = raw(layout_.capacity());
   const DbIndex db = batch.front().db;
   if (partitions > 0 && db == data::standalone_db_of(partitions)) timeline_.merges_later = true;
   // A starting member logs replica states by its wall clock, before it knows the cluster time.
@@ -153,7 +180,8 @@ void TimelineScanner::note_partition(size_t partition, const Touch& touch,
   if (touch.has_state) return;  // a resync may flush the replica
   note_flush({.partition = static_cast<PartitionIndex>(partition),
               .position = state.position,
-              .version = *touch.data},
+              .version = *touch.data,
+              .is_whole = is_unsplit_},
              batch);
 }
 
@@ -165,7 +193,7 @@ void TimelineScanner::note_flush(FlushPart part, std::span<const Mutation> batch
     cause = store::flush_cause_of(mutation);
   }
   if (!cause) return;
-  const bool is_member = layout_.partitions() > 0;
+  const bool is_member = raw(layout_.capacity()) > 0;
   for (const Mutation& mutation : batch) {
     if (mutation.kind == store::MutationKind::flush) {
       if (store::flush_cause_of(mutation) != cause) continue;
@@ -193,6 +221,7 @@ Timeline TimelineScanner::finish() {
     keep_state(i);
     timeline_.replicas[i].is_held = !is_partial(states_.replica_states()[i]);
   }
+  if (is_unsplit_) fork();
   return std::move(timeline_);
 }
 

@@ -4,6 +4,8 @@
 // first change beyond the moment, its *stop*. Only a prefix of a partition's stream is a state that
 // ever existed, so nothing after the stop is used, whatever its version. The rest of the log proves
 // that the prefix lacks nothing (lineage.h).
+//
+// Until a log splits, partition 0 stands for all partitions, which then inherit its timeline.
 // Pure.
 #pragma once
 
@@ -37,7 +39,7 @@ struct Stops {
   static constexpr uint64_t kNever = std::numeric_limits<uint64_t>::max();
 
   uint64_t others = kNever;
-  std::vector<uint64_t> partitions = {};
+  std::vector<uint64_t> partitions = {};  // as many as the capacity
 
   [[nodiscard]] bool excludes(const store::Mutation& mutation, uint64_t batch) const;
 };
@@ -60,6 +62,7 @@ struct FlushPart {
   BatchId batch{0};  // of the transaction, if it was one
   std::set<DbIndex> databases = {};
   Kind kind = Kind::flush;
+  bool is_whole = false;  // it precedes the split, so there is no other part
 };
 
 struct Timeline {
@@ -88,8 +91,8 @@ struct Timeline {
 
 class TimelineScanner {
  public:
-  // `bounds` has one bound for each partition, and none for a standalone node.
-  explicit TimelineScanner(Bounds bounds);
+  // `bounds` has one bound for each partition of the capacity, and none for a standalone node.
+  explicit TimelineScanner(Bounds bounds, bool is_growable = false);
 
   void on_batch(std::span<const store::Mutation> batch, bool is_in_snapshot);
   [[nodiscard]] Timeline finish();
@@ -108,12 +111,15 @@ class TimelineScanner {
   [[nodiscard]] std::map<size_t, Touch> find_touches(std::span<const store::Mutation> batch);
   void note_partition(size_t partition, const Touch& touch, std::span<const store::Mutation> batch);
   void note_flush(FlushPart part, std::span<const store::Mutation> batch);
+  void note_member(std::span<const store::Mutation> batch);
+  void fork();
   void keep_state(size_t partition);
 
   Bounds bounds_;
   store::PartitionLayout layout_;
   persistence::LogClock clock_;
   data::ReplicaStateScanner states_;
+  bool is_unsplit_;
   uint64_t batch_ = 0;
   Timeline timeline_;
 };

@@ -50,7 +50,7 @@ void HistoryScanner::on_batch(std::span<const store::Mutation> batch) {
 
 // A batch with a state record may be a resync, whose versions come from the replica's own clock.
 void HistoryScanner::note_versions(std::span<const store::Mutation> batch) {
-  const DbIndex state_db = data::state_db_of(layout_.partitions());
+  const DbIndex state_db = data::state_db_of(raw(layout_.capacity()));
   const bool has_state = std::ranges::count(batch, state_db, &store::Mutation::db) > 0;
   for (const store::Mutation& mutation : batch) {
     history_.logged_until = std::max(history_.logged_until, mutation.version);
@@ -60,7 +60,7 @@ void HistoryScanner::note_versions(std::span<const store::Mutation> batch) {
     }
     if (mutation.db != state_db) continue;
     const std::optional<uint64_t> index = parse_uint64(mutation.key);
-    if (!index || *index >= layout_.partitions()) continue;
+    if (!index || *index >= raw(layout_.capacity())) continue;
     TransactionHistory::Replica& replica = history_.replicas[*index];
     const data::ReplicaState& state = replica_states()[*index];
     if (state.is_complete()) replica.logged_at = mutation.version;
@@ -103,7 +103,7 @@ void HistoryScanner::add_commits(const std::vector<data::CommitRecord>& records)
   for (const data::CommitRecord& record : records) {
     history_.newest_commit = std::max(history_.newest_commit, record.batch);
     for (const PartitionIndex partition : record.partitions) {
-      if (raw(partition) >= layout_.partitions()) continue;
+      if (raw(partition) >= raw(layout_.capacity())) continue;
       std::vector<BatchId>& batches = history_.commits[raw(partition)];
       if (batches.empty() || batches.back() < record.batch) batches.push_back(record.batch);
     }
@@ -120,16 +120,16 @@ void HistoryScanner::forget_commits() {
 // A snapshot is read while its keys change, so it matches no position before its end.
 void HistoryScanner::on_snapshot_end() {
   lacks_early_commits_ = true;
-  for (uint16_t i = 0; i < layout_.partitions(); ++i) {
+  for (uint16_t i = 0; i < raw(layout_.capacity()); ++i) {
     raise_floor(PartitionIndex{i}, records_.read_summary(PartitionIndex{i}).applied);
   }
 }
 
 TransactionHistory HistoryScanner::finish() {
-  if (layout_.partitions() > 0) add_commits(records_.read_commits());
+  if (raw(layout_.capacity()) > 0) add_commits(records_.read_commits());
   if (lacks_early_commits_) history_.commits_from = first_commit_;
   history_.newest_seen = history_.newest_commit;
-  for (uint16_t i = 0; i < layout_.partitions(); ++i) {
+  for (uint16_t i = 0; i < raw(layout_.capacity()); ++i) {
     TransactionHistory::Replica& replica = history_.replicas[i];
     const data::PartitionRecord record = records_.read(PartitionIndex{i});
     if (record.prepared) replica.prepared = record.prepared->batch;

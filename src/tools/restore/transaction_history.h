@@ -65,11 +65,11 @@ struct TransactionHistory {
 // Follows a persistence::Recovery into `store`, which must load the keyspaces of the records.
 class HistoryScanner {
  public:
-  HistoryScanner(store::Store& store, uint16_t partitions)
-      : layout_(partitions),
-        records_(store, unused_outbox_, partitions),
-        states_(partitions),
-        history_(partitions) {}
+  HistoryScanner(store::Store& store, PartitionCapacity capacity)
+      : layout_(capacity),
+        records_(store, unused_outbox_, raw(capacity)),
+        states_(raw(capacity)),
+        history_(raw(capacity)) {}
 
   void on_batch(std::span<const store::Mutation> batch);
   void on_snapshot_end();

@@ -99,7 +99,13 @@ Status judge_replica(Client& server, const resp::Value& info, const Report& repo
 
 void judge_plan(const resp::Value& plan, Report& report) {
   const auto number = [&plan](std::string_view name) { return field_of(plan, name).integer; };
-  if (field_of(plan, "state").text != "settled") {
+  const std::string split = field_of(plan, "split").text;  // older releases have none
+  if (split == "due" || split == "preparing" || split == "holding" || split == "sealed") {
+    const std::string detail = field_of(plan, "split-detail").text;
+    report.add(Health::degraded, fmt::format("not settled (the split is {}{}{}; see CLUSTER PLAN)",
+                                             split == "due" ? "due" : "under way",
+                                             detail.empty() ? "" : ": ", detail));
+  } else if (field_of(plan, "state").text != "settled") {
     const int64_t down = number("copies-down");
     const int64_t behind = number("behind");
     const int64_t to_move = number("moving") + number("to-move");
