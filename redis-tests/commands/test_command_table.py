@@ -11,7 +11,7 @@ from support.harness import quoris_is_oracle
 OURS_ALONE = {"waitaof", "cluster|myshardid",
               "nodes", "ring", "fault", "conflicts", "repair", "cluster|cancel", "cluster|join",
               "cluster|leave", "cluster|moves", "cluster|plan", "cluster|rebalance",
-              "cluster|remove", "cluster|config", "consistency",
+              "cluster|remove", "cluster|config", "cluster|split", "consistency",
               "client|setinfo", "client|no-touch", "explain", "latency|loop", "waitconverged",
               "increx", "msetex", "xackdel", "xdelex", "xnack", "xcfgset", "xidmprecord",
               "delex", "delifeq", "digest", "hexpire", "hpexpire", "hexpireat", "hpexpireat",

@@ -12,6 +12,8 @@
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::sim {
@@ -131,8 +133,26 @@ const data::Replicator* replicator_of(Machine& machine) {
   return replication.has_begun() ? &replication.replicator() : nullptr;
 }
 
+uint16_t partitions_on(Machine& machine) {
+  const data::Replicator* const replicator = replicator_of(machine);
+  return replicator == nullptr ? uint16_t{0} : replicator->count();
+}
+
+const data::Partition& partition_on(Machine& machine, PartitionIndex index) {
+  const data::Replicator& replicator = *replicator_of(machine);
+  return replicator.partition(replicator.count() == 1 ? PartitionIndex{0} : index);
+}
+
+const topology::Partition& entry_in(const topology::ClusterMap& map, PartitionIndex index) {
+  return map.partitions[map.partitions.size() == 1 ? 0 : raw(index)];
+}
+
+PartitionIndex final_partition_of(const World& world, std::string_view key) {
+  return topology::partition_of(topology::slot_of(key), world.options().partitions);
+}
+
 store::PartitionLayout layout_of(Machine& machine) {
-  return store::PartitionLayout(machine.node()->shared_data()->partitions());
+  return store::PartitionLayout(machine.node()->storage().store().partition_capacity());
 }
 
 namespace {
@@ -141,8 +161,8 @@ std::string disorder_of(World& world, const topology::ClusterMap& map, Partition
   const topology::Partition& entry = map.partitions[raw(partition)];
   const auto copy_of = [&](NodeNumber node) -> const data::Partition* {
     Machine* machine = machine_of(world, node);
-    const data::Replicator* found = machine == nullptr ? nullptr : replicator_of(*machine);
-    return found == nullptr ? nullptr : &found->partition(partition);
+    if (machine == nullptr || partitions_on(*machine) != map.partitions.size()) return nullptr;
+    return &partition_on(*machine, partition);
   };
   const data::Partition* primary = copy_of(entry.primary.node);
   if (entry.is_moving()) {
@@ -194,7 +214,7 @@ std::string copies_apart(World& world) {
       Machine* const machine = machine_of(world, node);
       const data::Replicator* const found = machine == nullptr ? nullptr : replicator_of(*machine);
       if (found == nullptr) return fmt::format("node number {} has no replicas", raw(node));
-      positions[found->partition(partition).replica().state().position] = machine->index();
+      positions[partition_on(*machine, partition).replica().state().position] = machine->index();
     }
     if (positions.size() < 2) continue;
     return fmt::format("node {} is behind node {} in partition {}", positions.begin()->second + 1,
@@ -233,6 +253,8 @@ std::string plan_left(World& world) {
   }
   const topology::Plan plan = topology::make_plan(*map);
   if (plan.replication) return "the replication factor has not reached its target";
+  if (topology::is_split_imminent(*map))
+    return "the split waits: " + topology::split_status(*map).detail;
   const size_t moves = plan.moves.size() + plan.cancels.size() + plan.moving;
   return moves == 0 ? std::string() : fmt::format("{} partitions have yet to move", moves);
 }

@@ -49,6 +49,18 @@ namespace quoris::sim {
 // Null: the machine has no part in shared data at this moment.
 [[nodiscard]] const data::Replicator* replicator_of(Machine& machine);
 
+// Returns how many partitions the machine's data has: 1 until it forks, and 0 without a replicator.
+[[nodiscard]] uint16_t partitions_on(Machine& machine);
+
+// Nodes and maps split at different moments. Until then their one partition stands for every index.
+// REQUIRES: replicator_of(machine).
+[[nodiscard]] const data::Partition& partition_on(Machine& machine, PartitionIndex index);
+[[nodiscard]] const topology::Partition& entry_in(const topology::ClusterMap& map,
+                                                  PartitionIndex index);
+
+// Returns the partition that the key has once the cluster has split, or in a fixed layout.
+[[nodiscard]] PartitionIndex final_partition_of(const World& world, std::string_view key);
+
 // REQUIRES: the machine's node is a member of a cluster.
 [[nodiscard]] store::PartitionLayout layout_of(Machine& machine);
 

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/split_policy.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/monitoring/status_report.h"
 #include "server/settings/versions.h"
@@ -202,11 +203,14 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
   config.seeds = world_.seeds_for(*this);
   // The founder says how many there are to be; the others take what there is.
   if (config.seeds.empty()) {
-    config.partitions = world_.options().partitions;
+    (world_.options().is_growable ? config.capacity : config.partitions) =
+        world_.options().partitions;
     config.replication_factor = world_.options().replication_factor;
     config.shares_data = world_.shares_data();
     if (config.shares_data && settings.is_given(topology::kBootstrapExpectSetting)) {
       config.settings = server::settings_to_found_with(settings);
+    } else if (!settings.values().auto_split) {
+      config.settings = {{.name = std::string(topology::kAutoSplitSetting), .value = "no"}};
     }
   }
   return config;

@@ -112,6 +112,13 @@ Status set_partitions(SimOptions& options, std::string_view value) {
   return ok();
 }
 
+Status set_split(SimOptions& options, std::string_view value) {
+  const auto found = std::ranges::find(kSplitModeNames, value);
+  if (found == kSplitModeNames.end()) return wrong(value, "no, never, command or auto");
+  options.split = static_cast<SplitMode>(found - kSplitModeNames.begin());
+  return ok();
+}
+
 Status set_factor(SimOptions& options, std::string_view value) {
   const Result<uint64_t> factor = number(value, 1, topology::kReplicationFactorMax);
   if (!factor) return factor.error();
@@ -246,6 +253,16 @@ constexpr std::array kRows = {
         .help = "How many partitions (default: 32)",
         .set = &set_partitions,
         .get = [](const SimOptions& options) { return std::to_string(options.partitions); },
+        .is_printed_if_given = true},
+    Row{.name = "split",
+        .value = "HOW",
+        .help = "Start with one partition, and split by command, auto or never (default: no)",
+        .set = &set_split,
+        .get =
+            [](const SimOptions& options) {
+              return std::string(kSplitModeNames.at(raw(options.split)));
+            },
+        .is_of_demo = true,
         .is_printed_if_given = true},
     Row{.name = "replication-factor",
         .value = "N",
@@ -406,6 +423,22 @@ Status check_upgrade(const SimOptions& options) {
   return ok();
 }
 
+Status check_split_option(const SimOptions& options) {
+  if (options.split == SplitMode::no) return ok();
+  if (!options.shared)
+    return Error{Errc::invalid_argument, "sim: --split needs --search or --shared"};
+  if (options.upgrade_from != nullptr) {
+    return contradiction("split", "upgrade-from", "older releases have a fixed layout");
+  }
+  if (options.partitions == 1)
+    return contradiction("split", "partitions", "a split needs at least two");
+  for (const std::string& name : options.scenarios) {
+    if (find_scenario(name)->allows_split) continue;
+    return contradiction("split", "scenario", name + " needs a fixed layout");
+  }
+  return ok();
+}
+
 Status check_acts(const SimOptions& asked) {
   const SimOptions options = asked.demo ? demo_options(asked) : asked;
   for (const Act& act : options.acts) {
@@ -466,6 +499,7 @@ Status check_together(const SimOptions& options, const std::vector<const Row*>& 
   }
   if (Status possible = check_faults(options); !possible) return possible;
   if (Status possible = check_upgrade(options); !possible) return possible;
+  if (Status possible = check_split_option(options); !possible) return possible;
   return check_acts(options);
 }
 

@@ -28,11 +28,13 @@
 #include "sim/check/register_checker.h"
 #include "sim/check/replication_checker.h"
 #include "sim/check/service_checker.h"
+#include "sim/check/split_checker.h"
 #include "sim/check/spread_checker.h"
 #include "sim/check/stamps_checker.h"
 #include "sim/check/tombstones_checker.h"
 #include "sim/clients/cluster_operator.h"
 #include "sim/cluster_looks.h"
+#include "sim/faults/split_driver.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/scenarios/transactions/across_partitions.h"
 #include "sim/search/drawn_timing.h"
@@ -93,7 +95,8 @@ World::Options world_options(const SimOptions& options, uint64_t seed) {
           .hosts = options.hosts,
           .link = options.link,
           .disk_latency_us = options.disk_latency_us,
-          .lacks_numbers = options.is_search && World::rng_for(seed, "node numbers").chance(500)};
+          .lacks_numbers = options.is_search && World::rng_for(seed, "node numbers").chance(500),
+          .is_growable = options.split != SplitMode::no};
 }
 
 std::string complaint_of(const Checker& checker, std::string_view text) {
@@ -173,6 +176,8 @@ class Run {
   TombstonesChecker tombstones_;
   ReleaseChecker releases_{world_, upgrade_};
   IdleChecker idle_{world_};
+  SplitChecker split_{world_};
+  std::optional<SplitDriver> split_driver_;
   ClusterOperator operator_;
   std::vector<Checker*> checkers_;
   std::vector<std::unique_ptr<SimClient>> clients_;
@@ -234,6 +239,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       checkers_.push_back(&availability_);
     }
     if (options.upgrade_from != nullptr) checkers_.push_back(&releases_);
+    if (options.split != SplitMode::no) checkers_.push_back(&split_);
     workload_.set_tagged();
   }
   report_.seed = seed;
@@ -328,6 +334,7 @@ void Run::look_for_spin() {
 
 void Run::start() {
   upgrade_.start(options_.quiet_at_us());
+  if (options_.split != SplitMode::no) split_driver_.emplace(world_, faults_, options_);
   world_.start();
   for (const auto& client : clients_) client->start();
   for (const auto& scenario : scenarios_) scenario->start();

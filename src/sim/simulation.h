@@ -34,6 +34,12 @@ struct ComplaintPattern {
   [[nodiscard]] bool matches(std::string_view complaint) const;
 };
 
+// In every mode but `no`, the cluster starts with one partition and can split into `partitions`.
+enum class SplitMode : uint8_t { no, never, command, automatic };
+
+inline constexpr auto kSplitModeNames =
+    std::to_array<std::string_view>({"no", "never", "command", "auto"});
+
 struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordered for readers
   // Bounds of what may be asked for.
   static constexpr uint64_t kTimeMinUs = 10'000'000;
@@ -58,6 +64,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   bool demo = false;
   uint16_t serve = 0;  // the port where the run is shown; 0: it isn't
   uint16_t partitions = 32;
+  SplitMode split = SplitMode::no;
   uint8_t replication_factor = topology::kReplicationFactorDefault;
   std::string racks{};  // one letter per machine, repeated for further machines; empty: no racks
   std::vector<std::string> scenarios;  // scenarios/scenario.h

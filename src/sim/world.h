@@ -34,6 +34,8 @@ class World final : private NetworkWatcher {
     LinkQuality link = kUsualLink;
     uint64_t disk_latency_us = kUsualDiskUs;
     bool lacks_numbers = false;  // nodes act as if node numbers were about to run out
+    bool is_growable =
+        false;  // the cluster starts with one partition, and `partitions` is its capacity
   };
 
   explicit World(const Options& options);

@@ -18,9 +18,9 @@ TEST_CASE("search: it is the default, unless an option fixes the configuration",
   CHECK(options_of({"--scenario", "unique-keys"}).is_search);
   CHECK_FALSE(options_of({"--nodes", "5"}).is_search);
   CHECK_FALSE(options_of({"--shared"}).is_search);
-  CHECK(replay_command(options_of({}), 7) == "quoris sim --seed 7 --search --trace");
+  CHECK(replay_command(options_of({}), 7) == "quoris sim --seed 7 --search --split no --trace");
   CHECK(replay_command(options_of({"--search", "--partitions", "2", "--nodes", "5"}), 7) ==
-        "quoris sim --seed 7 --search --nodes 5 --partitions 2 --trace");
+        "quoris sim --seed 7 --search --nodes 5 --partitions 2 --split no --trace");
 }
 
 TEST_CASE("search: options that cannot work are refused with the reason", "[sim]") {

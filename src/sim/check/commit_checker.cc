@@ -170,8 +170,7 @@ bool CommitChecker::is_open_transaction(const data::Origin& origin, uint64_t id)
   if (machine == nullptr || replicator_of(*machine) == nullptr) return false;
   if (machine->member()->boot() != origin.boot) return false;
   data::Replicator& replicator = machine->node()->shared_data()->replication().replicator();
-  return replicator.coordinator().partition_of(id) ==
-         member::sequencer_of(layout_of(*machine).partitions());
+  return replicator.coordinator().partition_of(id) == member::sequencer_of(partitions_on(*machine));
 }
 
 void CommitChecker::on_step_answer(const Change& change, const data::Answer& answer) {
@@ -210,7 +209,7 @@ void CommitChecker::on_uncertain(const data::OpenRequest& write,
     Machine& machine = world().machine(i);
     const data::Replicator* const replicator = replicator_of(machine);
     if (replicator == nullptr || &replicator->coordinator() != &coordinator) continue;
-    if (write.command.partition != member::sequencer_of(layout_of(machine).partitions())) return;
+    if (write.command.partition != member::sequencer_of(partitions_on(machine))) return;
     const std::pair origin(machine.member()->number(), machine.member()->boot());
     sequencers_[write.epoch].uncertain[origin][write.id] = {.last_id = coordinator.last_id()};
   }
@@ -226,7 +225,7 @@ bool CommitChecker::is_watching() {
 }
 
 Epoch CommitChecker::newest_epoch(PartitionIndex index) {
-  return newest_map(world())->partitions[raw(index)].epoch;
+  return entry_in(*newest_map(world()), index).epoch;
 }
 
 bool CommitChecker::is_logged(const std::optional<Change>& change) {

@@ -75,7 +75,7 @@ void CopiesChecker::on_turn(Machine& machine) {
 void CopiesChecker::look_at(Machine& machine, bool all) {
   const data::Replicator* replicator = replicator_of(machine);
   if (replicator == nullptr) return;
-  for (uint16_t i = 0; i < machine.node()->shared_data()->partitions(); ++i) {
+  for (uint16_t i = 0; i < replicator->count(); ++i) {
     const data::Replica& copy = replicator->partition(PartitionIndex{i}).replica();
     if (!all && copy.is_in_sync()) continue;
     if (copy.state().is_complete()) look_at(machine, PartitionIndex{i}, copy.state());
@@ -86,8 +86,12 @@ void CopiesChecker::look_at(Machine& machine, PartitionIndex partition,
                             const data::ReplicaState& replica_state) {
   const Looked looked{.position = replica_state.position,
                       .digest = hash_of_databases(machine, partition, &store::Keyspace::digest)};
-  if (std::exchange(looked_[{machine.index(), partition}], looked) == looked) return;
-  std::map<data::Position, Seen>& positions = seen_[partition];
+  // The fork changes the entries of partition 0, but not its position.
+  const uint16_t capacity = world().options().partitions;
+  const PartitionIndex series =
+      partitions_on(machine) < capacity ? PartitionIndex{capacity} : partition;
+  if (std::exchange(looked_[{machine.index(), series}], looked) == looked) return;
+  std::map<data::Position, Seen>& positions = seen_[series];
   Seen now{.digest = looked.digest, .node = machine.index(), .at_us = world().now_us()};
   // Every node samples the same positions. At rest all are compared.
   if (is_at_rest_ || replica_state.position.count % kEntriesEvery == 0)

@@ -26,7 +26,7 @@ void HintsChecker::note_applied(Machine& machine, const store::Mutation& mutatio
   const auto hint = hints_.find(raw(mutation.version));
   if (hint == hints_.end()) return;
   const PartitionIndex index = layout_of(machine).partition_of(mutation.db);
-  const data::Partition& partition = replicator_of(machine)->partition(index);
+  const data::Partition& partition = partition_on(machine, index);
   if (!partition.is_led_here()) return;
   hint->second = {.partition = index, .position = partition.replica().state().position};
   ++hint->second.position.count;
@@ -46,7 +46,7 @@ void HintsChecker::note_hint(Machine& machine, const store::Mutation& mutation) 
 
 // Only a replica that is in sync in the epoch of the change, and behind it, surely never had it.
 void HintsChecker::check_majority(Machine& holder, uint64_t stamp, const Applied& applied) {
-  const topology::Partition& entry = replicator_of(holder)->partition(applied.partition).entry();
+  const topology::Partition& entry = partition_on(holder, applied.partition).entry();
   if (entry.epoch != applied.position.synced) {
     if (applied.position.count > 0) excuse(Excuse::hints_later_epoch);
     return;
@@ -54,7 +54,7 @@ void HintsChecker::check_majority(Machine& holder, uint64_t stamp, const Applied
   const auto may_have = std::ranges::count_if(entry.replicas, [&](NodeNumber node) {
     Machine* const machine = machine_of(world(), node);
     if (machine == nullptr || replicator_of(*machine) == nullptr) return true;
-    const data::Replica& copy = replicator_of(*machine)->partition(applied.partition).replica();
+    const data::Replica& copy = partition_on(*machine, applied.partition).replica();
     const data::Position& position = copy.state().position;
     return !copy.is_in_sync() || position.synced != entry.epoch || position >= applied.position;
   });

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "cluster/topology/split.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -163,6 +164,7 @@ void Losses::allow(PartitionIndex partition, Epoch epoch, uint64_t since_us, boo
                                 .until_us = now_us,
                                 .epoch = epoch,
                                 .is_partial = is_partial});
+  pass_on_to_future_partitions();
 }
 
 void Losses::note_reply(PartitionIndex partition, const topology::Partition& entry) {
@@ -170,6 +172,15 @@ void Losses::note_reply(PartitionIndex partition, const topology::Partition& ent
   if (found == losses_.end() || !discarded_.contains(entry.primary.node)) return;
   for (Loss& loss : found->second) {
     if (entry.epoch < loss.epoch) loss.until_us = world().now_us();
+  }
+  pass_on_to_future_partitions();
+}
+
+void Losses::pass_on_to_future_partitions() {
+  const topology::ClusterMap* const map = newest_map(world());
+  if (map == nullptr || !topology::is_unsplit(*map)) return;
+  for (uint16_t i = 1; i < world().options().partitions; ++i) {
+    losses_[PartitionIndex{i}] = losses_[PartitionIndex{0}];
   }
 }
 

@@ -101,6 +101,7 @@ class Losses final : public Checker {
 
   void on_discarded(NodeNumber node) override { discarded_.insert(node); }
 
+  void pass_on_to_future_partitions();
   void watch_start(Machine& machine);
   [[nodiscard]] bool is_before_recovery(PartitionIndex partition, Epoch epoch) const;
   void allow(PartitionIndex partition, Epoch epoch, uint64_t since_us, bool is_partial = false);

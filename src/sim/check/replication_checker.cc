@@ -52,7 +52,8 @@ ReplicationChecker::~ReplicationChecker() { installed = watcher_before_; }
 void ReplicationChecker::on_turn(Machine& machine) {
   if (replicator_of(machine) == nullptr) return;
   const std::vector<topology::Partition>& entries = machine.control()->map().partitions;
-  states_.resize(entries.size());
+  follow_count(partitions_on(machine));
+  if (entries.size() != partitions_on(machine)) return;
   note_lease(machine);
   check_streams(machine);
   size_t& next = processes_[machine.index()].next;
@@ -66,6 +67,14 @@ void ReplicationChecker::on_turn(Machine& machine) {
   }
 }
 
+// At the first fork, each new partition inherits the promises that were made for the whole.
+void ReplicationChecker::follow_count(size_t count) {
+  if (count <= states_.size()) return;
+  State inherited = states_.empty() ? State() : states_.front();
+  inherited.requests.clear();
+  states_.resize(count, inherited);
+}
+
 // A process that ends may have acknowledged more since its last turn was looked at.
 void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
   if (event == ProcessEvent::started) processes_[machine.index()].lease_until_us = 0;
@@ -73,7 +82,7 @@ void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
   const NodeNumber number = machine.control()->number();
   for (size_t i = 0; i < states_.size(); ++i) {
     const data::Partition& partition =
-        replicator_of(machine)->partition(PartitionIndex{static_cast<uint16_t>(i)});
+        partition_on(machine, PartitionIndex{static_cast<uint16_t>(i)});
     Replica& replica = states_[i].replicas[number];
     if (!follow_holder(replica, machine)) continue;
     replica.reached = std::max(replica.reached, partition.replica().state().position);
@@ -87,7 +96,10 @@ void ReplicationChecker::on_process(Machine& machine, ProcessEvent event) {
 
 void ReplicationChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   std::optional<data::ReplicaStateScanner>& written = processes_[machine.index()].written;
-  if (!written) written.emplace(static_cast<uint16_t>(machine.control()->map().partitions.size()));
+  if (!written) written.emplace(world().options().partitions);
+  if (!batch.empty() && batch.front().kind == store::MutationKind::split) {
+    follow_count(world().options().partitions);
+  }
   written->on_batch(batch);
   note_writes(machine, batch);
 }
@@ -96,8 +108,7 @@ void ReplicationChecker::check_written(Machine& machine, PartitionIndex index) {
   const std::optional<data::ReplicaStateScanner>& written = processes_[machine.index()].written;
   if (!written) return;
   const data::ReplicaState& logged = written->replica_states()[raw(index)];
-  const data::ReplicaState& replica_state =
-      replicator_of(machine)->partition(index).replica().state();
+  const data::ReplicaState& replica_state = partition_on(machine, index).replica().state();
   if (logged == replica_state) return;
   complain_of(
       index, fmt::format("{} is at {} in state {}, but its log says {} in state {}", machine.name(),
@@ -116,7 +127,7 @@ void ReplicationChecker::check_streams(Machine& primary) {
     if (primary.control()->map().find(follower.node) == nullptr) continue;
     Machine* const replica = machine_of(world(), follower.node);
     if (replica == nullptr || replicator_of(*replica) == nullptr) continue;
-    for (size_t i = 0; i < states_.size(); ++i) {
+    for (size_t i = 0; i < replicator.count(); ++i) {
       const PartitionIndex index{static_cast<uint16_t>(i)};
       const data::Partition& partition = replicator.partition(index);
       if (partition.is_led_here()) check_stream(partition, index, *replica);
@@ -127,7 +138,7 @@ void ReplicationChecker::check_streams(Machine& primary) {
 // REQUIRES: no change is on its way from the primary to the replica.
 void ReplicationChecker::check_stream(const data::Partition& led, PartitionIndex index,
                                       Machine& replica) {
-  const data::Replica& copy = replicator_of(replica)->partition(index).replica();
+  const data::Replica& copy = partition_on(replica, index).replica();
   const data::Position& newest = led.replica().state().position;
   const data::Position& position = copy.state().position;
   if (!copy.is_in_sync() || copy.has_work() || position.synced != newest.synced) return;
@@ -137,7 +148,7 @@ void ReplicationChecker::check_stream(const data::Partition& led, PartitionIndex
 }
 
 void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index) {
-  const data::Partition& partition = replicator_of(machine)->partition(index);
+  const data::Partition& partition = partition_on(machine, index);
   const data::Replica& copy = partition.replica();
   const NodeNumber number = machine.control()->number();
   Replica& replica = states_[raw(index)].replicas[number];
@@ -161,14 +172,14 @@ void ReplicationChecker::look_at_replica(Machine& machine, PartitionIndex index)
                                    : std::max(replica_state.position, replica_state.claim);
   if (known >= replica.acknowledged || copy.is_installing()) return;
   const data::Position forgotten = std::exchange(replica.acknowledged, {});
-  const topology::Partition& newest = newest_map(world())->partitions[raw(index)];
+  const topology::Partition& newest = entry_in(*newest_map(world()), index);
   if (has_left_after(newest, number, forgotten.synced)) return excuse(Excuse::replication_left);
   complain_of(index, fmt::format("{} has acknowledged {}, but now only knows of {}", machine.name(),
                                  position_text(forgotten), position_text(known)));
 }
 
 void ReplicationChecker::look_at_primary(Machine& machine, PartitionIndex index) {
-  const data::Partition& partition = replicator_of(machine)->partition(index);
+  const data::Partition& partition = partition_on(machine, index);
   if (!partition.is_led_here()) return;
   State& state = states_[raw(index)];
   const topology::Partition& entry = partition.entry();
@@ -186,7 +197,7 @@ void ReplicationChecker::look_at_primary(Machine& machine, PartitionIndex index)
         !excuse_if(is_lost, Excuse::replication_deposed)) {
       state.promised = position;
       check_lineage(index);
-      check_majority(index, newest_map(world())->partitions[raw(index)]);
+      check_majority(index, entry_in(*newest_map(world()), index));
     }
   }
   if (!promised.by_all) return;
@@ -198,7 +209,7 @@ void ReplicationChecker::look_at_primary(Machine& machine, PartitionIndex index)
 }
 
 void ReplicationChecker::note_epoch(Machine& machine, PartitionIndex index) {
-  const data::Partition& partition = replicator_of(machine)->partition(index);
+  const data::Partition& partition = partition_on(machine, index);
   State& state = states_[raw(index)];
   state.epoch = partition.entry().epoch;
   state.primary = partition.entry().primary;
@@ -213,12 +224,12 @@ void ReplicationChecker::note_epoch(Machine& machine, PartitionIndex index) {
 
 // REQUIRES: another process has served a later epoch, if this one still leads the partition.
 void ReplicationChecker::check_lease(Machine& machine, PartitionIndex index) {
-  const data::Partition& partition = replicator_of(machine)->partition(index);
+  const data::Partition& partition = partition_on(machine, index);
   const Epoch epoch = partition.entry().epoch;
   if (!partition.is_led_here() || epoch >= states_[raw(index)].epoch) return;
   if (machine.state() == Machine::State::off) return;
   const bool has_lease = machine.observe([&](const control::Control& control) {
-    return control.map().partitions[raw(index)].epoch == epoch && machine.member()->has_lease();
+    return entry_in(control.map(), index).epoch == epoch && machine.member()->has_lease();
   });
   if (!has_lease) return;
   complain_of(index, fmt::format("{} can answer STRONG reads in epoch {}, while epoch {} serves",

@@ -144,6 +144,7 @@ class ReplicationChecker final : public Checker, private data::Watcher {
     on_batch(machine, batch);
   }
 
+  void follow_count(size_t count);
   void look_at_replica(Machine& machine, PartitionIndex index);
   void look_at_primary(Machine& machine, PartitionIndex index);
   void note_epoch(Machine& machine, PartitionIndex index);

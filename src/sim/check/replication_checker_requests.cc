@@ -88,7 +88,7 @@ void ReplicationChecker::check_result(const data::Origin& origin, const data::Re
   for (size_t i = 0; i < world().nodes(); ++i) {
     const data::Replicator* const replicator = replicator_of(world().machine(i));
     if (replicator == nullptr) continue;
-    const data::Partition& partition = replicator->partition(index);
+    const data::Partition& partition = partition_on(world().machine(i), index);
     if (!partition.is_led_here() || partition.entry().epoch != request.where.epoch) continue;
     const std::optional<data::ResultSnapshot> table = partition.replica().results().snapshot();
     const auto knows_it = [&](const data::Results& kept) {
@@ -166,11 +166,11 @@ void ReplicationChecker::check_finality(const Requests& requests, PartitionIndex
 
 // The machine sees a batch before its replicator has numbered it.
 void ReplicationChecker::note_writes(Machine& machine, std::span<const store::Mutation> batch) {
-  const store::PartitionLayout layout(static_cast<uint16_t>(states_.size()));
+  const store::PartitionLayout layout(PartitionCapacity{world().options().partitions});
   for (const store::Mutation& mutation : batch) {
     if (states_.empty() || !layout.is_replicated(mutation.db)) continue;
     const PartitionIndex index = layout.partition_of(mutation.db);
-    const data::Partition& partition = replicator_of(machine)->partition(index);
+    const data::Partition& partition = partition_on(machine, index);
     if (!partition.is_led_here()) continue;
     data::Position position = partition.replica().state().position;
     ++position.count;

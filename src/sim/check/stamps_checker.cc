@@ -61,7 +61,7 @@ void StampsChecker::on_batch(Machine& machine, std::span<const store::Mutation> 
   const store::PartitionLayout layout = layout_of(machine);
   // With a mark comes what others have stamped, and what a walk takes out.
   const auto is_state_record = [&layout](const store::Mutation& mutation) {
-    return mutation.db == data::state_db_of(layout.partitions());
+    return mutation.db == data::state_db_of(raw(layout.capacity()));
   };
   if (std::ranges::any_of(batch, is_state_record)) return;
   for (const store::Mutation& mutation : batch) {

@@ -13,7 +13,7 @@ namespace quoris::sim {
 
 void TombstonesChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   const store::PartitionLayout layout = layout_of(machine);
-  if (std::ranges::find(batch, data::state_db_of(layout.partitions()), &store::Mutation::db) !=
+  if (std::ranges::find(batch, data::state_db_of(raw(layout.capacity())), &store::Mutation::db) !=
       batch.end()) {
     changed_.insert(machine.index());
     return;
@@ -25,12 +25,13 @@ void TombstonesChecker::on_batch(Machine& machine, std::span<const store::Mutati
     const data::Partition& partition = replicator_of(machine)->partition(index);
     if (!partition.is_led_here() || mutation.version <= dropped_until_) continue;
     const data::Position& before = partition.replica().state().position;
-    removals_[index].push_back(
-        {.key = std::string(mutation.key),
-         .database = layout.number_of(mutation.db),
-         .hash = machine.node()->storage().store().db(mutation.db).hashed(mutation.key).hash,
-         .version = mutation.version,
-         .position = {.synced = before.synced, .count = before.count + 1}});
+    removals_[partitions_on(machine) == 1 ? final_partition_of(world(), mutation.key) : index]
+        .push_back(
+            {.key = std::string(mutation.key),
+             .database = layout.number_of(mutation.db),
+             .hash = machine.node()->storage().store().db(mutation.db).hashed(mutation.key).hash,
+             .version = mutation.version,
+             .position = {.synced = before.synced, .count = before.count + 1}});
   }
 }
 
@@ -39,7 +40,9 @@ void TombstonesChecker::on_turn(Machine& machine) {
   note_bounds(machine);
   if (changed_.erase(machine.index()) == 0) return;
   check_floors(machine);
-  for (const auto& [index, removals] : removals_) check_replica(machine, index, removals);
+  for (const auto& [index, removals] : removals_) {
+    check_replica(machine, partitions_on(machine) == 1 ? PartitionIndex{0} : index, removals);
+  }
 }
 
 // A process may end in the middle of a turn.
@@ -47,9 +50,12 @@ void TombstonesChecker::on_process(Machine& machine, ProcessEvent /*event*/) {
   if (replicator_of(machine) != nullptr) note_bounds(machine);
 }
 
-void TombstonesChecker::on_node_log(Machine& /*machine*/, LogLevel /*level*/,
-                                    std::string_view line) {
-  if (const auto partition = partition_taken_in_doubt(line)) in_doubt_.insert(*partition);
+void TombstonesChecker::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
+  const auto partition = partition_taken_in_doubt(line);
+  if (!partition) return;
+  in_doubt_.insert(*partition);
+  if (partitions_on(machine) > 1) return;
+  for (uint16_t i = 0; i < world().options().partitions; ++i) in_doubt_.insert(PartitionIndex{i});
 }
 
 void TombstonesChecker::note_bounds(Machine& machine) {

@@ -18,8 +18,7 @@ bool TransactionLosses::excuses(std::string_view key, uint64_t from_us, uint64_t
   if (const auto written = written_us_.find(key); written != written_us_.end()) {
     to_us = std::max(to_us, written->second);
   }
-  const PartitionIndex own =
-      topology::partition_of(topology::slot_of(key), world_.options().partitions);
+  const PartitionIndex own = final_partition_of(world_, key);
   return losses_.excuses_period(own, from_us, to_us) ||
          losses_.excuses_period(kSequencerPartition, from_us, to_us, Excuse::lost_commit_record);
 }

@@ -126,9 +126,7 @@ void FaultDriver::look_into_ambush(Machine& machine) {
     return;
   }
   if (ambush_->kind == crash_in_takeover && is_its_node) return;
-  const topology::ClusterMap& map = machine.control()->map();
-  const auto partitions = static_cast<uint16_t>(map.partitions.size());
-  for (uint16_t i = 0; i < partitions; ++i) {
+  for (uint16_t i = 0; i < replicator->count(); ++i) {
     const data::Partition& partition = replicator->partition(PartitionIndex{i});
     if (!is_at_moment(ambush_->kind, partition, machine.control()->number())) continue;
     return die(machine, *std::exchange(ambush_, {}));

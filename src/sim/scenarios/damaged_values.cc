@@ -108,12 +108,12 @@ class DamagedValuesScenario final : public ClientScenario {
     if (map == nullptr || map->partitions.empty()) return false;
     SimRng& rng = writer_.rng();
     round.partition = map->partition_of(topology::slot_of(round.key));
-    const topology::Partition& entry = map->partitions[raw(round.partition)];
+    const topology::Partition& entry = entry_in(*map, round.partition);
     Machine* const machine =
         machine_of(world(), rng.chance(400) ? entry.primary.node
                                             : entry.replicas[rng.below(entry.replicas.size())]);
     if (machine == nullptr || !machine->is_serving() || replicator_of(*machine) == nullptr ||
-        !replicator_of(*machine)->partition(round.partition).replica().is_in_sync() ||
+        !partition_on(*machine, round.partition).replica().is_in_sync() ||
         !store::corrupt_value(machine->node()->storage().store(), DbIndex{raw(round.partition)},
                               round.key)) {
       return false;
@@ -135,8 +135,7 @@ class DamagedValuesScenario final : public ClientScenario {
       return end_round(*std::exchange(round_, nullptr));
     }
     const topology::ClusterMap* const map = newest_map(world());
-    const bool is_new_epoch =
-        map != nullptr && map->partitions[raw(round.partition)].epoch > round.epoch;
+    const bool is_new_epoch = map != nullptr && entry_in(*map, round.partition).epoch > round.epoch;
     if (!round.is_read && (is_new_epoch || world().now_us() >= round.read_from_us)) {
       round.is_read = true;
       read(writer_, [] {});
@@ -206,11 +205,10 @@ class DamagedValuesScenario final : public ClientScenario {
   [[nodiscard]] bool needs_repair(const Round& round) {
     const topology::ClusterMap* const map = newest_map(world());
     if (map == nullptr) return true;
-    return std::ranges::any_of(map->partitions[raw(round.partition)].replicas,
-                               [&](NodeNumber node) {
-                                 Machine* const machine = machine_of(world(), node);
-                                 return machine != nullptr && has_damage(*machine, round);
-                               });
+    return std::ranges::any_of(entry_in(*map, round.partition).replicas, [&](NodeNumber node) {
+      Machine* const machine = machine_of(world(), node);
+      return machine != nullptr && has_damage(*machine, round);
+    });
   }
 
   void on_turn(Machine& machine) override {
@@ -222,8 +220,7 @@ class DamagedValuesScenario final : public ClientScenario {
     std::erase_if(watched_, [](const auto& round) { return round.use_count() == 1; });
     for (const std::shared_ptr<Round>& round : watched_) {
       if (has_damage(machine, *round)) round->damaged.insert(machine.index());
-      const size_t replicas =
-          replicator_of(machine)->partition(round->partition).entry().replicas.size();
+      const size_t replicas = partition_on(machine, round->partition).entry().replicas.size();
       if (round->is_excused || (round->damaged.size() < 2 && replicas >= kOutvotingReplicasMin)) {
         continue;
       }

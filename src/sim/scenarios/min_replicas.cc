@@ -106,7 +106,7 @@ class MinReplicas final : public Scenario {
     const data::Replicator* const replicator = replicator_of(machine);
     if (replicator == nullptr) return;
     const topology::ClusterMap& map = machine.control()->map();
-    for (size_t i = 0; i < map.partitions.size(); ++i) {
+    for (size_t i = 0; i < std::min<size_t>(map.partitions.size(), replicator->count()); ++i) {
       const data::Partition& partition = replicator->partition(static_cast<PartitionIndex>(i));
       if (!partition.is_led_here()) continue;
       Term& term = terms_[{machine.index(), i}];

@@ -46,7 +46,7 @@ class QuickRestartsScenario final : public ClientScenario {
 
   [[nodiscard]] const data::Partition* partition_at(size_t node, PartitionIndex index) {
     const data::Replicator* const replicator = replicator_of(world().machine(node));
-    return replicator == nullptr ? nullptr : &replicator->partition(index);
+    return replicator == nullptr ? nullptr : &partition_on(world().machine(node), index);
   }
 
   void play(FaultKind kind, size_t node, uint64_t lasts_us) {

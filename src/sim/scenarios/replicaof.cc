@@ -321,7 +321,7 @@ class Replicaof final : public Scenario {
         machine.node()->modules().replicaof.is_active()) {
       return;
     }
-    for (uint16_t i = 0; i < layout_of(machine).partitions(); ++i) {
+    for (uint16_t i = 0; i < partitions_on(machine); ++i) {
       const auto& partition = replicator_of(machine)->partition(PartitionIndex{i});
       if (partition.is_led_here() && partition.locks() == nullptr) {
         fenced_.insert(primary_of(machine, PartitionIndex{i}));

@@ -71,6 +71,8 @@ struct ScenarioRow {
   // Adds the settings and fault kinds that it needs to the drawn options. May be null.
   void (*configure)(SimRng& rng, SimOptions& options) = nullptr;
   std::unique_ptr<Scenario> (*make)(const Scenario::Context& context) = nullptr;
+  // False if it tests what only a sharded cluster does, or measures what a pause would distort.
+  bool allows_split = true;
 };
 
 [[nodiscard]] std::span<const ScenarioRow* const> scenario_rows();

@@ -48,6 +48,8 @@ class Swarm {
   void configure_scenarios();
   void draw_racks();
   void draw_upgrade();
+  void draw_split();
+  void configure_split();
 
  private:
   [[nodiscard]] SimRng rng(std::string_view dimension) const {
@@ -107,6 +109,7 @@ void Swarm::draw_racks() {
 // A named scenario is upgraded only on request, and a run without faults has no restarts.
 void Swarm::draw_upgrade() {
   constexpr uint64_t kUpgradePermille = 200;
+  if (options_.split != SplitMode::no) return;
   if (!is_open("upgrade-from") || !is_open("scenario") || options_.fault_kinds.empty()) return;
   const auto allows_it = [](const std::string& name) {
     return find_scenario(name)->allows_upgrade;
@@ -117,6 +120,40 @@ void Swarm::draw_upgrade() {
   std::vector<const Release*> urn;
   for (const Release& release : older_releases()) urn.insert(urn.end(), release.weight, &release);
   options_.upgrade_from = urn[draws.below(urn.size())];
+}
+
+// As for a real cluster, an explicit number of partitions fixes the layout.
+void Swarm::draw_split() {
+  if (!is_open("split") || !is_open("partitions") || options_.upgrade_from != nullptr) return;
+  using enum SplitMode;
+  options_.split =
+      pick<SplitMode>(rng("split"), {{no, 62}, {never, 4}, {command, 20}, {automatic, 14}});
+}
+
+void Swarm::configure_split() {
+  bool is_exclusive = false;
+  for (const std::string& name : options_.scenarios) {
+    if (!find_scenario(name)->allows_split) options_.split = SplitMode::no;
+    is_exclusive = is_exclusive || find_scenario(name)->is_exclusive;
+  }
+  if (options_.split == SplitMode::no) return;
+  if (options_.partitions == 1) options_.partitions = 4;
+  SimRng draws = rng("configuration of the split");
+  const bool has_spares = options_.nodes > options_.replication_factor;
+  if (!is_exclusive && !options_.fault_kinds.empty()) {
+    if (options_.split == SplitMode::automatic && !has_spares) add_fault(options_, FaultKind::join);
+    using enum FaultKind;
+    constexpr std::array kSudden = {kill, power_cut, pause, partition, power_cut_at_step};
+    add_fault(options_, kSudden[draws.below(kSudden.size())]);
+  }
+  if (options_.split == SplitMode::automatic && is_open("split") && !has_spares &&
+      options_.machines() == options_.nodes) {
+    options_.split = SplitMode::command;
+  }
+  // SplitDriver turns it on later. Otherwise a cluster with spare nodes would split while empty.
+  if (options_.split != SplitMode::automatic || (has_spares && draws.chance(800))) {
+    options_.settings.emplace_back("auto-split", "no");
+  }
 }
 
 void Swarm::draw_environment() {
@@ -246,7 +283,9 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
   if (options.is_search) {
     swarm.draw_racks();  // scenarios may have changed the number of nodes
     swarm.draw_upgrade();
+    swarm.draw_split();
   }
+  swarm.configure_split();
   return options;
 }
 
@@ -278,6 +317,9 @@ std::string describe_options(const SimOptions& drawn) {
       drawn.link.latency_us, drawn.disk_latency_us, drawn.has_fault_points ? "on" : "off");
   if (drawn.upgrade_from != nullptr) {
     text += fmt::format(", upgrade from {}", drawn.upgrade_from->name);
+  }
+  if (drawn.split != SplitMode::no) {
+    text += fmt::format(", split {}", kSplitModeNames.at(raw(drawn.split)));
   }
   if (!drawn.racks.empty()) text += fmt::format(", racks {}", drawn.racks);
   if (!drawn.hosts.empty()) text += fmt::format(", hosts {}", drawn.hosts);

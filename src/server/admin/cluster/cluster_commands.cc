@@ -309,7 +309,7 @@ void handle_cluster_help(NodeContext& context) {
       "NODES",
       "    One line per node: id, address, flags, epoch, link, slots. NODES is easier to read.",
       "PLAN [JOIN|LEAVE|REMOVE <node>] [WEIGHT <node> <weight>] [RACK <node> <rack>]",
-      "     [REPLICATION-FACTOR <n>]",
+      "     [REPLICATION-FACTOR <n>] [SPLIT]",
       "    Shows current or proposed rebalancing and its estimated duration.",
       "REBALANCE PAUSE|RESUME",
       "    Pauses or resumes the rebalancing of partitions. MOVES is a deprecated alias.",
@@ -323,6 +323,8 @@ void handle_cluster_help(NodeContext& context) {
       "    Counts the keys in each slot that this node is primary of. Scans every key.",
       "SLOTS",
       "    The slots with their primaries, and the replicas that clients can read from.",
+      "SPLIT",
+      "    Splits the one partition of a new cluster into 512. This can't be undone.",
   });
   command::reply_help(context.reply(), "CLUSTER", kLines);
 }

@@ -42,6 +42,7 @@ void handle_cluster_remove(NodeContext& context);
 void handle_cluster_cancel(NodeContext& context);
 void handle_cluster_moves(NodeContext& context);
 void handle_cluster_plan(NodeContext& context);
+void handle_cluster_split(NodeContext& context);
 
 // READONLY and READWRITE have no effect, because any node serves any client.
 void handle_cluster_mode(NodeContext& context);

@@ -8,6 +8,8 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/node_numbers.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
@@ -116,6 +118,8 @@ void write_cluster_section(Modules& node, ClientPort port, InfoWriter& out) {
   out.add("cluster_current_epoch", raw(figures.current_epoch));
   out.add("cluster_my_epoch", raw(figures.own_epoch));
   out.add("cluster_partitions", map.partitions.size());
+  out.add("cluster_partition_capacity", uint64_t{topology::partition_capacity(map)});
+  out.add("cluster_split_state", topology::split_status(map).state);
   size_t moving = 0;
   for (const topology::Partition& partition : map.partitions) {
     moving += partition.is_moving() ? 1 : 0;

@@ -14,6 +14,9 @@
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_changes.h"
+#include "cluster/topology/split_policy.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/help.h"
@@ -63,6 +66,8 @@ void plan_help(resp::ReplyWriter& reply) {
       "    The node fails permanently and is removed.",
       "REPLICATION-FACTOR <replicas>",
       "    The number of replicas of each key changes.",
+      "SPLIT",
+      "    The cluster's one partition splits, as by CLUSTER SPLIT.",
       "WEIGHT <node> <weight>",
       "    The node's relative share of the data changes.",
       "Changes can be combined: CLUSTER PLAN JOIN node4 WEIGHT node4 2",
@@ -80,9 +85,11 @@ class Supposition {
   // Returns the map with all changes applied, or an error for the client.
   [[nodiscard]] command::Parsed<ClusterMap> read() {
     const LogIndex version = map_.version;
+    if (topology::is_splitting(map_)) topology::divide_partition(map_);
     while (next_ < words_.size()) {
       if (std::string error = suppose_next(); !error.empty()) return error;
     }
+    if (topology::is_split_imminent(map_)) topology::divide_partition(map_);
     map_.version = version;
     return std::move(map_);
   }
@@ -91,6 +98,7 @@ class Supposition {
   // The functions below that return a string return an error, or an empty string on success.
   [[nodiscard]] std::string suppose_next() {
     const std::string_view kind = words_[next_++];
+    if (is(kind, "SPLIT")) return split();
     const bool is_factor = is(kind, "REPLICATION-FACTOR");
     const bool is_join = is(kind, "JOIN");
     const bool is_leave = is(kind, "LEAVE");
@@ -120,6 +128,13 @@ class Supposition {
     return apply(topology::change_to({.kind = PlacementSetting::Kind::rack,
                                       .node = member->number,
                                       .value = std::string(rack)}));
+  }
+
+  [[nodiscard]] std::string split() {
+    const std::string obstacle = topology::split_obstacle(map_, false);
+    if (!obstacle.empty()) return errors::change_refused(obstacle);
+    topology::divide_partition(map_);
+    return {};
   }
 
   // Adds a node with weight 1 and no rack; later arguments may change both. It replaces a member of
@@ -216,6 +231,10 @@ void handle_cluster_plan(NodeContext& context) {
   shown.plan = topology::make_plan(*supposed);
   shown.losses = domain_losses_after(*supposed, shown.plan);
   shown.moves = context.node().map_watch->moves.forecast(*supposed, shown.plan);
+  if (topology::is_split(*supposed) && !topology::is_split(view.map())) {
+    shown.split = {.state = "due", .detail = "this change splits the data, which can't be undone"};
+    shown.plan.awaits_split = true;
+  }
   write_plan(context.reply(), *supposed, shown);
 }
 

@@ -11,6 +11,8 @@
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
 #include "server/admin/cluster/change_costs.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/cluster/reply_fields.h"
@@ -219,6 +221,10 @@ void write_plan(resp::ReplyWriter& reply, const ClusterMap& map, const PlanStatu
   fields.text("survives-rack-loss", shown.losses.rack.verdict());
   fields.number("hosts", shown.losses.host.domains);
   fields.text("survives-host-loss", shown.losses.host.verdict());
+  const topology::SplitStatus split = shown.split ? *shown.split : topology::split_status(map);
+  fields.number("partition-capacity", topology::partition_capacity(map));
+  fields.text("split", split.state);
+  fields.text("split-detail", split.detail);
 }
 
 void write_ring_key(resp::ReplyWriter& reply, const ClusterMap& map, std::string_view key) {

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cluster/topology/move_progress.h"
+#include "cluster/topology/split_policy.h"
 #include "resp/reply_writer.h"
 #include "server/admin/cluster/cluster_view.h"
 #include "server/admin/cluster/domain_loss.h"
@@ -51,6 +52,7 @@ struct PlanStatus {
   std::vector<NodeNumber> suspects{};  // up in the map, but not answering; sorted
   size_t failures_tolerated = 0;
   DomainLosses losses{};
+  std::optional<topology::SplitStatus> split{};  // of a dry run that includes the split
 };
 
 struct PlanState {

@@ -42,7 +42,8 @@ topology::MoveStats MoveWatch::stats() {
 
 topology::MoveStats MoveWatch::forecast(const topology::ClusterMap& map,
                                         const topology::Plan& plan) const {
-  return progress_.forecast(map, plan, keys_per_replica());
+  const size_t parts = map.partitions.size() / cluster_.map().partitions.size();  // by a split
+  return progress_.forecast(map, plan, keys_per_replica() / parts);
 }
 
 uint64_t MoveWatch::keys_per_replica() const {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/topology/operator_settings.h"
+#include "cluster/topology/split.h"
 
 namespace quoris::server {
 namespace {
@@ -55,6 +56,7 @@ void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, Eve
   } else {
     is_paused_ = is_paused;
   }
+  if (is_new_map) follow_split(map, now_ms, log);
   follow_rebalancing(is_paused, is_new_map ? remember_partitions(map) : 0, now_ms, log);
   if (leader != nullptr) leader_ = leader->number;
   members_ = std::move(members);
@@ -116,6 +118,18 @@ uint64_t ClusterEvents::remember_partitions(const topology::ClusterMap& map) {
   }
   is_moving_ = std::ranges::any_of(map.partitions, &topology::Partition::is_moving);
   return moved;
+}
+
+void ClusterEvents::follow_split(const topology::ClusterMap& map, int64_t now_ms, EventLog& log) {
+  const bool was_splitting = std::exchange(is_splitting_, topology::is_splitting(map));
+  const uint32_t failures = std::exchange(split_failures_, topology::split_state(map).failures);
+  if (!has_baseline()) return;
+  if (split_failures_ > failures) log.add({.time_ms = now_ms, .kind = EventKind::split_abandoned});
+  if (is_splitting_ && !was_splitting)
+    log.add({.time_ms = now_ms, .kind = EventKind::split_started});
+  if (map.partitions.size() > partitions_.size()) {
+    log.add({.time_ms = now_ms, .kind = EventKind::split_ended, .count = map.partitions.size()});
+  }
 }
 
 void ClusterEvents::follow_rebalancing(bool is_paused, uint64_t moved, int64_t now_ms,

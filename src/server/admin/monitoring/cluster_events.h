@@ -48,6 +48,7 @@ class ClusterEvents {
                          int64_t now_ms, EventLog& log) const;
   // Returns how many partitions have other replicas than before.
   uint64_t remember_partitions(const topology::ClusterMap& map);
+  void follow_split(const topology::ClusterMap& map, int64_t now_ms, EventLog& log);
   void follow_rebalancing(bool is_paused, uint64_t moved, int64_t now_ms, EventLog& log);
 
   LogIndex map_version_{0};
@@ -56,6 +57,8 @@ class ClusterEvents {
   NodeNumber leader_ = topology::kNoNode;  // the last one that was known
   bool is_moving_ = false;
   bool is_paused_ = false;
+  bool is_splitting_ = false;
+  uint32_t split_failures_ = 0;
   std::optional<int64_t> last_move_ms_;  // set while rebalancing goes on
   uint64_t moves_ = 0;                   // of the present rebalancing
 };

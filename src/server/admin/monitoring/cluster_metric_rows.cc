@@ -5,6 +5,8 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/metrics.h"
@@ -226,6 +228,24 @@ constexpr auto kClusterMetrics = std::to_array<Metric>({
      .help = "Number of partitions.",
      .of_cluster = true,
      .value = [](const Scrape& scrape) { return as_number(scrape.view.map().partitions.size()); }},
+    {.name = "quoris_cluster_partition_capacity",
+     .help = "Number of partitions after the split; the current number if the layout is fixed.",
+     .of_cluster = true,
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(topology::partition_capacity(scrape.view.map()));
+         }},
+    {.name = "quoris_cluster_split_pending",
+     .help = "1 if a split is due or under way.",
+     .of_cluster = true,
+     .value = [](const Scrape& scrape) { return scrape.plan.plan.awaits_split ? 1.0 : 0.0; }},
+    {.name = "quoris_cluster_split_failures",
+     .help = "Abandoned attempts to split; 0 after the split.",
+     .of_cluster = true,
+     .value =
+         [](const Scrape& scrape) {
+           return as_number(topology::split_state(scrape.view.map()).failures);
+         }},
     {.name = "quoris_cluster_partitions_moving",
      .help = "Partitions that are moving to other nodes.",
      .of_cluster = true,

@@ -463,6 +463,15 @@ constexpr auto kClusterSubcommands = std::to_array<CommandSpec>({
      .arguments = kSlotStatsArguments,
      .node_handler = &handle_cluster_slot_stats},
     slots(),
+    {.name = "SPLIT",
+     .arity = 2,
+     .flags = kChanges | noscript | no_multi,
+     .group = CommandGroup::cluster,
+     .since = "0.4.0",
+     .complexity = "O(N), N being the keys; replies once the split is committed",
+     .summary = "Splits the cluster's one partition into 512, so that the data can spread over "
+                "more nodes.",
+     .node_handler = &handle_cluster_split},
 });
 
 constexpr auto kClusterRows = std::to_array<CommandSpec>({

@@ -71,8 +71,7 @@ class LargeTransfersScenario final : public FaultFreeScenario {
 
   void begin() override {
     const topology::ClusterMap& map = *newest_map(world());
-    const topology::Partition& entry = *map.find(
-        topology::partition_of(topology::slot_of(kLargeValueKey), context().options.partitions));
+    const topology::Partition& entry = entry_in(map, final_partition_of(world(), kLargeValueKey));
     primary_ = machine_of(world(), entry.primary.node)->index();
     for (const NodeNumber node : entry.replicas) {
       if (node != entry.primary.node) replicas_.push_back(machine_of(world(), node)->index());
