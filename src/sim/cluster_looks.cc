@@ -152,7 +152,7 @@ PartitionIndex final_partition_of(const World& world, std::string_view key) {
 }
 
 store::PartitionLayout layout_of(Machine& machine) {
-  return store::PartitionLayout(machine.node()->storage().store().partition_capacity());
+  return store::PartitionLayout(machine.node()->storage().store().capacity());
 }
 
 namespace {
