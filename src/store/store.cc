@@ -11,6 +11,7 @@ namespace quoris::store {
 Store::Store(size_t databases, HashSecret secret, NodeNumber node, size_t on_demand)
     : empty_(secret),
       limit_(databases + on_demand),
+      listed_(databases),
       db_versions_(databases, kNoVersion),
       versions_(node) {
   databases_.reserve(databases);
@@ -24,6 +25,8 @@ Store::Store(size_t databases, HashSecret secret, NodeNumber node, size_t on_dem
 size_t Store::databases() const { return limit_; }
 
 Keyspace& Store::db_on_demand(DbIndex db) {
+  // Before a split, a standalone node's databases or a repaired log may use these indexes.
+  if (raw(db) < raw(capacity_)) list_all_partitions();
   Keyspace* const found = find(db);
   return found != nullptr ? *found : create(db);
 }

@@ -38,7 +38,7 @@ class Store {
 
   // Creates the database if necessary. REQUIRES: raw(db) < databases().
   [[nodiscard]] Keyspace& db(DbIndex db) {
-    if (raw(db) < databases_.size()) [[likely]]
+    if (raw(db) < listed_) [[likely]]
       return databases_[raw(db)];
     return db_on_demand(db);
   }
@@ -49,6 +49,7 @@ class Store {
   [[nodiscard]] Keyspace* find(DbIndex db);
 
   // The databases that exist, in the order of their creation. db() may append to the list.
+  // It leaves out the unused partitions of a store that has not split.
   [[nodiscard]] const std::vector<DbIndex>& created() const { return created_; }
 
   [[nodiscard]] bool has_created_on_demand() const { return !on_demand_.empty(); }
@@ -175,6 +176,7 @@ class Store {
   [[nodiscard]] bool split(const Mutation& mutation);
 
   [[nodiscard]] Keyspace& db_on_demand(DbIndex db);
+  void list_all_partitions();
   [[nodiscard]] Keyspace& create(DbIndex db);
   [[nodiscard]] DbIndex origin_of(DbIndex db) const;
 
@@ -188,6 +190,7 @@ class Store {
   std::vector<std::unique_ptr<Keyspace>> on_demand_;  // up to the highest one that was created
   Keyspace empty_;
   size_t limit_;
+  size_t listed_;  // so many of databases_, from the first on, are in created_
   std::vector<DbIndex> created_;
   std::vector<Version> db_versions_;    // up to the highest database that was created
   std::map<DbIndex, DbIndex> swapped_;  // where a database is now, by its origin

@@ -33,6 +33,20 @@ void Store::set_partitions(PartitionCount count, PartitionCapacity capacity) {
   if (raw(count) == raw(capacity)) return;
   QUORIS_ASSERT(count == PartitionCount{1});
   need_format(DataFormat::growable);
+  if (databases_.size() < raw(capacity)) return;
+  // Eviction, expiry and statistics would visit hundreds of empty keyspaces.
+  const auto is_unused = [capacity](DbIndex db) { return raw(db) > 0 && raw(db) < raw(capacity); };
+  for (const DbIndex index : created_) {
+    if (is_unused(index)) QUORIS_ASSERT(find(index)->size() == 0);
+  }
+  std::erase_if(created_, is_unused);
+  listed_ = 1;
+}
+
+void Store::list_all_partitions() {
+  if (listed_ == databases_.size()) return;
+  for (uint16_t i = 1; i < raw(capacity_); ++i) created_.push_back(DbIndex{i});
+  listed_ = databases_.size();
 }
 
 bool Store::prepare_split(size_t work_max) {
@@ -61,7 +75,9 @@ bool Store::split(const Mutation& mutation) {
   const PartitionLayout layout(capacity);
   if (layout.size() > databases()) return false;
   QUORIS_ASSERT(undo_log_ == nullptr);
-  set_partitions(partitions_, capacity);
+  capacity_ = capacity;
+  need_format(DataFormat::growable);
+  list_all_partitions();
 
   for_each_unsplit(*this, [&](DbIndex number, Keyspace&) {
     before_replace(layout.keyspace(PartitionIndex{0}, number));
