@@ -42,6 +42,8 @@ class Asker final : public ConnectHandler {
     stream_->write(std::move(bytes));
   }
 
+  void close() { stream_.reset(); }
+
   std::span<char> read_buffer() override { return room_; }
 
   void on_read(size_t count) override { received.append(room_.data(), count); }
