@@ -16,10 +16,11 @@ constexpr size_t kMembers = 3;
 }  // namespace
 
 Bench::Bench(uint16_t partitions, size_t backlog_bytes, size_t waiting_bytes,
-             const ResyncSizes& resyncs, Disk* disk)
+             const ResyncSizes& resyncs, Disk* disk, bool is_unsplit)
     : store(databases_of(partitions), HashSecret{.seed = 7}, kSelf),
       partitions_(partitions),
       rng_(1) {
+  if (is_unsplit) store.set_partitions(PartitionCount{1}, PartitionCapacity{partitions});
   outbox.add_listener(*this);
   parts.emplace(Replicator::Parts{
       .now_us = [this] { return now_us += us_of_look; },
@@ -64,6 +65,7 @@ void Bench::begin_epoch(NodeNumber primary, const std::vector<NodeNumber>& repli
   entry.replicas = replicas;
   entry.future = future;
   map_.partitions.assign(partitions_, entry);
+  if (edit_map) edit_map(map_);
   replicator->on_map(map_);
   turn();
 }

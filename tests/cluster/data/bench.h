@@ -4,6 +4,7 @@
 // have nothing but the other end of its pipes. The map has one partition unless told otherwise.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -28,7 +29,7 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
  public:
   explicit Bench(uint16_t partitions = 1, size_t backlog_bytes = size_t{1} << 20,
                  size_t waiting_bytes = Pipe::kWaitingMax, const ResyncSizes& resyncs = {},
-                 Disk* disk = nullptr);
+                 Disk* disk = nullptr, bool is_unsplit = false);
 
   // --- the cluster -------------------------------------------------------------------------------
   // The next epoch of all partitions. The map is applied here.
@@ -102,7 +103,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   size_t drained = 0;                      // partitions that came to rest to be given away
   size_t moved = 0;                        // ... whose newcomers may take over
   bool are_others_first_release = false;
-  bool names_keys = false;  // keys_of() knows the keys of "GET key..."
+  bool names_keys = false;                              // keys_of() knows the keys of "GET key..."
+  std::function<void(topology::ClusterMap&)> edit_map;  // called by begin_epoch(), if set
   store::Store store;
   store::Outbox outbox;
   std::optional<ReplicatorParts> parts;

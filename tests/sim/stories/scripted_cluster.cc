@@ -10,6 +10,7 @@
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slot.h"
+#include "cluster/topology/split.h"
 #include "sim/cluster_looks.h"
 
 // This file uses FAIL instead of REQUIRE, because a passing assertion discards the transcript.
@@ -32,7 +33,9 @@ World::Options world_options(const Setup& setup) {
                          .shares_data = true,
                          .settings = {{"protected-mode", "no"}, {"save", ""}},
                          .partitions = kPartitionCount,
-                         .link = {.latency_us = kLatencyUs}};
+                         .link = {.latency_us = kLatencyUs},
+                         .is_growable = setup.is_unsplit};
+  if (setup.is_unsplit) options.settings.emplace_back("auto-split", "no");
   options.settings.insert(options.settings.end(), setup.settings.begin(), setup.settings.end());
   return options;
 }
@@ -95,6 +98,11 @@ void Connection::expect(const std::string& command, std::string_view reply) {
   if (ask(command) != reply) FAIL("expected the reply " << reply);
 }
 
+void Connection::hang_up() {
+  asker_.close();
+  cluster_.run();
+}
+
 Connection& ScriptedCluster::connect(Role node) {
   Connection& connection = connections_.emplace_back(*this, world_, node);
   run(2);
@@ -141,6 +149,7 @@ void ScriptedCluster::place_replicas(const Setup& setup) {
                    {"y", {kPrimaryY, kReplica1, kReplica2}},
                    {"z", {kPrimaryX, kReplica1, kReplica2}}});
   for (const auto& [key, roles] : replicas) {
+    if (map().find(partition_of_key(key)) == nullptr) continue;
     const topology::PlaceStep step = place_step(key, roles);
     if (step.replicas == map().find(step.partition)->replicas) {
       set_primary(key, roles.front());
@@ -189,6 +198,17 @@ void ScriptedCluster::run_until(std::string_view what, const std::function<bool(
   }
 }
 
+void ScriptedCluster::begin_split() {
+  change_map(topology::BeginSplit{.since = topology::split_state(map()).since});
+}
+
+bool ScriptedCluster::is_split() { return topology::is_split(map()); }
+
+void ScriptedCluster::await_split() {
+  run_until("the split", [this] { return is_split() && copies_in_disorder(world_).empty(); });
+  run();
+}
+
 // --- holds --------------------------------------------------------------------------------------
 
 bool ScriptedCluster::is_held(NodeNumber from, Role to, const data::Item& item) {
@@ -222,6 +242,12 @@ void ScriptedCluster::kill(const Roles& nodes) {
     });
   });
   run();
+}
+
+void ScriptedCluster::start(Role node) {
+  Machine& machine = world_.machine(node);
+  if (machine.state() == Machine::State::off) machine.power_on();
+  if (machine.state() == Machine::State::idle) machine.start_soon();
 }
 
 void ScriptedCluster::set_primary(std::string_view key, Role node) {

@@ -77,6 +77,7 @@ struct Setup {
   std::vector<std::pair<std::string, std::string>> settings = {};
   std::string_view tiny_limit = {};  // the name of a QUORIS_LIMIT
   bool needs_hints = false;          // a new cluster stores none for a second
+  bool is_unsplit = false;           // partition 0 has all keys until the split
 };
 
 class ScriptedCluster;
@@ -95,6 +96,7 @@ class Connection {
   std::string ask(const std::string& command);
   // Like ask(), but any other reply fails the test.
   void expect(const std::string& command, std::string_view reply);
+  void hang_up();
 
   [[nodiscard]] bool has_reply() const { return !asker_.received.empty(); }
 
@@ -131,6 +133,11 @@ class ScriptedCluster final : private FaultPoints {
 
   // Kills the nodes, and waits until their partitions have new primaries. Held frames stay held.
   void kill(const Roles& nodes);
+
+  void cut_power(Role node) { world_.machine(node).cut_power(); }
+
+  // Starts a node again. Holds no longer apply to the frames that it receives.
+  void start(Role node);
   // Begins a new epoch in the key's partition.
   void set_primary(std::string_view key, Role node);
   // Begins to move the key's partition to these nodes. Other partitions may then move too.
@@ -145,6 +152,11 @@ class ScriptedCluster final : private FaultPoints {
   void set_disk_latency(Role node, uint64_t us);
   // Blocks the node's event loop, as a script below `busy-reply-threshold` does.
   void run_long_script(Role node, uint64_t ms);
+
+  void begin_split();
+  [[nodiscard]] bool is_split();
+  // Waits until the cluster has split, and all replicas are in sync.
+  void await_split();
 
  private:
   void place_replicas(const Setup& setup);

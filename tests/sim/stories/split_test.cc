@@ -1,0 +1,139 @@
+// What clients see of the split: docs/protocol.md, "The split".
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "tests/sim/stories/scripted_cluster.h"
+
+namespace quoris::sim::stories::split_test {
+namespace {
+
+struct Fixture {
+  Fixture() { client.expect("MSET b 1 x 1 y 1", "OK"); }
+
+  void split() {
+    cluster.begin_split();
+    cluster.await_split();
+  }
+
+  // Stops an attempt in its sealed epoch, until resume().
+  void seal() {
+    first = &cluster.hold<data::PositionReport>(kReplica1, {kSequencer});
+    second = &cluster.hold<data::PositionReport>(kReplica2, {kSequencer});
+    cluster.begin_split();
+    cluster.await(*first);
+    cluster.await(*second);
+  }
+
+  void resume() {
+    cluster.release(*first);
+    cluster.release(*second);
+  }
+
+  ScriptedCluster cluster{{.is_unsplit = true}};
+  Connection& client = cluster.connect();
+  const Hold* first = nullptr;
+  const Hold* second = nullptr;
+};
+
+TEST_CASE("split: the seal waits for open requests", "[sim][stories]") {
+  tell("split: a hold ignores open requests", [] {
+    Fixture f;
+    const Hold& answer = f.cluster.hold<data::Answer>(kSequencer, {kCoordinator});
+    f.client.send("INCR x");
+    f.cluster.begin_split();
+    f.cluster.run(300);
+    f.cluster.release(answer);
+    f.cluster.await_split();
+    return f.client.replies() == "2";
+  });
+}
+
+TEST_CASE("split: held commands run after the fork, or after an abort", "[sim][stories]") {
+  const bool is_aborted = GENERATE(false, true);
+  Fixture f;
+  Connection& other = f.cluster.connect(kSequencer);
+  f.seal();
+  f.client.send_pipeline({"INCR x", "RENAME y z", "CONSISTENCY ALL INCR b", "DBSIZE"});
+  other.expect("CLIENT UNPAUSE", "OK");
+  other.send("WAIT 2 0");
+  if (is_aborted) f.cluster.run(1'300);
+  CHECK_FALSE(f.client.has_reply());
+  f.resume();
+  CHECK(f.client.replies() == "2, OK, 2, 3");
+  CHECK(other.replies() == "2");
+  CHECK(f.cluster.is_split() != is_aborted);
+}
+
+TEST_CASE("split: the held commands of a client that hangs up still run", "[sim][stories]") {
+  Fixture f;
+  Connection& other = f.cluster.connect();
+  f.seal();
+  other.send_pipeline({"INCR x", "INCR y"});
+  other.hang_up();
+  f.resume();
+  f.cluster.await_split();
+  CHECK(f.client.ask("MGET x y") == "2 2");
+}
+
+TEST_CASE("split: a write after a lapsed hold fails without effect", "[sim][stories]") {
+  Fixture f;
+  f.seal();
+  f.cluster.with_fault_point("server: a hold lapses early", [&] { f.client.send("INCR x"); });
+  f.resume();
+  CHECK(f.client.replies() == "-UNCERTAIN");
+  CHECK(f.client.ask("GET x") == "1");
+  CHECK(f.client.ask("DBSIZE") == "3");
+}
+
+TEST_CASE("split: a blocked move reaches its destination's new partition", "[sim][stories]") {
+  tell("fork: blocked commands keep their partition", [] {
+    Fixture f;
+    Connection& worker = f.cluster.connect(kReplica1);
+    worker.send("BLMOVE a z LEFT LEFT 0");
+    f.split();
+    f.client.expect("RPUSH a job", "1");
+    f.cluster.run();
+    return worker.has_reply() && worker.replies() == "job" && f.client.ask("LPOP z") == "job";
+  });
+}
+
+TEST_CASE("split: an open MULTI and its watched keys stay valid", "[sim][stories]") {
+  Fixture f;
+  Connection& winner = f.cluster.connect(kSequencer);
+  for (Connection* const each : {&winner, &f.client}) {
+    each->send_pipeline({"WATCH x y absent", "MULTI", "INCR x", "INCR y"});
+    CHECK(each->replies() == "OK, OK, QUEUED, QUEUED");
+  }
+  f.split();
+  CHECK(winner.ask("EXEC") == "2 2");
+  CHECK(f.client.ask("EXEC") == "nil");
+}
+
+TEST_CASE("split: a replica that was down forks when it returns", "[sim][stories]") {
+  Fixture f;
+  f.seal();
+  f.cluster.kill({kReplica2});
+  f.cluster.release(*f.first);
+  f.cluster.run_until("the split", [&] { return f.cluster.is_split(); });
+  f.client.expect("INCR x", "2");
+  f.client.expect("DEL y", "1");
+  f.cluster.start(kReplica2);
+  f.cluster.await_split();
+  f.cluster.set_primary("x", kReplica2);
+  f.cluster.set_primary("y", kReplica2);
+  CHECK(f.client.ask("CONSISTENCY ALL MGET b x y") == "1 2 nil");
+}
+
+TEST_CASE("split: the sealed data survives a power cut of all replicas", "[sim][stories]") {
+  Fixture f;
+  f.cluster.begin_split();
+  f.cluster.run_until("the split", [&] { return f.cluster.is_split(); });
+  f.cluster.run(GENERATE(0U, 1U, 100U));
+  for (const Role node : {kSequencer, kReplica1, kReplica2}) f.cluster.cut_power(node);
+  for (const Role node : {kSequencer, kReplica1, kReplica2}) f.cluster.start(node);
+  f.cluster.await_split();
+  CHECK(f.client.ask("MGET b x y") == "1 1 1");
+}
+
+}  // namespace
+}  // namespace quoris::sim::stories::split_test
