@@ -352,6 +352,8 @@ Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
   std::vector<store::Mutation> kept;
   if (partitions_ > 0) {
     loaded.tombstones.emplace(raw(capacity_), identity_.secret);
+    if (is_growable_)
+      loaded.before_split.emplace(raw(capacity_), identity_.secret).set_partitions(1);
     options.is_ignored = is_rolled_back;
     options.on_batch = [&](std::span<const store::Mutation> batch) {
       for (const store::Mutation& mutation : batch) {
@@ -361,7 +363,8 @@ Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
       }
       kept.clear();
       std::ranges::remove_copy_if(batch, std::back_inserter(kept), is_rolled_back);
-      loaded.tombstones->on_batch(kept);
+      const bool is_unsplit = is_growable_ && !loaded.store->has_split();
+      (is_unsplit ? loaded.before_split : loaded.tombstones)->on_batch(kept);
     };
   }
   apply_stops(options);
@@ -373,6 +376,20 @@ Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
     if (Status done = apply_prepared(PartitionIndex{i}, share, loaded); !done) return done.error();
   }
   return loaded;
+}
+
+DbIndex Backup::Loaded::keyspace_of(const data::HintStore::Write& hint) const {
+  const PartitionIndex partition =
+      raw(store->partitions()) > 1 ? hint.partition : PartitionIndex{0};
+  return store::PartitionLayout(store->capacity()).keyspace(partition, hint.database);
+}
+
+store::Version Backup::Loaded::removed_at(const data::HintStore::Write& hint, uint64_t hash) const {
+  const auto in = [&](const std::optional<data::Tombstones>& all, PartitionIndex partition) {
+    if (!all) return store::kNoVersion;
+    return std::max(all->of(partition, hash, hint.database), all->forgotten_until());
+  };
+  return std::max(in(tombstones, hint.partition), in(before_split, PartitionIndex{0}));
 }
 
 void Backup::drop_foreign_sources(const Share& share, store::Store& store) const {

@@ -109,13 +109,15 @@ class Backup {
   [[nodiscard]] LogIndex map_version() const { return map_version_; }
 
   struct Loaded {
-    std::unique_ptr<store::Store> store;         // a database for each partition
-    std::optional<data::Tombstones> tombstones;  // of a cluster
+    std::unique_ptr<store::Store> store;                          // a database for each partition
+    std::optional<data::Tombstones> tombstones;                   // of a cluster
+    std::optional<data::Tombstones> before_split = std::nullopt;  // all under partition 0
 
-    // Returns the partition under which the store and the tombstones know a partition's keys.
-    [[nodiscard]] PartitionIndex stored_in(PartitionIndex partition) const {
-      return raw(store->partitions()) > 1 ? partition : PartitionIndex{0};
-    }
+    // Both REQUIRE a cluster.
+    [[nodiscard]] DbIndex keyspace_of(const data::HintStore::Write& hint) const;
+    // Returns a version that no delete of the hint's key exceeds.
+    [[nodiscard]] store::Version removed_at(const data::HintStore::Write& hint,
+                                            uint64_t hash) const;
   };
 
   [[nodiscard]] Result<Loaded> load(const Share& share, const Cut& cut) const;

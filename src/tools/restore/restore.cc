@@ -314,15 +314,10 @@ class Restorer {
       last = next;
       const uint64_t stamp = next.second;
       const data::HintStore::Write& write = *hints.find(stamp);
-      const store::PartitionLayout layout(loaded.store->capacity());
-      const PartitionIndex stored_in = loaded.stored_in(write.partition);
-      const DbIndex db = layout.keyspace(stored_in, write.database);
+      const DbIndex db = loaded.keyspace_of(write);
       const uint64_t hash = loaded.store->db(db).hashed(write.key).hash;
       if (!share.partitions[raw(write.partition)] || !share.has(hash)) continue;
-      const store::Version removed =
-          std::max(loaded.tombstones->of(stored_in, hash, write.database),
-                   loaded.tombstones->forgotten_until());
-      if (store::Version{stamp} <= removed) continue;
+      if (store::Version{stamp} <= loaded.removed_at(write, hash)) continue;
       const bool is_good = data::take_writes(*loaded.store, nullptr, db, hints.batch_of(write));
       QUORIS_ASSERT(is_good);
     }
