@@ -50,7 +50,8 @@ class StandIn final : public member::DataPath {
 
   // A copy that is to be there in this epoch has come into line.
   [[nodiscard]] bool has(PartitionIndex partition, Epoch epoch) const {
-    return has_lease_ && map_ != nullptr && map_->find(partition)->epoch >= epoch;
+    return has_lease_ && map_ != nullptr && map_->find(partition) != nullptr &&
+           map_->find(partition)->epoch >= epoch;
   }
 
  private:

@@ -570,7 +570,11 @@ TEST_CASE("map change: what is decoded is what was encoded", "[topology]") {
       ReplaceSetting{.name = "a", .seen = "1", .value = std::nullopt},
       GuardedSetting{.name = "a", .value = "1", .guard = "b", .seen = "2"},
       RetireNumbers{.generation = 1},
-      ConfirmRetirement{.number = node(2), .generation = 1}};
+      ConfirmRetirement{.number = node(2), .generation = 1},
+      BeginSplit{.since = LogIndex{1}, .is_automatic = true},
+      ConfirmSplit{.number = node(2), .boot = BootNumber{1}, .since = LogIndex{2}},
+      Split{.epoch = Epoch{3}},
+      AbortSplit{.since = LogIndex{2}}};
   REQUIRE(changes.size() == std::variant_size_v<MapChange>);
   for (size_t i = 0; i < changes.size(); ++i) {
     CAPTURE(i);

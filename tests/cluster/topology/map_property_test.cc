@@ -70,7 +70,8 @@ TEST_CASE("map property: the random changes are of every kind, done and refused"
       counts[kind].second += count.second;
     }
   }
-  REQUIRE(counts.size() == std::variant_size_v<MapChange>);
+  constexpr size_t kSplitChanges = 4;  // split_test.cc draws these
+  REQUIRE(counts.size() + kSplitChanges == std::variant_size_v<MapChange>);
   for (const auto& [kind, count] : counts) {
     CAPTURE(kind, count.first, count.second);
     REQUIRE(count.first > 10);

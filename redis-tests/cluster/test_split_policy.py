@@ -1,0 +1,54 @@
+"""When a cluster splits, and what CLUSTER SPLIT and CLUSTER PLAN say about it."""
+
+from support.cluster import JOIN_S, LEAVE_S, ClusterTest
+from support.harness import start_quoris
+
+
+def plan(node, *change):
+    return node.ask("CLUSTER", "PLAN", *change)
+
+
+class SplitPolicy(ClusterTest):
+    def wait_state(self, cluster, state):
+        cluster.wait(lambda: all(node.info("cluster").get("cluster_split_state") == state
+                                 for node in cluster.up), f"the split's state is {state}", LEAVE_S)
+
+    def test_a_spare_gets_data_only_after_the_command(self):
+        cluster = self.cluster(3)
+        first = cluster.nodes[0]
+        first.call("MSET", "a", 1, "b", 2)
+        preview = plan(first, "JOIN", "n4")
+        self.assertEqual((preview["split"], preview["partitions"]), ("due", 512))
+        self.assertGreater(preview["to-move"], 300)
+        self.assertEqual(plan(first, "REMOVE", "n3", "JOIN", "n4")["split"], "unsplit")
+        first.call("CONFIG", "SET", "auto-split", "no")
+        cluster.start(1)
+        spare = cluster.nodes[-1]
+        self.assertIn("auto-split is off", plan(spare)["split-detail"])
+        self.assertEqual(plan(spare, "SPLIT")["to-move"], preview["to-move"])
+        self.assertIn("quoris_cluster_partition_capacity 512", spare.ask("METRICS"))
+        for _ in range(2):
+            self.assertEqual(spare.reply("CLUSTER", "SPLIT"), "+OK\r\n")
+        self.wait_state(cluster, "split")
+        self.assertEqual(spare.ask("MGET", "a", "b"), ["1", "2"])
+        self.assertEqual(spare.ask("CONFIG", "GET", "partitions"), {"partitions": "0"})
+
+    def test_a_due_split_follows_the_promotion(self):
+        source = start_quoris()
+        self.addCleanup(source.stop)
+        cluster = self.cluster(3)
+        first = cluster.nodes[0]
+        first.call("REPLICAOF", "127.0.0.1", source.port)
+        first.call("CONFIG", "SET", "cluster-client-mode", "slots")
+        self.wait_state(cluster, "due")
+        self.assertEqual(plan(first)["state"], "unsettled")
+        self.assertIn("REPLICAOF NO ONE", plan(first)["split-detail"])
+        self.assertRegex(first.reply("CLUSTER", "SPLIT"), "^-ERR .*follows another server")
+        cluster.wait(lambda: cluster.nodes[1].reply("REPLICAOF", "NO", "ONE") == "+OK\r\n",
+                     "the promotion", JOIN_S)
+        self.wait_state(cluster, "split")
+
+    def test_an_explicit_layout_stays(self):
+        first = self.cluster(4, "--partitions", "1").nodes[0]
+        self.assertEqual((plan(first)["split"], plan(first)["partitions"]), ("fixed", 1))
+        self.assertRegex(first.reply("CLUSTER", "SPLIT"), "^-ERR .*was fixed")

@@ -1,0 +1,40 @@
+// The split in the search: which seeds draw it, and a few whole runs.
+#include <catch2/catch.hpp>
+#include <map>
+
+#include "sim/search/swarm.h"
+#include "tests/sim/runs.h"
+
+namespace quoris::sim::split_search_test {
+
+using Arguments = std::vector<std::string>;
+
+TEST_CASE("split search: about a third of the seeds start growable", "[sim]") {
+  const SimOptions open = parse_sim_options({}).value();
+  const SimOptions fixed = parse_sim_options(Arguments{"--partitions", "4"}).value();
+  std::map<SplitMode, size_t> seeds;
+  for (uint64_t seed = 1; seed <= 600; ++seed) {
+    ++seeds[draw_options(open, seed).split];
+    REQUIRE(draw_options(fixed, seed).split == SplitMode::no);
+  }
+  CHECK(seeds.size() == kSplitModeNames.size());
+  CHECK(seeds[SplitMode::no] > 360);
+  CHECK(seeds[SplitMode::no] < 450);
+  CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--upgrade-from", "0.3.0"}));
+  CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--partitions", "1"}));
+  CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--alone"}));
+}
+
+TEST_CASE("split search: a cluster splits under load, by command and by a join", "[sim]") {
+  const auto [how, faults] = GENERATE(table<std::string, std::string>(
+      {{"command", "none"}, {"command", "kill,power_cut"}, {"auto", "join"}}));
+  const SimOptions options =
+      options_of({"--shared", "--split", how, "--faults", faults, "--partitions", "4", "--clients",
+                  "1", "--time", "12s", "--scenario", "bank"});
+  const SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
+  CHECK(report.passed());
+  CHECK(report.reached.contains("split: the map splits"));
+}
+
+}  // namespace quoris::sim::split_search_test
