@@ -4,12 +4,14 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 
 namespace quoris::store {
 
 Store::Store(size_t databases, HashSecret secret, NodeNumber node, size_t on_demand)
     : empty_(secret),
       limit_(databases + on_demand),
+      listed_(databases),
       db_versions_(databases, kNoVersion),
       versions_(node) {
   databases_.reserve(databases);
@@ -23,6 +25,8 @@ Store::Store(size_t databases, HashSecret secret, NodeNumber node, size_t on_dem
 size_t Store::databases() const { return limit_; }
 
 Keyspace& Store::db_on_demand(DbIndex db) {
+  // Before a split, a standalone node's databases or a repaired log may use these indexes.
+  if (raw(db) < raw(capacity_)) list_all_partitions();
   Keyspace* const found = find(db);
   return found != nullptr ? *found : create(db);
 }
@@ -77,6 +81,8 @@ void Store::reset() {
   for (const DbIndex index : created_) graveyard_.push_back(std::move(db(index)));
   std::ranges::fill(db_versions_, kNoVersion);
   begin_origins();
+  if (QUORIS_PLANTED("store: a dropped snapshot leaves the store split")) return;
+  if (std::exchange(has_split_, false)) partitions_ = PartitionCount{1};
 }
 
 size_t Store::free_some(size_t work_max) {

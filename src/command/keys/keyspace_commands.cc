@@ -64,7 +64,9 @@ Scanned scan(DataContext& context, uint64_t cursor, const ScanOptions& options) 
     }
   };
   if (context.store().observer() == nullptr) {
-    result.next_cursor = context.keyspace().scan(cursor, options.count, visit);
+    const uint64_t mark = context.store().can_split() ? kUnsplitCursorBit : 0;
+    result.next_cursor = context.keyspace().scan(cursor & ~mark, options.count, visit);
+    if (result.next_cursor != 0) result.next_cursor |= mark;
     return result;
   }
   // A plain cursor is no position in this order. Starting again repeats keys, but misses none.
@@ -198,7 +200,7 @@ void handle_swapdb(DataContext& context) {
   const Databases databases(context);
   // With several partitions the client's node decides for all of them. A primary that refused its
   // part would leave the databases half swapped.
-  const bool is_part = databases.cluster() && databases.cluster()->layout.partitions() > 1;
+  const bool is_part = databases.cluster() && raw(context.store().partitions()) > 1;
   const size_t count = is_part ? databases.cluster()->layout.databases() : databases.count();
   const std::string refusal = is_part ? std::string() : databases.refusal("SWAPDB");
   if (!refusal.empty()) return context.reply().error(refusal);

@@ -63,7 +63,8 @@ void for_each_in_slot(NodeContext& context, Slot slot, Visit visit) {
     const DbIndex number = session.is_in_partition ? layout.number_of(session.db) : session.db;
     // A client may have selected it before this node knew the number of partitions.
     if (raw(number) >= layout.databases()) return;
-    db = layout.keyspace(topology::partition_of(slot, layout.partitions()), number);
+    db = layout.keyspace(topology::partition_of(slot, raw(node.storage.store().partitions())),
+                         number);
     if (session.is_in_partition && layout.is_workspace(session.db)) workspace = session.db;
   }
   bool goes_on = true;
@@ -309,7 +310,7 @@ void handle_cluster_help(NodeContext& context) {
       "NODES",
       "    One line per node: id, address, flags, epoch, link, slots. NODES is easier to read.",
       "PLAN [JOIN|LEAVE|REMOVE <node>] [WEIGHT <node> <weight>] [RACK <node> <rack>]",
-      "     [REPLICATION-FACTOR <n>]",
+      "     [REPLICATION-FACTOR <n>] [SPLIT]",
       "    Shows current or proposed rebalancing and its estimated duration.",
       "REBALANCE PAUSE|RESUME",
       "    Pauses or resumes the rebalancing of partitions. MOVES is a deprecated alias.",
@@ -323,6 +324,8 @@ void handle_cluster_help(NodeContext& context) {
       "    Counts the keys in each slot that this node is primary of. Scans every key.",
       "SLOTS",
       "    The slots with their primaries, and the replicas that clients can read from.",
+      "SPLIT",
+      "    Splits the one partition of a new cluster into 512. This can't be undone.",
   });
   command::reply_help(context.reply(), "CLUSTER", kLines);
 }
