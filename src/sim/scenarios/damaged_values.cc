@@ -107,14 +107,14 @@ class DamagedValuesScenario final : public ClientScenario {
     const topology::ClusterMap* const map = newest_map(world());
     if (map == nullptr || map->partitions.empty()) return false;
     SimRng& rng = writer_.rng();
-    round.partition = map->partition_of(topology::slot_of(round.key));
+    round.partition = final_partition_of(world(), round.key);
     const topology::Partition& entry = entry_in(*map, round.partition);
     Machine* const machine =
         machine_of(world(), rng.chance(400) ? entry.primary.node
                                             : entry.replicas[rng.below(entry.replicas.size())]);
     if (machine == nullptr || !machine->is_serving() || replicator_of(*machine) == nullptr ||
         !partition_on(*machine, round.partition).replica().is_in_sync() ||
-        !store::corrupt_value(machine->node()->storage().store(), DbIndex{raw(round.partition)},
+        !store::corrupt_value(machine->node()->storage().store(), keyspace_on(*machine, round),
                               round.key)) {
       return false;
     }
@@ -193,9 +193,13 @@ class DamagedValuesScenario final : public ClientScenario {
 
   // --- the nodes' memory
 
+  [[nodiscard]] static DbIndex keyspace_on(Machine& machine, const Round& round) {
+    return partitions_on(machine) == 1 ? DbIndex{0} : DbIndex{raw(round.partition)};
+  }
+
   [[nodiscard]] static bool has_damage(Machine& machine, const Round& round) {
     if (replicator_of(machine) == nullptr) return false;
-    store::Keyspace& keyspace = machine.node()->storage().store().db(DbIndex{raw(round.partition)});
+    store::Keyspace& keyspace = machine.node()->storage().store().db(keyspace_on(machine, round));
     const store::Entry* const entry = keyspace.find(keyspace.hashed(round.key));
     if (entry == nullptr) return false;
     const store::StringView first = round.is_list ? store::ListView(*entry).at(0) : entry->string();

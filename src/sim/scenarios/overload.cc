@@ -267,7 +267,8 @@ extern constexpr ScenarioRow kFullNodeScenario = {
           configure_fault_free(rng, options);
           if (!options.is_given("nodes")) options.nodes = options.replication_factor + size_t{2};
         },
-    .make = &make_scenario<FullNodeScenario>};
+    .make = &make_scenario<FullNodeScenario>,
+    .allows_split = false};
 
 extern constexpr ScenarioRow kLargeRenamesScenario = {
     .name = "large-renames",
@@ -281,6 +282,7 @@ extern constexpr ScenarioRow kLargeRenamesScenario = {
                                         std::to_string(LargeRenamesScenario::kMaxmemory));
           options.settings.emplace_back("maxmemory-policy", "allkeys-lru");
         },
-    .make = &make_scenario<LargeRenamesScenario>};
+    .make = &make_scenario<LargeRenamesScenario>,
+    .allows_split = false};
 
 }  // namespace quoris::sim

@@ -160,6 +160,7 @@ extern constexpr ScenarioRow kPinExpiryScenario = {
           configure_fault_free(rng, options, rng.between(5, 6), 20);
           options.durations = {{"pin_ttl_us", PinExpiryScenario::kPinTtlUs}};
         },
-    .make = &make_scenario<PinExpiryScenario>};
+    .make = &make_scenario<PinExpiryScenario>,
+    .allows_split = false};
 
 }  // namespace quoris::sim

@@ -225,6 +225,7 @@ extern constexpr ScenarioRow kLargeTransfersScenario = {
           options.settings.emplace_back("auto-aof-rewrite-min-size", "64mb");
           options.durations.clear();
         },
-    .make = &make_scenario<LargeTransfersScenario>};
+    .make = &make_scenario<LargeTransfersScenario>,
+    .allows_split = false};
 
 }  // namespace quoris::sim

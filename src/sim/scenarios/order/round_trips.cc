@@ -175,6 +175,7 @@ extern constexpr ScenarioRow kRoundTripsScenario = {
     .permille = 0,
     .is_exclusive = true,
     .configure = &configure_round_trips,
-    .make = &make_scenario<RoundTripsScenario>};
+    .make = &make_scenario<RoundTripsScenario>,
+    .allows_split = false};
 
 }  // namespace quoris::sim
