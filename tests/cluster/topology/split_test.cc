@@ -21,6 +21,7 @@ struct Growable : TestCluster {
   explicit Growable(uint8_t replicas = 3) : TestCluster(1, replicas) {
     for (const Setting& setting : growable_settings(16))
       map.put_setting(setting.name, setting.value);
+    map.put_setting(kDataSetting, std::string(kSharedData));
     while (map.members.size() < replicas) join();
     settle_with_data(1);
   }
