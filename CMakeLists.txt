@@ -138,6 +138,9 @@ add_executable(quoris_rounds EXCLUDE_FROM_ALL tests/bench/rounds.cc)
 # The keyspace by itself: bytes per key, inserts, lookups, expiry.
 add_executable(quoris_dictionary_bench EXCLUDE_FROM_ALL tests/bench/dictionary_bench.cc)
 target_link_libraries(quoris_dictionary_bench PRIVATE quoris_store quoris_options quoris_allocator)
+# The split of a store by itself.
+add_executable(quoris_split_bench EXCLUDE_FROM_ALL tests/bench/split_bench.cc)
+target_link_libraries(quoris_split_bench PRIVATE quoris_store quoris_options quoris_allocator)
 # The log by itself: CPU and bytes per SET, speed of reading.
 add_executable(quoris_log_bench EXCLUDE_FROM_ALL tests/bench/log_bench.cc)
 target_link_libraries(quoris_log_bench PRIVATE quoris_persistence quoris_net quoris_options

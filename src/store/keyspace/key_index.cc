@@ -96,7 +96,9 @@ class KeyIndex::Preparation {
 
   size_t reserve(const Dictionary& whole) {
     const size_t expected = sampled_[reserved_] * whole.size() / std::max<size_t>(sample_size_, 1);
-    parts_[reserved_++].reserve(expected);
+    // A reservation adds spare room, for which a node at maxmemory would evict keys. With a sixth
+    // less, some segments grow once, and the tables end about as full as the old one.
+    parts_[reserved_++].reserve(expected - expected / 6);
     return expected / kReservedPerWork;
   }
 

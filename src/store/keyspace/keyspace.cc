@@ -462,6 +462,8 @@ bool Keyspace::relocate(Entry& entry, Relocator& relocator, Entry*& moved_to) {
   std::memcpy(place, static_cast<const void*>(&entry), size);
   moved_to = static_cast<Entry*>(place);
   index_.replace(hash, entry, *moved_to);
+  // An entry with slack counts what the allocator gave it, which may differ at the new address.
+  index_.account_entry_bytes(entry, with_padding(moved_to->own_memory()) - with_padding(size));
   relocator.release(&entry, size);
   return true;
 }
