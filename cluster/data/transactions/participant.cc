@@ -299,8 +299,14 @@ void Participant::tick() {
   // A long script or a large transfer keeps its locks, or it could never finish.
   if (entry != nullptr && context_.busy().is_busy(entry->primary.node)) heard_us_ = now_us;
   if (context_.transfers().is_any_active() && entry != nullptr &&
-      context_.transfers().is_responsive(entry->primary.node))
-    heard_us_ = now_us;
+      context_.transfers().is_responsive(entry->primary.node)) {
+    // The transfers may belong to other clients and never end, so the sequencer has to decide.
+    if (!queue_.waits_for_locks() || QUORIS_PLANTED("large: any transfer keeps abandoned locks")) {
+      heard_us_ = now_us;
+    } else if (now_us > heard_us_ + member::timing().step_timeout_us) {
+      ask_sequencer();
+    }
+  }
   const bool is_abandoned =
       queue_.waits_for_locks() && now_us > heard_us_ + context_.timeouts().abandoned_lock_us();
   if (is_outdated(locks_.batch()) || is_abandoned || is_broken_ ||

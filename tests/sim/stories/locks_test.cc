@@ -67,6 +67,25 @@ TEST_CASE("locks: an agreement read sees an acknowledged transaction", "[sim][st
   });
 }
 
+TEST_CASE("locks: abandoned locks are released during endless large transfers", "[sim][stories]") {
+  tell("large: any transfer keeps abandoned locks", [] {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect();
+    client.expect("MSET x 1 y 1", "OK");
+    cluster.run();
+    cluster.inject(kSequencer, kPrimaryX,
+                   data::BatchStep{.where = cluster.partition_epoch("x"),
+                                   .batch = data::batch_id(cluster.partition_epoch("b").epoch, 99),
+                                   .action = data::LockStep{.keys = {{.name = "x"}}}});
+    client.send("INCR x");
+    REQUIRE_FALSE(client.has_reply());
+    for (uint64_t ms = 0; ms < 2'000; ms += kSettleMs) {
+      cluster.inject(kSequencer, kPrimaryX, data::TransferNotice{});
+    }
+    return client.has_reply() && client.replies() == "2";
+  });
+}
+
 // Calls `wait` while the removal of x's TTL is acknowledged but not applied.
 bool keeps_persisted_key(const std::string& ttl_ms, void (*wait)(ScriptedCluster&)) {
   ScriptedCluster cluster;

@@ -212,6 +212,20 @@ void ScriptedCluster::release(const Hold& hold) {
   run();
 }
 
+void ScriptedCluster::inject(Role from, Role to, const data::Item& message) {
+  Machine& sender = world_.machine(from);
+  sender.post([&](control::Control&) {
+    auto& peers = const_cast<data::Peers&>(replicator_of(sender)->peers());
+    std::visit([&](const auto& one) { peers.send(numbers_[to], one); }, message);
+  });
+  run();
+}
+
+data::PartitionEpoch ScriptedCluster::partition_epoch(std::string_view key) {
+  const PartitionIndex partition = partition_of_key(key);
+  return {.partition = partition, .epoch = map().find(partition)->epoch};
+}
+
 // --- faults -------------------------------------------------------------------------------------
 
 void ScriptedCluster::kill(const Roles& nodes) {

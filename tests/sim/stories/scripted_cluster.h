@@ -128,6 +128,9 @@ class ScriptedCluster final : private FaultPoints {
   void await(const Hold& hold);
   // Awaits the hold, ends it, and lets kSettleMs pass.
   void release(const Hold& hold);
+  // Sends a message in the name of a node, and lets kSettleMs pass.
+  void inject(Role from, Role to, const data::Item& message);
+  [[nodiscard]] data::PartitionEpoch partition_epoch(std::string_view key);
 
   // Kills the nodes, and waits until their partitions have new primaries. Held frames stay held.
   void kill(const Roles& nodes);
