@@ -120,6 +120,46 @@ TEST_CASE("message filter: a restarted node honours the leases of its last proce
   CHECK(bench.await(bench.waiter, "news") > 700);
 }
 
+TEST_CASE("message filter: a restarted node waits for publishers that its map lacks", "[sim]") {
+  fails_with("messages: a stale map names all publishers");
+  World world({.seed = 1,
+               .nodes = 3,
+               .is_cluster = true,
+               .shares_data = true,
+               .settings = {{"protected-mode", "no"}}});
+  const auto run = [&](uint64_t ms) { world.queue().run_until(world.now_us() + ms * kUsPerMs); };
+  Machine& founder = world.machine(0);
+  Machine& newcomer = world.machine(1);
+  const auto skips_founder = [&] {
+    return newcomer.node()->shared_data()->message_filter().may_skip(
+        founder.member()->number(), {.name = "news"}, newcomer.clock().monotonic_ns() / kNsPerUs);
+  };
+  founder.deploy();
+  run(5'000);
+  newcomer.deploy();
+  world.machine(2).deploy();
+  run(700);
+  Asker publisher(world, "10.9.0.1");
+  publisher.ask(1, "PUBLISH first message");
+  run(50);
+
+  // The founder has not yet stored that the joins are committed.
+  newcomer.pause();
+  world.machine(2).pause();
+  founder.kill();
+  run(1);
+  founder.start();
+  run(100);
+  REQUIRE(founder.member()->map().members.size() == 1);
+  REQUIRE(skips_founder());
+
+  Asker subscriber(world, "10.9.0.2");
+  subscriber.ask(0, "SUBSCRIBE news");
+  for (int ms = 0; ms < 1'300 && subscriber.received.empty(); ++ms) run(1);
+  REQUIRE(subscriber.received.find("news") != std::string::npos);
+  CHECK_FALSE(skips_founder());
+}
+
 TEST_CASE("message filter: messages keep their order through a skipped node", "[sim]") {
   Bench bench;
   const auto led_by = [&bench](size_t machine) {

@@ -50,6 +50,7 @@ void MessageFilter::tick() {
   const topology::ClusterMap& map = runtime_.cluster()->map();
   std::erase_if(leases_, [&map](const auto& one) { return map.find(one.first) == nullptr; });
   std::erase_if(grants_, [this](const auto& one) { return ticks_ >= one.second.until_tick; });
+  assume_earlier_grants();
   resume_sessions();
   if (!waiting_.empty()) announce();
   overdue_updates_ = std::exchange(updates_at_tick_, announced_updates_);
@@ -123,10 +124,20 @@ void MessageFilter::receive_from_publisher(const Message& message) {
   resume_sessions();
 }
 
-// Any member may still hold a lease from this node's previous process.
+// Any member may still hold a lease from this node's previous process. A grant to kNoNode stands
+// for the holders that are not known yet.
 void MessageFilter::assume_earlier_grants() {
   const member::Member& cluster = *runtime_.cluster();
-  if (ticks_ >= kFilterGrantTicks || cluster.boot() <= BootNumber{1} || !is_enabled()) return;
+  if (ticks_ >= kFilterGrantTicks || cluster.boot() <= BootNumber{1}) return;
+  // Until the map names this process, it may lack members and upgrades that the previous one knew.
+  const topology::Member* const self = cluster.map().find(cluster.number());
+  if ((self != nullptr && self->boot == cluster.boot()) ||
+      QUORIS_PLANTED("messages: a stale map names all publishers")) {
+    grants_.erase(topology::kNoNode);
+  } else {
+    grants_.try_emplace(topology::kNoNode, Grant{.until_tick = kFilterGrantTicks});
+  }
+  if (!is_enabled()) return;
   for (const topology::Member& member : cluster.map().members) {
     if (member.number == cluster.number()) continue;
     grants_.try_emplace(member.number, Grant{.until_tick = kFilterGrantTicks});
