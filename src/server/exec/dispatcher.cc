@@ -407,8 +407,10 @@ std::string Dispatcher::right_error(Session& session, const command::Command& co
       session, session.in_multi() ? Rights::Way::queued : Rights::Way::direct, command, arguments);
 }
 
-std::string Dispatcher::error_of(Session& session, const command::Command& command,
-                                 std::span<const std::string_view> arguments) {
+// Every command passes the gates, and calling them would cost more than their checks.
+[[gnu::always_inline]] inline std::string Dispatcher::error_of(
+    Session& session, const command::Command& command,
+    std::span<const std::string_view> arguments) {
   const bool is_traced = is_traced_exec(runtime_.commands(), session, command, arguments);
   std::string error = is_traced ? std::string() : permission_error(session, command);
   if (session.is_limited) [[unlikely]]
@@ -426,7 +428,8 @@ std::string Dispatcher::error_of(Session& session, const command::Command& comma
   return mode_error(session, command);
 }
 
-std::string Dispatcher::permission_error(Session& session, const command::Command& command) {
+[[gnu::always_inline]] inline std::string Dispatcher::permission_error(
+    Session& session, const command::Command& command) {
   const command::CommandSpec& spec = *command.spec;
   if (session.in_multi() && spec.has(command::no_multi)) return std::string(errors::kNotInMulti);
   switch (spec.guard) {
@@ -457,7 +460,8 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
   return error;
 }
 
-std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t flags) {
+[[gnu::always_inline]] inline std::string Dispatcher::data_error(const command::CommandSpec& spec,
+                                                                 uint32_t flags) {
   if (storage_.durability().is_loading()) [[unlikely]] {
     return spec.has(command::loading) ? std::string() : std::string(errors::kLoading);
   }
@@ -479,7 +483,8 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
   return {};
 }
 
-std::string Dispatcher::mode_error(Session& session, const command::Command& command) {
+[[gnu::always_inline]] inline std::string Dispatcher::mode_error(Session& session,
+                                                                 const command::Command& command) {
   const command::CommandSpec& spec = *command.spec;
   // The primary checks this again, but one of an older release would not know the command.
   if (!runtime_.allows_format(command.format)) [[unlikely]]
@@ -744,9 +749,9 @@ std::span<const std::string_view> Dispatcher::redacted(
   return shown_;
 }
 
-void Dispatcher::note_duration(const Caller& caller, const command::Command& command,
-                               std::span<const std::string_view> arguments, uint64_t nanoseconds,
-                               size_t reply_bytes) {
+[[gnu::always_inline]] inline void Dispatcher::note_duration(
+    const Caller& caller, const command::Command& command,
+    std::span<const std::string_view> arguments, uint64_t nanoseconds, size_t reply_bytes) {
   const SettingValues& values = runtime_.values();
   reporter_.report_latency(command.index, nanoseconds);
   const FinishedCommand finished = {

@@ -127,8 +127,8 @@ class Storage {
   // Bytes above `maxmemory`, less its reserve.
   [[nodiscard]] uint64_t memory_excess() const {
     const uint64_t maxmemory = runtime_.values().maxmemory;
+    if (maxmemory == 0) return 0;
     const uint64_t limit = maxmemory - std::min(maxmemory / 2, resident_memory_.reserve());
-    if (limit == 0) return 0;
     if (used_memory() <= limit) return 0;
     return std::max(counted_memory(), limit) - limit;
   }
