@@ -118,8 +118,10 @@ TombstoneSet Tombstones::whole(PartitionIndex partition) const {
 }
 
 void Tombstones::write(store::Outbox& outbox, store::Version version, const Note& note) const {
-  std::string key(1, kNoteMark);
-  append_fields(key, note);
+  std::string key(1 + fields_size_max(note), kNoteMark);
+  FieldWriter out(key.data() + 1);
+  append_fields(out, note);
+  key.resize(static_cast<size_t>(out.end() - key.data()));
   outbox.emit({.kind = MutationKind::remove,
                .db = state_db_of(static_cast<uint16_t>(partitions_.size())),
                .version = version,

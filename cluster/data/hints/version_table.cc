@@ -51,10 +51,16 @@ void VersionTable::rebuild(size_t count, uint64_t version) {
 std::vector<KeyVersion> VersionTable::sorted() const {
   std::vector<KeyVersion> entries;
   entries.reserve(size_);
-  std::ranges::copy_if(slots_, std::back_inserter(entries),
-                       [](const KeyVersion& slot) { return slot.version != 0; });
-  // A merge sort, because it is quick on nearly sorted input.
-  std::ranges::stable_sort(entries, {}, &KeyVersion::hash);
+  // An insertion sort, because an entry is out of order only within its run of occupied slots.
+  for (const KeyVersion& slot : slots_) {
+    if (slot.version == 0) continue;
+    size_t index = entries.size();
+    entries.push_back(slot);
+    for (; index > 0 && entries[index - 1].hash > slot.hash; --index) {
+      entries[index] = entries[index - 1];
+    }
+    entries[index] = slot;
+  }
   return entries;
 }
 
