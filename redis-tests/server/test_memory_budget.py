@@ -1,5 +1,7 @@
 """The memory budget: its derived defaults, its figures, and the resident memory that results."""
 
+import re
+
 from support.cluster import ClusterTest
 from support.fixtures.config_file import use_config
 from support.harness import start_quoris, wait_until
@@ -35,6 +37,33 @@ class MemoryBudget(ClusterTest):
         client.call("CONFIG", "SET", "maxmemory", "300mb")
         self.assertEqual(setting(client, "repl-backlog-size"), 100 * MIB)
 
+    def test_a_small_limit_bounds_script_undo_and_wait_registrations(self):
+        cluster = self.cluster(1, "--memory-limit", "256mb", "--partitions", "16")
+        node, = cluster.nodes
+        client = self.enterContext(node.client())
+        self.assertEqual(setting(client, "script-undo-limit"), 16 * MIB)
+        waiter = self.enterContext(node.client())
+        waiter.send("BLPOP", *(f"{{queue}}{number:010000}" for number in range(200)), 0)
+        wait_until(lambda: budget_part(node, "waits")[0] > MIB / 2, "the keys are registered")
+        self.assertLessEqual(budget_part(node, "waits")[0], MIB)
+        client.call("CONFIG", "SET", "maxmemory", "100mb")
+        self.assertEqual(setting(client, "script-undo-limit"), 39 * MIB)
+
+    def test_the_reserve_refuses_no_write_and_leaves_room_for_keys_with_a_ttl(self):
+        _, client = self.start("--memory-limit", "128mb", "--maxmemory", "96mb", "--save", "",
+                               "--maxmemory-policy", "volatile-lru", "--appendonly", "no")
+
+        def has_reserve_below(limit):
+            used = re.search(rb"mem_budget_reserve:used=(\d+)", client.call("INFO", "memory"))[1]
+            return 0 < int(used) < limit
+
+        wait_until(lambda: has_reserve_below(17 * MIB), "the node keeps a reserve")
+        replies = {client.raw("SET", key, b"v" * (MIB - 100)) for key in range(86)}
+        self.assertEqual(replies, {b"+OK\r\n"})
+        wait_until(lambda: has_reserve_below(4 * MIB), "the reserve shrinks")
+        client.pipeline([("SET", f"session:{key}", b"v" * 1000, "EX", 999) for key in range(1000)])
+        self.assertEqual(client.call("DBSIZE"), 1086)
+
     def test_config_rewrite_writes_no_derived_value(self):
         server = start_quoris(started=False)
         self.addCleanup(server.stop)
@@ -55,6 +84,21 @@ class MemoryBudget(ClusterTest):
             client.pipeline([("SET", key, b"v" * 16_000) for key in range(first, first + 50)])
         wait_until(lambda: server.rss_bytes() - empty < 108 * MIB, "the keys fit into maxmemory")
         self.assertGreater(client.call("DBSIZE"), 4500)
+
+    def test_a_full_volatile_cache_has_room_for_its_first_large_value(self):
+        cluster = self.cluster(3, "--memory-limit", "256mb", "--maxmemory", "75%",
+                               "--maxmemory-policy", "volatile-lru", "--partitions", "1")
+        client = self.enterContext(cluster.nodes[0].client())
+        for first in range(0, 10_000, 50):
+            client.pipeline([("SET", key, b"v" * 16_000, "EX", 999)
+                             for key in range(first, first + 50)])
+        self.assertTrue(8000 < client.call("DBSIZE") < 10_000)
+        for node in cluster.nodes:
+            self.assertGreater(budget_part(node, "reserve")[0], 10 * MIB)
+        cluster.nodes[1].call("SET", "large", b"v" * (256 * MIB // 20))
+        self.assertEqual(client.call("WAITCONVERGED", 20_000), 1)
+        for node in cluster.nodes:
+            self.assertLess(peak_bytes(node.pid), 256 * MIB)
 
     def test_a_full_cache_fits_its_limit_while_a_node_is_down(self):
         cluster = self.cluster(3, "--memory-limit", "256mb", "--maxmemory", "75%",

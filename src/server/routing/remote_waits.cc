@@ -11,6 +11,7 @@
 #include "server/exec/exec.h"
 #include "server/routing/shared_data.h"
 #include "server/runtime/runtime.h"
+#include "server/settings/memory_budget.h"
 
 namespace quoris::server {
 
@@ -278,7 +279,8 @@ void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reas
 void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
                                 std::span<const std::string_view> keys) {
   if (exec_.sequenced() != nullptr) return;
-  for (const std::string_view key : keys) registrations_.add(db, key, node);
+  const size_t memory_max = wait_registrations_limit(runtime_.values());
+  for (const std::string_view key : keys) registrations_.add(db, key, node, memory_max);
   exec_.set_remote_waiters(this);
 }
 

@@ -72,6 +72,8 @@ class RemoteWaits final : public store::KeyWaiters {
   // Called once a second.
   void age_registrations();
 
+  [[nodiscard]] size_t registration_memory() const { return registrations_.memory(); }
+
   void report_tables(TableSizes& tables) const {
     tables.add("blocked_commands", waits_.all().size());
     tables.add("blocked_keys", waits_.index().queues().size());

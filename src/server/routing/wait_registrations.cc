@@ -12,8 +12,8 @@ size_t registration_bytes(std::string_view key) {
 
 }  // namespace
 
-void WaitRegistrations::add(DbIndex db, std::string_view key, NodeNumber node) {
-  const size_t bytes_max = QUORIS_LIMIT("age: few waits are registered", kBytesMax, 200);
+void WaitRegistrations::add(DbIndex db, std::string_view key, NodeNumber node, size_t memory_max) {
+  const size_t bytes_max = QUORIS_LIMIT("age: few waits are registered", memory_max, 200);
   if (const auto known = keys_.find(Name(db, key, node)); known != keys_.end()) {
     known->second = seconds_;
   } else if (bytes_ + registration_bytes(key) <= bytes_max) {

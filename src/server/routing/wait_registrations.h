@@ -23,9 +23,7 @@ namespace quoris::server {
 
 class WaitRegistrations {
  public:
-  static constexpr size_t kBytesMax = size_t{4} << 20;
-
-  void add(DbIndex db, std::string_view key, NodeNumber node);
+  void add(DbIndex db, std::string_view key, NodeNumber node, size_t memory_max);
 
   // Ends the key's registrations, and returns the nodes to notify.
   [[nodiscard]] std::set<NodeNumber> take(DbIndex db, std::string_view key);
@@ -36,6 +34,8 @@ class WaitRegistrations {
   void age(uint64_t ttl_seconds);
 
   [[nodiscard]] size_t size() const { return keys_.size() + overflowed_.size(); }
+
+  [[nodiscard]] size_t memory() const { return bytes_; }
 
  private:
   using Name = std::tuple<DbIndex, std::string, NodeNumber>;

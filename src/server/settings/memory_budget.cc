@@ -23,11 +23,8 @@ uint64_t headroom_of(const SettingValues& values) {
   return values.maxmemory == 0 ? spare : std::clamp(values.maxmemory / 3, kHeadroomMin, spare);
 }
 
-// Under the other policies a reserve could make writes fail below `maxmemory`.
 bool may_keep_reserve(const SettingValues& values) {
-  using enum EvictionPolicy;
-  const EvictionPolicy policy = values.maxmemory_policy;
-  return (policy == allkeys_lru || policy == allkeys_lfu || policy == allkeys_random) &&
+  return values.maxmemory_policy != EvictionPolicy::noeviction &&
          spare_memory(values) < values.maxmemory;
 }
 
@@ -59,6 +56,20 @@ MemoryBudget memory_budget(const SettingValues& values) {
           .reserve = may_keep_reserve(values) ? values.maxmemory / 6 : 0};
 }
 
+// A `maxmemory` above the recommended three quarters is the operator's choice, and adds nothing.
+uint64_t initial_reserve(const SettingValues& values) {
+  constexpr uint64_t kCopiesOfValue = 3;
+  const uint64_t limit = values.memory_limit;
+  const uint64_t code_and_buffers = 24 * kMiB + limit / 16;
+  const uint64_t peak =
+      std::min(values.maxmemory, limit / 4 * 3) + code_and_buffers + limit / 20 * kCopiesOfValue;
+  return peak - std::min(peak, limit);
+}
+
+uint64_t wait_registrations_limit(const SettingValues& values) {
+  return std::min(spare_memory(values) / 64, 4 * kMiB);
+}
+
 void derive_memory_defaults(SettingValues& values,
                             const std::function<bool(std::string_view name)>& is_explicit) {
   static const SettingValues largest;
@@ -68,6 +79,7 @@ void derive_memory_defaults(SettingValues& values,
   const uint64_t headroom = headroom_of(values);
   derive("repl-backlog-size", &SettingValues::repl_backlog_size, headroom / 16);
   derive("replication-buffer-limit", &SettingValues::replication_buffer_limit, headroom / 8);
+  derive("script-undo-limit", &SettingValues::script_undo_limit, spare_memory(values) / 4);
   const uint64_t waste = values.maxmemory == 0 ? kHeadroomMax : spare_memory(values) / 10;
   const auto percent = static_cast<int64_t>(100 * waste / std::max<uint64_t>(values.maxmemory, 1));
   derive("active-defrag-ignore-bytes", &SettingValues::active_defrag_ignore_bytes, waste);

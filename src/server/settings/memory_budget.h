@@ -33,6 +33,13 @@ struct MemoryBudget {
 
 [[nodiscard]] MemoryBudget memory_budget(const SettingValues& values);
 
+// Returns the reserve that a full node needs before its first large value, which may have a
+// twentieth of `memory-limit`. It is 0 from a limit of 640 MB on.
+[[nodiscard]] uint64_t initial_reserve(const SettingValues& values);
+
+// Returns the memory for a primary's table of the keys that blocked clients wait for.
+[[nodiscard]] uint64_t wait_registrations_limit(const SettingValues& values);
+
 // Sets the settings whose defaults follow the budget, except those for which `is_explicit` is true.
 void derive_memory_defaults(SettingValues& values,
                             const std::function<bool(std::string_view name)>& is_explicit);

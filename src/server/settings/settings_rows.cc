@@ -403,7 +403,8 @@ constexpr SettingRow kRows[] = {
      .help =
          "Memory for undoing a running script: the data that it has overwritten or deleted, and "
          "the messages that it has published. A script that needs more runs on, but can no "
-         "longer be undone. 0: scripts are never undone."},
+         "longer be undone. 0: scripts are never undone. The memory budget may lower the "
+         "default."},
     {.name = "lazyfree-lazy-user-del",
      .group = SettingGroup::commands,
      .kind = YesNo{&V::lazyfree_lazy_user_del},

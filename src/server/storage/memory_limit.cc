@@ -83,9 +83,11 @@ bool MemoryLimit::make_room() {
   if (!may_evict_now()) return true;
   const Outcome outcome = evict();
   if (outcome == Outcome::running) go_on_later();
-  if (outcome == Outcome::stuck && remote_eviction() != nullptr)
-    remote_eviction()->announce_stuck();
-  return outcome != Outcome::stuck;
+  if (outcome != Outcome::stuck) return true;
+  storage_.resident_memory().release_reserve();
+  if (!storage_.over_memory_limit()) return true;
+  if (remote_eviction() != nullptr) remote_eviction()->announce_stuck();
+  return false;
 }
 
 std::optional<store::EvictionRule> MemoryLimit::eviction_rule() const { return rule_of(runtime_); }
@@ -218,6 +220,9 @@ void MemoryLimit::go_on_later() {
 void MemoryLimit::settings_changed() {
   evictor_.reset();
   copies_evictor_.reset();
+  if (storage_.resident_memory().reserve() > storage_.budget().reserve) {
+    storage_.resident_memory().release_reserve();
+  }
   // A limit below what is used is met without waiting for somebody's next command.
   if (storage_.over_memory_limit()) {
     go_on_later();

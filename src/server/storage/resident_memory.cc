@@ -3,16 +3,21 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/memory_guard.h"
 #include "base/units.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
 
+bool ResidentMemory::keeps_reserve() const {
+  return storage_.budget().reserve > 0 && !storage_.is_loading() &&
+         !runtime_.upstream().is_active();
+}
+
 void ResidentMemory::note_peak() {
-  const MemoryBudget& budget = storage_.budget();
-  reserve_ = 0;
-  if (budget.reserve == 0 || storage_.is_loading() || runtime_.upstream().is_active()) {
+  if (!keeps_reserve()) {
+    reserve_ = 0;
     counted_before_ = UINT64_MAX;
     return;
   }
@@ -20,9 +25,26 @@ void ResidentMemory::note_peak() {
   const uint64_t base = std::min(counted, std::exchange(counted_before_, counted));
   const uint64_t buffers = storage_.used_memory() - counted;
   // Keys that grow by more than their buffers come from commands that make room for themselves.
-  peak_ = std::max(peak_, buffers + std::min(counted - base, buffers));
-  const uint64_t needed = std::max({peak_, earlier_peak_, budget.buffers}) - budget.buffers;
-  reserve_ = std::min(needed, budget.reserve);
+  const uint64_t peak = buffers + std::min(counted - base, buffers);
+  if (peak <= peak_) return;
+  peak_ = peak;
+  if (peak > storage_.budget().buffers) update_reserve();
+}
+
+void ResidentMemory::update_reserve() {
+  const MemoryBudget& budget = storage_.budget();
+  const uint64_t observed = std::max({peak_, earlier_peak_, budget.buffers}) - budget.buffers;
+  reserve_ = std::min(std::max(observed, initial_reserve(runtime_.values())), budget.reserve);
+  const auto rule = storage_.memory_limit().eviction_rule();
+  if (!rule || !rule->expiring_only || reserve_ == 0) return;
+  // Keys with a TTL keep two thirds of the room that the others leave. Otherwise a new session or
+  // lock could be evicted at once, far below `maxmemory`.
+  uint64_t room = net_growth(runtime_.values().maxmemory, storage_.counted_memory());
+  for (const store::ColdBytes& keys : store::sample_cold_bytes(
+           storage_.store(), *rule, 3 * reserve_, runtime_.env().rng, runtime_.now_ms())) {
+    room += keys.bytes;
+  }
+  reserve_ = std::min(reserve_, room / 3);
 }
 
 void ResidentMemory::end_turn() {
@@ -35,6 +57,7 @@ void ResidentMemory::tick() {
   constexpr uint64_t kPeriodNs = kNsPerSecond * 25 * 3600;
   const uint64_t period = runtime_.env().clock.monotonic_ns() / kPeriodNs;
   if (std::exchange(period_, period) != period) earlier_peak_ = std::exchange(peak_, 0);
+  if (keeps_reserve()) update_reserve();
   check_after(kMiB / 4);
 }
 

@@ -6,7 +6,9 @@
 // some megabytes have been allocated or freed.
 //
 // A large value is in memory several times on its way through the node. If such peaks don't fit
-// between `maxmemory` and `memory-limit`, a cache keeps the difference free as a *reserve*.
+// between `maxmemory` and `memory-limit`, a cache keeps the difference free as a *reserve*. A
+// small node keeps one from the start, because a replica can't make room while a value arrives.
+// The reserve must not cause -OOM, so it shrinks with the keys that the policy may evict.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +37,12 @@ class ResidentMemory {
   // Returns the part of `maxmemory` that eviction keeps free.
   [[nodiscard]] uint64_t reserve() const { return reserve_; }
 
+  // Gives the reserve up until it is next computed. Called when no key can be evicted for it.
+  void release_reserve() { reserve_ = 0; }
+
  private:
+  [[nodiscard]] bool keeps_reserve() const;
+  void update_reserve();
   void check_after(uint64_t turnover);
 
   Runtime& runtime_;

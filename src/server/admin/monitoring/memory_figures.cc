@@ -20,12 +20,15 @@ std::vector<MemoryPart> memory_parts(Modules& node, const MemoryFigures& figures
   const member::Member* const cluster = node.runtime.cluster();
   const size_t members = cluster == nullptr ? 0 : cluster->map().members.size();
   const size_t peers = std::max<size_t>(members, 1) - 1;
+  const size_t waits =
+      node.shared_data == nullptr ? 0 : node.shared_data->router().waits().registration_memory();
   return {{"backlog", use.backlog, budget.backlog},
           {"peer_buffers", use.peer_buffers, budget.peer_buffer * peers},
           {"results", use.results, use.results_limit},
           {"tombstones", use.tombstones, budget.tombstones},
           {"staging", use.staging, budget.staging},
           {"exports", node.exec.exports().memory(), budget.exports},
+          {"waits", waits, wait_registrations_limit(node.runtime.values())},
           {"log", figures.log, budget.log},
           {"reserve", node.storage.resident_memory().reserve(), budget.reserve},
           {"fragmentation", figures.allocator.fragmentation(),
