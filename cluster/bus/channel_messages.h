@@ -33,11 +33,10 @@ struct ProtocolVersions {
 
 // What this build speaks. A new field or message raises max; min rises once nobody needs the old
 // form.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 9, .max = 11};
+inline constexpr ProtocolVersions kProtocolVersions{.min = 10, .max = 11};
 
-// The version of the release after 0.1.0, which speaks 9. Every message, field and map change that
-// 0.1.0 does not know is sent only to peers that speak at least this version.
-inline constexpr uint16_t kVersionAfterFirstRelease = 10;
+// Release 0.1.0 speaks only this version, and is refused.
+inline constexpr uint16_t kVersionOfFirstRelease = 9;
 // The version of release 0.3.0. See also topology/features.h.
 inline constexpr uint16_t kVersionOfThirdRelease = 11;
 static_assert(kVersionOfThirdRelease <= kProtocolVersions.max);

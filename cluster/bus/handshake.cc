@@ -147,6 +147,9 @@ bool Handshake::agree_on_version(Words words) {
                fmt::format("{} speaks versions {} to {} of the cluster protocol, not {} to {}",
                            local_.facts.name, local_.versions.min, local_.versions.max, theirs.min,
                            theirs.max)};
+    if (theirs.max == kVersionOfFirstRelease) {
+      notice_.text += "; upgrade all nodes from release 0.1.0 to 0.3.0 first";
+    }
     return false;
   }
   if (theirs.max > local_.versions.max) peer_version_ = PeerVersion::newer;

@@ -58,23 +58,7 @@ std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
   if (map.find_setting(topology::kOrderRulesSetting) != nullptr) {
     return refuse_older(peer, "doesn't support the ACL rule strict-order, which this cluster uses");
   }
-  if (peer.version >= bus::kVersionAfterFirstRelease) return std::nullopt;
-  if (topology::is_forming(map)) {
-    return Notice{.reason = Refusal::not_ready,
-                  .text = fmt::format("{} runs an older version of quoris, which can join only "
-                                      "after the cluster has formed",
-                                      peer.node.name)};
-  }
-  if (map.uses_databases()) {
-    return refuse_older(peer, "doesn't support numbered databases, which this cluster uses");
-  }
-  if (map.uses_producers()) {
-    return refuse_older(peer,
-                        "doesn't support idempotent producers, which this cluster's streams use");
-  }
-  const std::string* const replicas = map.find_setting(topology::kMinReplicasSetting);
-  if (replicas == nullptr || *replicas == "0") return std::nullopt;
-  return refuse_older(peer, "would ignore the cluster's min-replicas-to-write");
+  return std::nullopt;
 }
 
 }  // namespace

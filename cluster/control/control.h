@@ -168,10 +168,6 @@ class Control final : private raft::StorageOwner {
   [[nodiscard]] HealthMonitor& health() { return health_; }
 
   // The protocol versions of the members that this node has met: see PeerDirectory.
-  [[nodiscard]] std::vector<NodeNumber> members_before(uint16_t protocol) const {
-    return peers_.members_before(protocol);
-  }
-
   [[nodiscard]] bool has_seen_member_before(uint16_t protocol) const {
     return peers_.has_seen_member_before(protocol);
   }
@@ -316,7 +312,7 @@ class Control final : private raft::StorageOwner {
   PeerDirectory peers_{context_, links_};
   Timekeeper time_{context_};
   Admission admission_{context_, links_, peers_, time_};
-  LocalStatus status_{context_, peers_, time_};
+  LocalStatus status_{context_, time_};
   LeaseKeeper leases_{context_, peers_, time_, status_};
   Forming forming_;
   HealthMonitor health_{context_, links_, peers_};

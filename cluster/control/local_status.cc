@@ -10,7 +10,6 @@ void LocalStatus::publish(membership::Gossip& gossip, bool is_disk_failing) {
   if (counts_due_us_ <= now) {
     constexpr uint64_t kMembers = 100;
     published_ = counts_;
-    if (!peers_.members_before(bus::kVersionAfterFirstRelease).empty()) published_.redundancy = {};
     counts_due_us_ = now + context_.options.keys_us * (1 + map.members.size() / kMembers);
   }
   Notes notes;

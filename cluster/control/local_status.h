@@ -22,8 +22,7 @@ class LocalStatus {
     membership::Redundancy redundancy;
   };
 
-  LocalStatus(const Context& context, const PeerDirectory& peers, const Timekeeper& time)
-      : context_(context), peers_(peers), time_(time) {}
+  LocalStatus(const Context& context, const Timekeeper& time) : context_(context), time_(time) {}
 
   [[nodiscard]] Counts& counts() { return counts_; }
 
@@ -47,7 +46,6 @@ class LocalStatus {
   [[nodiscard]] uint32_t loading_flags() const;
 
   const Context& context_;
-  const PeerDirectory& peers_;
   const Timekeeper& time_;
   Counts counts_;
   Counts published_;

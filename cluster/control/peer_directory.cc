@@ -131,15 +131,6 @@ bool PeerDirectory::speaks(NodeNumber member, uint16_t protocol) const {
   return version != versions_.end() && version->second >= protocol;
 }
 
-std::vector<NodeNumber> PeerDirectory::members_before(uint16_t protocol) const {
-  std::vector<NodeNumber> outdated;
-  for (const Member& member : map_.members) {
-    const bool is_older = has_met(member.number) && !speaks(member.number, protocol);
-    if (is_older && member.state != topology::MemberState::down) outdated.push_back(member.number);
-  }
-  return outdated;
-}
-
 bool PeerDirectory::has_seen_member_before(uint16_t protocol) const {
   return std::ranges::any_of(versions_, [&](const auto& version) {
     return version.second < protocol && map_.find(version.first) != nullptr;

@@ -92,8 +92,6 @@ class PeerDirectory {
   [[nodiscard]] bool has_met(NodeNumber member) const { return versions_.contains(member); }
 
   [[nodiscard]] bool speaks(NodeNumber member, uint16_t protocol) const;
-  // The members that are not down and speak an older version.
-  [[nodiscard]] std::vector<NodeNumber> members_before(uint16_t protocol) const;
   // Whether any member speaks an older version, even one that is down.
   [[nodiscard]] bool has_seen_member_before(uint16_t protocol) const;
 

@@ -5,16 +5,6 @@
 
 namespace quoris::control {
 
-namespace {
-
-// The oldest protocol version whose nodes can decode the change.
-uint16_t version_for(const topology::MapChange& change) {
-  const bool is_guarded = std::holds_alternative<topology::GuardedSetting>(change);
-  return is_guarded ? bus::kVersionAfterFirstRelease : bus::kProtocolVersions.min;
-}
-
-}  // namespace
-
 void ProposalRouter::on_leader_change() {
   requests_.clear();
   proposals_.send_again(context_.now_us());
@@ -64,8 +54,6 @@ bool ProposalRouter::append(NodeNumber from, const Propose& proposal, raft::Raft
   if (!duties_.may_lead(raft)) return false;
   const std::optional<topology::MapChange> change = topology::decode_change(proposal.change);
   if (!change) return false;
-  // The proposer may not have met all members yet. A member that cannot decode a change exits.
-  if (!peers_.members_before(version_for(*change)).empty()) return false;
   const uint64_t now = context_.now_us();
   if (is_late_join(*change, now)) return false;
   const auto index = raft.propose(now, proposal.change);

@@ -80,9 +80,7 @@ std::vector<NodeNumber> AccessSync::receivers_of(Partition& partition) const {
     // Send the clocks to the primary too: after a quick restart it keeps its role but has none.
     nodes.push_back(partition.entry().primary.node);
   }
-  std::erase_if(nodes, [this](NodeNumber node) {
-    return !context_.peers().is_after_first_release(node) || !can_send_to(node);
-  });
+  std::erase_if(nodes, [this](NodeNumber node) { return !can_send_to(node); });
   return nodes;
 }
 

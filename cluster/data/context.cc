@@ -80,7 +80,7 @@ void Context::refuse(NodeNumber to, const Request& request, Outcome outcome) {
 void Context::answer_replica_read(NodeNumber to, ReplicaReadReply answer) {
   if (to == parts_.self) {
     mailbox_.replica_read_replies.emplace_back(to, std::move(answer));
-  } else if (answer.value_hash && peers_.is_after_first_release(to)) {
+  } else if (answer.value_hash) {
     peers_.send(to, HashedReplicaReadReply{std::move(answer)});
   } else {
     peers_.send(to, answer);

@@ -121,10 +121,7 @@ void Replicator::settle_later(Command&& command, const LocalRun& run, Ended&& en
 bool Replicator::may_batch_reads() const {
   if (hint_delivery_.hints().size() > 0 && !QUORIS_PLANTED("data: a batched read overtakes a hint"))
     return false;
-  return context_.is_open() && std::ranges::none_of(context_.peers().all(), [](const auto& one) {
-           const Peers::Peer& peer = one.second;
-           return peer.is_heard && !peer.is_after_first_release;
-         });
+  return context_.is_open();
 }
 
 // --- the cluster --------------------------------------------------------------------------------

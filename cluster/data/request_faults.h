@@ -9,11 +9,6 @@
 
 namespace quoris::data {
 
-// Other nodes are treated like those of release 0.1.0, which neither record nor look up requests.
-inline constexpr std::string_view kNoResultsPoint = "data: other nodes keep no results";
-// Reaching this ends kNoResultsPoint, because a cluster with such nodes has no transactions.
-inline constexpr std::string_view kSequencerUsed = "data: a request may use the sequencer";
-
 // Fault point: some writes time out at their coordinator while they still wait at the primary.
 inline constexpr std::string_view kLateWritePoint = "data: a write outlasts its timeout";
 
@@ -38,7 +33,7 @@ inline constexpr std::string_view kLostAnswerPoint = "data: the answer behind a 
 inline constexpr uint64_t kLateRerunUs = 600'000;
 
 [[nodiscard]] inline bool is_answer_lost(const OpenRequest& request) {
-  if (FaultPoints::installed == nullptr || request.command.is_read || !request.is_recorded) {
+  if (FaultPoints::installed == nullptr || request.command.is_read) {
     return false;
   }
   const bool has_overtaken = request.previous != nullptr && !request.previous->is_sent();

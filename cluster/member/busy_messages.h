@@ -1,5 +1,5 @@
 // Messages about long commands (busy_nodes.h). They use the control link, which a busy node still
-// serves. They are not sent to nodes of release 0.1.0, which don't know them.
+// serves.
 #pragma once
 
 #include <cstdint>

@@ -54,7 +54,7 @@ void BusyNodes::send_notices() {
   const BusyNotice notice{
       .boot = control_.boot(), .is_busy = is_busy_, .script = script_, .killed = killed_};
   for (const topology::Member& member : control_.map().members) {
-    if (control_.speaks(member.number, bus::kVersionAfterFirstRelease)) {
+    if (control_.speaks(member.number, bus::kProtocolVersions.min)) {
       send_busy_message(links_, member.number, notice);
     }
   }

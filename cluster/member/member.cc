@@ -120,29 +120,9 @@ bool Member::supports(topology::Feature feature) const {
   });
 }
 
-std::vector<NodeNumber> Member::members_of_first_release() const {
-  return control_->members_before(bus::kVersionAfterFirstRelease);
-}
-
-bool Member::has_seen_first_release() const {
-  return control_->has_seen_member_before(bus::kVersionAfterFirstRelease);
-}
-
-bool Member::are_all_upgraded() const {
-  return std::ranges::all_of(map().members, [this](const topology::Member& member) {
-    return member.number == number() ||
-           control_->speaks(member.number, bus::kVersionAfterFirstRelease);
-  });
-}
-
 void Member::note_databases() {
   note_new_data(databases_, topology::kDatabasesSetting, "numbered databases",
-                bus::kVersionAfterFirstRelease);
-}
-
-void Member::note_producers() {
-  note_new_data(producers_, topology::kProducersSetting, "idempotent producers",
-                bus::kVersionAfterFirstRelease);
+                bus::kProtocolVersions.min);
 }
 
 void Member::note_renames() {
@@ -161,10 +141,6 @@ void Member::note_new_data(NewData& data, std::string_view setting, std::string_
   data.is_proposing = true;
   propose(topology::SetSetting{.name = std::string(setting), .value = "yes"},
           [&data](const ProposalResult& /*result*/) { data.is_proposing = false; });
-}
-
-void Member::exclude_first_release(std::string_view what) {
-  control_->need_version(bus::kVersionAfterFirstRelease, what);
 }
 
 bool Member::is_from_before(LogIndex version) const {

@@ -128,18 +128,9 @@ class Member final : public TurnHandler {
   [[nodiscard]] bool reaches_majority() const;
   // As topology::supports(), but also false once a downgraded member has connected to this node.
   [[nodiscard]] bool supports(topology::Feature feature) const;
-  // Returns the members that run release 0.1.0.
-  [[nodiscard]] std::vector<NodeNumber> members_of_first_release() const;
-  // Returns true if a member ran release 0.1.0 when it was last connected, even if it is down now.
-  [[nodiscard]] bool has_seen_first_release() const;
-  // Returns true if every other member is known to run a release later than 0.1.0.
-  [[nodiscard]] bool are_all_upgraded() const;
 
   // Returns true if a database other than 0 has been written to, here or according to the map.
   [[nodiscard]] bool uses_databases() const { return databases_.is_held || map().uses_databases(); }
-
-  // The same for streams with idempotent producers.
-  [[nodiscard]] bool uses_producers() const { return producers_.is_held || map().uses_producers(); }
 
   // The same for JSON documents and Bloom filters.
   [[nodiscard]] bool uses_module_types() const {
@@ -148,14 +139,10 @@ class Member final : public TurnHandler {
 
   // Records in the map that databases other than 0 are in use. Call it in every turn once they are.
   void note_databases();
-  // The same for streams with idempotent producers.
-  void note_producers();
-  // The same for rename mutations, which exclude release 0.2.0 too.
+  // The same for rename mutations, which exclude release 0.2.0.
   void note_renames();
   // The same for JSON documents and Bloom filters.
   void note_module_types();
-  // Stops admitting nodes of release 0.1.0, because this node holds `what`, which they cannot read.
-  void exclude_first_release(std::string_view what);
   // Returns true until this process's first lease, and then if `version` predates that lease's map.
   [[nodiscard]] bool is_from_before(LogIndex version) const;
   // Returns true if gossip shows that another member is alive and fit to be a primary.
@@ -254,7 +241,6 @@ class Member final : public TurnHandler {
   std::unique_ptr<control::Control> control_;
   std::unique_ptr<BusyNodes> busy_;
   NewData databases_;
-  NewData producers_;
   NewData renames_;
   NewData module_types_;
   topology::SlotsPorts slots_ports_;

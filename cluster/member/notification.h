@@ -20,9 +20,9 @@ struct Notification {
     hot_keys = 6,       // asks for the N most used keys (N is in `subject`); `text`: requester
     traced = 7,         // `text` is the trace report of a request that the sender ran
     fsync = 8,          // fsync the log and report replica positions; `text` names the requester
-    // Like `question`, but `subject` begins with a database byte. Release 0.1.0 lacks this kind.
+    // Like `question`, but `subject` begins with a database byte.
     question_in_database = 9,
-    // Release 0.1.0 lacks these too. src/server/admin/cluster_wide defines their contents.
+    // src/server/admin/cluster_wide defines the contents of these.
     barrier = 10,       // asks whether a pause or a setting is in force
     slowlog = 11,       // reads or resets the slow log
     monitor = 12,       // starts, renews or ends the subscription of MONITOR CLUSTER

@@ -44,12 +44,6 @@ constexpr data::ResyncSizes kTinySlices = {.keys_of_leaf = 2,
                                            .fan_out_bits = 1,
                                            .segment_height = 2};
 
-// Records in the frame whether its sender is newer than release 0.1.0. `speaks` is the newest bus
-// protocol version that both nodes know.
-void note_peer_version(data::Frame& frame, uint16_t speaks) {
-  frame.is_after_first_release = speaks >= bus::kVersionAfterFirstRelease;
-}
-
 // Proposes the successor of an outvoted primary, and returns true if it has. Such a primary drains
 // by itself, so PrimaryTransfers may not expect the report; it only retries a failed transfer.
 bool propose_if_outvoted(Member& member, const data::Replicator& replicator,
@@ -307,7 +301,6 @@ void Replication::receive() {
     if (!replicator_->on_frame(from, std::move(frame))) malformed_from_.insert(from);
   }
   for (Routes::Arrived& arrived : routes_->take_frames()) {
-    note_peer_version(arrived.frame, arrived.speaks);
     if (!replicator_->on_frame(arrived.from, std::move(arrived.frame)))
       routes_->reject(arrived.from);
   }
@@ -556,7 +549,6 @@ Status Replication::on_message(const bus::Sender& from, bus::Words words) {
   }
   data::Frame& frame = std::get<data::Frame>(*message);
   if (!has_begun() && !keeps_early(from.number, frame)) return ok();
-  note_peer_version(frame, from.speaks);
   arrived_.push_back({.from = from.number, .frame = std::move(frame)});
   has_events_ = true;
   return ok();

@@ -202,7 +202,7 @@ void Routes::on_relayed_frame(NodeNumber from, RelayedFrame relayed) {
   if (relayed.generation > known.generation) known = {.generation = relayed.generation};
   if (relayed.generation != known.generation || relayed.number != known.received + 1) return;
   ++known.received;
-  arrived_.push_back({.from = from, .speaks = relayed.speaks, .frame = std::move(relayed.frame)});
+  arrived_.push_back({.from = from, .frame = std::move(relayed.frame)});
 }
 
 }  // namespace quoris::member

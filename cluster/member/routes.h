@@ -73,7 +73,6 @@ class Routes {
 
   struct Arrived {
     NodeNumber from{0};
-    uint16_t speaks = 0;  // the newest protocol version that the sender knows
     data::Frame frame;
   };
 

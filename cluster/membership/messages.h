@@ -78,15 +78,14 @@ struct Notes {
   static constexpr uint32_t kHasHints = 1U << 6;
   // A script has blocked the member for too long: others are to take over its partitions.
   static constexpr uint32_t kStuck = 1U << 10;
-  // Redundancy: `spare` plus one (0: not known), and `is_damaged`. Set only while no member runs
-  // 0.1.0, whose leader takes unknown flags for trouble.
+  // Redundancy: `spare` plus one (0: not known), and `is_damaged`.
   static constexpr uint32_t kSpare = 0x7000;
   static constexpr uint32_t kDamaged = 0x8000;
   // Partitions that it leads and of which not all copies are in line, and one more; 0: not known.
   static constexpr uint32_t kBehind = 0xFFFF'0000;
 
   uint64_t map_version = 0;     // of the cluster map that it has applied
-  int64_t clock_offset_us = 0;  // ClusterTime::error_us(); 0.1.0 compares wall clocks
+  int64_t clock_offset_us = 0;  // ClusterTime::error_us()
   uint32_t flags = 0;           // kDiskFailing ...
   uint64_t keys = 0;            // that it holds, not long ago
 
@@ -185,7 +184,7 @@ struct Ack {
   int64_t wall_us = 0;    // the sender's wall clock when it answered
   Piggyback piggyback;
   std::optional<Load> load{};  // as in Ping
-  // The sender's cluster time when it answered. Nothing: it is unknown, or the sender is 0.1.0.
+  // The sender's cluster time when it answered. Nothing: it is unknown.
   std::optional<int64_t> cluster_us{};
 
   static constexpr FieldList<&Ack::sequence, &Ack::wall_us, &Ack::piggyback, &Ack::load,

@@ -3,8 +3,7 @@
 //
 // With one partition the client master is that partition's primary. Otherwise the map's settings
 // record it, so that it changes only when it fails or goes, and stays when its predecessor
-// returns. The founder is the client master until another member is recorded. Release 0.1.0 stores
-// the setting like any other and ignores it. Pure.
+// returns. The founder is the client master until another member is recorded. Pure.
 #pragma once
 
 #include <optional>

@@ -138,11 +138,8 @@ inline constexpr std::string_view kSharedData = "shared";
 // own (merge.h). Until that is done clients see no data.
 inline constexpr std::string_view kMergingData = "merging";
 
-// Is set, for good, after the first write outside database 0. Release 0.1.0 can't join then.
+// Is set, for good, after the first write outside database 0.
 inline constexpr std::string_view kDatabasesSetting = "numbered-databases";
-
-// Is set, for good, once a stream has idempotent producers. Release 0.1.0 can't join then either.
-inline constexpr std::string_view kProducersSetting = "idempotent-producers";
 
 struct ClusterMap {
   LogIndex version{0};  // of the entry of Raft's log that was applied last
@@ -177,8 +174,6 @@ struct ClusterMap {
 
   // A database other than 0 has been written to.
   [[nodiscard]] bool uses_databases() const { return find_setting(kDatabasesSetting) != nullptr; }
-
-  [[nodiscard]] bool uses_producers() const { return find_setting(kProducersSetting) != nullptr; }
 
   // The same, and members still hand over what they had of their own.
   [[nodiscard]] bool is_merging() const {

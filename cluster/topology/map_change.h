@@ -164,7 +164,6 @@ struct ReplaceSetting {
 };
 
 // Sets a setting, unless the setting `guard` no longer has the value that the proposer saw.
-// Proposed only while all members know it (bus::kVersionAfterFirstRelease).
 struct GuardedSetting {
   std::string name;
   std::optional<std::string> value;

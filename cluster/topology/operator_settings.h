@@ -40,7 +40,6 @@ inline constexpr std::string_view kMoveRateSetting = "moves-per-second";
 
 // --- writes -------------------------------------------------------------------------------------
 
-// Release 0.1.0 ignores it, so its nodes are not let in while it is above 0.
 inline constexpr std::string_view kMinReplicasSetting = "min-replicas-to-write";
 
 // --- users --------------------------------------------------------------------------------------

@@ -18,7 +18,5 @@ inline constexpr std::string_view kExportLost =
     "INTERRUPTED a partition has lost its snapshot in a failover, restart or move; export again";
 inline constexpr std::string_view kExportOvertaken =
     "INTERRUPTED the primaries were too slow to begin their snapshots together; export again";
-inline constexpr std::string_view kExportUpgraded =
-    "INTERRUPTED the last node of release 0.1.0 was upgraded during the export; export again";
 
 }  // namespace quoris::command::errors

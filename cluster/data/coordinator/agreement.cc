@@ -15,7 +15,7 @@ bool have_same_writes(const ReplicaReadReply& one, const ReplicaReadReply& other
 }
 
 bool say_the_same(const ReplicaReadReply& one, const ReplicaReadReply& other) {
-  // Nodes of release 0.1.0 send no value hash, so only their versions can be compared.
+  // Without a value hash, only the versions can be compared.
   const bool do_values_differ =
       one.value_hash && other.value_hash && one.value_hash != other.value_hash;
   return have_same_writes(one, other) && !do_values_differ;

@@ -7,7 +7,6 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/hints/hint_delivery.h"
-#include "cluster/data/request_faults.h"
 #include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
@@ -77,7 +76,6 @@ void ConnectionOrder::schedule(Connection& connection) {
 void ConnectionOrder::submit(Command&& command, Ended&& ended) {
   Connection& connection = at(command.connection);
   OrderedWork work = work_of(command);
-  if (command.script != 0 || work.kind == Work::transaction) QUORIS_REACHED(kSequencerUsed);
   if (work.kind == Work::transaction) join_transactions(connection);
   if (may_start(connection, work)) [[likely]] {
     if (work.kind == Work::transaction) command.partition = sequencer();

@@ -169,30 +169,18 @@ bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entr
   if (request.is_given_up() || (is_batched(request) && request.attempt > 0)) return true;
   if (now_us < request.not_before_us || awaits_room(request)) return false;
   // tick() will fail a blocked or unsendable request. Later requests must wait for that outcome.
-  if (is_blocked(request) || is_stranded(request, &entry)) return false;
-  const std::optional<bool> keeps_results = delegate_.keeps_results(entry.primary.node);
-  // Until the primary's release is known, the request could be neither retried nor cancelled.
-  if (!keeps_results) return false;
-  // Release 0.1.0 has no sequencer.
-  if (!*keeps_results && request.command.partition == sequencer_) return false;
-  if (is_batched(request) && !*keeps_results) return true;
-  send(request, entry, *keeps_results && !is_batched(request), now_us);
+  if (is_blocked(request) || is_stranded(request)) return false;
+  if (!delegate_.has_heard(entry.primary.node)) return false;
+  send(request, entry, now_us);
   return true;
 }
 
-bool Coordinator::is_stranded(const OpenRequest& request, const topology::Partition* entry) const {
-  if (request.is_sent() || request.attempt == 0) return false;
-  if (is_passed(request) && request.effect() == Effect::none) {
-    return !QUORIS_PLANTED("data: a request is asked again behind a later one");
-  }
-  if (!needs_lookup(request)) return false;
-  // A retry is unsafe with a primary of release 0.1.0, which keeps no results to detect duplicates.
-  return !request.is_recorded ||
-         (entry != nullptr && !delegate_.keeps_results(entry->primary.node).value_or(true));
+bool Coordinator::is_stranded(const OpenRequest& request) const {
+  return !request.is_sent() && is_passed(request) && request.effect() == Effect::none &&
+         !QUORIS_PLANTED("data: a request is asked again behind a later one");
 }
 
-void Coordinator::send(OpenRequest& request, const topology::Partition& entry, bool is_retryable,
-                       uint64_t now_us) {
+void Coordinator::send(OpenRequest& request, const topology::Partition& entry, uint64_t now_us) {
   QUORIS_INVARIANT(entry.epoch >= request.epoch);
   // Without a lookup this attempt runs anew, so forget the first, local run: its reply is obsolete.
   if (!needs_lookup(request) && !QUORIS_PLANTED("data: a reply in place outlives a second run")) {
@@ -209,7 +197,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
                   .content = std::move(command.content),
                   .attachments = std::move(command.attachments),
                   .batched = std::move(command.batched)};
-  if (is_retryable) {
+  if (message.batched.empty()) {
     RetryInfo& info = message.retry.emplace();
     info.connection = command.connection;
     info.floor = lanes_.floor(command.partition);
@@ -230,7 +218,6 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
   if (request.attempt > 0) QUORIS_REACHED("data: a request is sent again");
   if (request.state() == Attempt::lost) ++retries_;
   if (request.first_epoch == Epoch{0}) request.first_epoch = entry.epoch;
-  request.is_recorded = request.is_recorded && is_retryable;
   request.attempt = message.attempt;
   request.epoch = entry.epoch;
   request.executor = entry.primary;
@@ -403,10 +390,8 @@ void Coordinator::retry(OpenRequest& request) {
   // retry would block the next primary too.
   const bool is_endless = (request.blocked_us != 0 && command.runs_script && !command.is_read) ||
                           request.suspected_us > request.sent_us + command.timeout_us;
-  const bool is_unsafe =
-      !command.is_read && !request.is_recorded && !QUORIS_PLANTED("data: a write is sent twice");
   // A request of a closed connection is not retried: it might pop an element that nobody receives.
-  if (is_endless || is_unsafe || request.demand() != Demand::wanted || command.content.empty() ||
+  if (is_endless || request.demand() != Demand::wanted || command.content.empty() ||
       is_batched(request)) {
     return end(request, Outcome::refused);
   }
@@ -566,7 +551,7 @@ void Coordinator::tick() {
     if (request.previous == nullptr) ask_replicas(request, now_us);
     const topology::Partition* entry = delegate_.entry(request.command.partition);
     if (entry != nullptr) extend(request, *entry, working_us);
-    if (request.is_given_up() || working_us > request.due_us || is_stranded(request, entry) ||
+    if (request.is_given_up() || working_us > request.due_us || is_stranded(request) ||
         is_delayed_batch(request) || (!request.is_sent() && is_blocked(request))) {
       over.push_back(request.id);
     } else if (entry != nullptr && is_lost(request, *entry, working_us)) {

@@ -50,8 +50,8 @@ class Coordinator {
     // Returns true if nothing has arrived from the partition's primary for a while.
     [[nodiscard]] virtual bool is_silent(PartitionIndex /*partition*/) const { return false; }
 
-    // Returns true if the node's release has result tables; nothing until it has sent a frame.
-    [[nodiscard]] virtual std::optional<bool> keeps_results(NodeNumber node) const = 0;
+    // Returns true for this node, and once a frame of the node's current process has arrived.
+    [[nodiscard]] virtual bool has_heard(NodeNumber node) const = 0;
 
     // Sends this node's hints for the partition. Returns true if none is left, so that requests may
     // follow.
@@ -185,8 +185,7 @@ class Coordinator {
   // Sends the request if possible. Returns false if the lane's later requests have to wait for it.
   [[nodiscard]] bool try_send(OpenRequest& request, const topology::Partition& entry,
                               uint64_t now_us);
-  void send(OpenRequest& request, const topology::Partition& entry, bool is_retryable,
-            uint64_t now_us);
+  void send(OpenRequest& request, const topology::Partition& entry, uint64_t now_us);
   void end(OpenRequest& request, Outcome outcome, std::string&& reply = {});
   void on_refused(OpenRequest& request);
   void park(OpenRequest& request);
@@ -201,8 +200,7 @@ class Coordinator {
   bool take_back(OpenRequest& request);
   [[nodiscard]] bool is_blocked(const OpenRequest& request) const;
   // Returns true if the request is unsent and can never be sent, so that it has to fail.
-  [[nodiscard]] bool is_stranded(const OpenRequest& request,
-                                 const topology::Partition* entry) const;
+  [[nodiscard]] bool is_stranded(const OpenRequest& request) const;
   // Returns true if the request is a batched read that is unsent, or whose primary is silent.
   [[nodiscard]] bool is_delayed_batch(const OpenRequest& request) const;
   void restart_timeouts(Lane& lane);

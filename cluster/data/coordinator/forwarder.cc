@@ -25,11 +25,8 @@ bool Forwarder::is_silent(PartitionIndex partition) const {
   return context_.is_silent(partition, member::timing().read_silence_us);
 }
 
-std::optional<bool> Forwarder::keeps_results(NodeNumber node) const {
-  if (node == context_.self()) return true;
-  const Peers::Peer* peer = context_.peers().find(node);
-  if (peer == nullptr || !peer->is_heard) return std::nullopt;
-  return peer->is_after_first_release && !QUORIS_FAULT_POINT(kNoResultsPoint);
+bool Forwarder::has_heard(NodeNumber node) const {
+  return node == context_.self() || context_.peers().has_heard(node);
 }
 
 bool Forwarder::has_sent_hints(PartitionIndex partition) {
@@ -79,7 +76,7 @@ uint64_t Forwarder::send(NodeNumber to, const Request& request) {
 
 uint64_t Forwarder::send_with_attachments(NodeNumber to, Request request) {
   Peers& peers = context_.peers();
-  if (!peers.is_after_first_release(to) || !AttachmentDictionary::can_hold(request.attachments)) {
+  if (!AttachmentDictionary::can_hold(request.attachments)) {
     request.content = context_.executor().inline_attachments(request.content, request.attachments);
     request.attachments.clear();
     return send(to, request);
@@ -111,7 +108,7 @@ bool Forwarder::take_back(PartitionIndex partition, const topology::Primary& exe
 
 // Sends a cancellation to a remote primary. For this node, take_back() has dropped the requests.
 void Forwarder::cancel(NodeNumber at, Cancellation cancellation) {
-  if (context_.peers().is_after_first_release(at)) context_.peers().send(at, cancellation);
+  if (context_.peers().has_heard(at)) context_.peers().send(at, cancellation);
 }
 
 void Forwarder::send_floor(const RequestFloor& floor, bool to_all) {
@@ -121,7 +118,7 @@ void Forwarder::send_floor(const RequestFloor& floor, bool to_all) {
     if (!to_all && node != entry->primary.node) continue;
     if (node == context_.self()) {
       admission_.on_floor(node, floor);
-    } else if (context_.peers().is_linked(node) && context_.peers().is_after_first_release(node)) {
+    } else if (context_.peers().is_linked(node)) {
       context_.peers().send(node, floor);
     }
   }
@@ -152,7 +149,7 @@ void Forwarder::report_difference(PartitionIndex partition, std::string_view con
                         .content = std::string(content)};
   if (primary == context_.self()) {
     context_.mailbox().requests.emplace_back(std::move(report));
-  } else if (context_.peers().is_after_first_release(primary)) {
+  } else if (context_.peers().has_heard(primary)) {
     context_.peers().send(primary, report);
   }
 }

@@ -45,7 +45,7 @@ class Forwarder final : public Coordinator::Delegate {
   }
 
   [[nodiscard]] bool is_silent(PartitionIndex partition) const override;
-  [[nodiscard]] std::optional<bool> keeps_results(NodeNumber node) const override;
+  [[nodiscard]] bool has_heard(NodeNumber node) const override;
   [[nodiscard]] bool has_sent_hints(PartitionIndex partition) override;
   uint64_t send(NodeNumber to, const Request& request) override;
   bool take_back(PartitionIndex partition, const topology::Primary& executor,

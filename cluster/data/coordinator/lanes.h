@@ -60,7 +60,6 @@ class OpenRequest {
   uint32_t attempt = 0;
   std::optional<InPlaceRun> in_place;  // the first attempt, if it ran directly on this node
   Epoch first_epoch{0};                // the epoch of the first attempt that was sent
-  bool is_recorded = true;             // all attempts went to nodes that have result tables
   bool may_run = true;                 // false if a retry may only fetch an earlier result
   topology::Primary awaited;           // the primary at the last tick
   uint8_t failovers = 0;               // how many failovers have extended the deadline

@@ -340,7 +340,7 @@ void HintDelivery::send_tombstones(NodeNumber to, const PartitionEpoch& where, u
       .where = where, .request = request, .databases = std::exchange(all.numbered, {})};
   context_.peers().send(
       to, ResyncTombstones{.where = where, .request = request, .tombstones = std::move(all)});
-  if (numbered.databases.empty() || !context_.peers().is_after_first_release(to)) return;
+  if (numbered.databases.empty()) return;
   context_.peers().send(to, numbered);
 }
 

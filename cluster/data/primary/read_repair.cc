@@ -88,7 +88,7 @@ std::shared_ptr<ReadVerdict> ReadRepair::check(std::string_view content, size_t 
   std::vector<NodeNumber> voters;
   std::vector<NodeNumber> exempt;
   for (const NodeNumber node : progress_.in_sync_replicas()) {
-    const bool can_vote = peers.is_after_first_release(node) && peers.fits(node, content.size());
+    const bool can_vote = peers.fits(node, content.size());
     (can_vote ? voters : exempt).push_back(node);
   }
   const auto needs_no_vote = [&](NodeNumber node) {

@@ -72,7 +72,7 @@ class RequestQueue {
     bool is_hint = false;
   };
 
-  // The connection of a hint, or of a request of release 0.1.0, is not known.
+  // The connection of a hint is not known.
   static constexpr uint64_t kAnyConnection = 0;
 
   void enqueue(NodeNumber from, const Request& request, bool is_hint);

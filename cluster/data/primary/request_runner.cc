@@ -307,7 +307,7 @@ void RequestRunner::send_commit(uint64_t count, std::string_view batch) {
                          attached_);
   progress_.for_each_other_replica([&](NodeNumber node) {
     // A node that has not been heard from is not in sync, and will resync.
-    if (context_.peers().is_after_first_release(node)) context_.peers().send_change(node, item);
+    if (context_.peers().has_heard(node)) context_.peers().send_change(node, item);
   });
   for (Results& results : attached_) {
     replica_.results().add(std::move(results), context_.result_limits());
@@ -322,7 +322,7 @@ void RequestRunner::send_change(uint64_t count, std::string_view batch, const Sh
   const PartitionEpoch where{.partition = index_, .epoch = entry_.epoch};
   Peers& peers = context_.peers();
   const auto gets_results = [&](NodeNumber node) {
-    return results != nullptr && peers.is_after_first_release(node) &&
+    return results != nullptr && peers.has_heard(node) &&
            !QUORIS_PLANTED("data: a change carries no result");
   };
   if (large != nullptr) [[unlikely]] {

@@ -220,8 +220,7 @@ void ResyncSender::begin_resync(NodeNumber to, const Asked& asked) {
                       .at_us = context_.now_us()};
   // If one side has at most half the keys of the other, nearly every leaf differs.
   resync.descends = std::min(own_keys, asked.keys) > keys / 2 &&
-                    resync.bits >= context_.resync_sizes().fan_out_bits &&
-                    context_.peers().is_after_first_release(to);
+                    resync.bits >= context_.resync_sizes().fan_out_bits;
   if (resync.descends) {
     context_.peers().send(to, DescentStart{.where = where(),
                                            .request = resync.request,
@@ -246,7 +245,7 @@ void ResyncSender::tick() {
 void ResyncSender::send_end(NodeNumber to, uint64_t request, bool is_empty) {
   Peers& peers = context_.peers();
   std::optional<ResultSnapshot> snapshot = results_.snapshot();
-  if (snapshot && peers.is_after_first_release(to)) {
+  if (snapshot) {
     peers.send(
         to, ResyncResults{.where = where(), .request = request, .snapshot = std::move(*snapshot)});
   }

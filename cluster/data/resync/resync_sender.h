@@ -11,8 +11,7 @@
 //   LeafValues ------>                   what the receiver lacks, at a later position
 // InSync ends it. A large value takes several messages (leaf_in_parts.h).
 //
-// A Merkle descent (merkle_tree.h) replaces the LeafHashes, unless most leaves must differ anyway
-// or the receiver runs release 0.1.0.
+// A Merkle descent (merkle_tree.h) replaces the LeafHashes, unless most leaves must differ anyway.
 //
 // docs/protocol.md, "Resync".
 #pragma once

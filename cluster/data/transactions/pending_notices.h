@@ -28,7 +28,7 @@ class PendingNotices {
            });
   }
 
-  // Ignores requests without RetryInfo, whose node may run release 0.1.0.
+  // Ignores requests without RetryInfo.
   void send(NodeNumber to, const Request& request) {
     if (!request.retry || !notified_.insert({to, request.retry->connection}).second) return;
     if (QUORIS_PLANTED("transactions: a request times out behind a long script")) return;

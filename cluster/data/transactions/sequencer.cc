@@ -219,7 +219,6 @@ void Sequencer::report_pending() {
   const bool is_delayed =
       context_.busy().is_any_busy() || (has_requests && context_.transfers().is_any_active());
   if (std::exchange(runs_, runs) == runs && !is_delayed && !pins_.has_requests()) return;
-  if (!context_.transactions().is_supported()) return;
   if (!PendingNotices::is_progress_possible(context_)) return;
   noticed_us_ = now_us;
   const auto has_failed = [this](PartitionIndex partition) {
@@ -258,10 +257,6 @@ Choice Sequencer::choose(Transaction& transaction) {
     return Choice::drop;
   }
   const uint64_t waited_us = context_.busy().working_us() - transaction.since_us;
-  if (!transaction.failure && !context_.transactions().is_supported()) {
-    if (waited_us < member::timing().release_wait_us) return Choice::wait;
-    transaction.failure = member::TransactionFailure::unsupported;
-  }
   if (transaction.aborts > 0 && waited_us < kLateRerunUs &&
       is_late_write(transaction.request.id, transaction.request.is_read)) {
     return Choice::wait;

@@ -34,7 +34,7 @@ uint64_t StepSender::new_id(Purpose purpose, PartitionIndex partition) {
 bool StepSender::can_reach(const topology::Partition* entry) const {
   return entry != nullptr && context_.is_current(entry->primary) &&
          (entry->primary.node == context_.self() ||
-          context_.peers().is_after_first_release(entry->primary.node));
+          context_.peers().has_heard(entry->primary.node));
 }
 
 SentStep StepSender::send(Purpose purpose, PartitionIndex partition, BatchId batch,
@@ -54,7 +54,7 @@ void StepSender::abort(PartitionIndex partition, BatchId batch) {
   const topology::Partition* const entry = context_.entry(partition);
   if (entry == nullptr) return;
   const NodeNumber node = entry->primary.node;
-  if (node != context_.self() && !context_.peers().is_after_first_release(node)) return;
+  if (node != context_.self() && !context_.peers().has_heard(node)) return;
   context_.send(node, BatchStep{.where = {.partition = partition, .epoch = entry->epoch},
                                 .batch = batch,
                                 .action = AbortStep{}});

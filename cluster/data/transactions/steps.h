@@ -1,5 +1,5 @@
-// The messages between the sequencer and the primaries that take part in a batch. They are sent
-// only once all members run a release newer than 0.1.0. docs/protocol.md, "Transactions".
+// The messages between the sequencer and the primaries that take part in a batch.
+// docs/protocol.md, "Transactions".
 #pragma once
 
 #include <cstdint>

@@ -22,7 +22,6 @@
 namespace quoris::data {
 
 // --- results of requests (result_table.h) -------------------------------------------------------
-// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 // The process of a coordinator. Its requests are numbered from 1 on.
 struct Origin {
@@ -81,7 +80,7 @@ struct Change {
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch> kFields{};
 };
 
-// A Change whose encoding includes `results`. Sent only to nodes newer than release 0.1.0.
+// A Change whose encoding includes `results`.
 struct ChangeWithResults : Change {
   static constexpr FieldList<&Change::where, &Change::count, &Change::batch, &Change::results>
       kFields{};
@@ -102,7 +101,7 @@ struct Acknowledged {
   static constexpr FieldList<&Acknowledged::where, &Acknowledged::count> kFields{};
 };
 
-// All acknowledgements of one event loop turn. Sent only to nodes newer than release 0.1.0.
+// All acknowledgements of one event loop turn.
 struct Acknowledgements {
   std::vector<Acknowledged> all;
 
@@ -121,7 +120,6 @@ struct ChangesDropped {
 struct PositionReport {
   // This bit of `request` says that the replica has a result table. A separate field would need a
   // new message type, but a replica reports before it knows which release a restarted primary runs.
-  // Release 0.1.0 never sets the bit, and echoes it unchanged.
   static constexpr uint64_t kHasResults = uint64_t{1} << 62;
 
   PartitionEpoch where;
@@ -286,14 +284,14 @@ struct Request {
       kFields{};
 };
 
-// A Request whose encoding includes `retry`. Sent only to nodes newer than release 0.1.0.
+// A Request whose encoding includes `retry`.
 struct RetryableRequest : Request {
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content, &Request::retry>
       kFields{};
 };
 
-// A Request whose encoding includes `batched`. Sent only to nodes newer than release 0.1.0.
+// A Request whose encoding includes `batched`.
 struct BatchedRead : Request {
   static constexpr FieldList<&Request::where, &Request::id, &Request::attempt, &Request::read,
                              &Request::write, &Request::is_read, &Request::content,
@@ -369,7 +367,7 @@ struct DatabaseTombstones {
 struct TombstoneSet {
   uint64_t all = 0;  // every absent key counts as deleted at this version
   std::vector<KeyVersion> keys;
-  // The tombstones of the other databases. Encoded separately, since release 0.1.0 lacks them.
+  // The tombstones of the other databases. Encoded separately.
   std::vector<DatabaseTombstones> numbered = {};
 
   bool operator==(const TombstoneSet&) const = default;
@@ -387,7 +385,7 @@ struct ResyncTombstones {
       kFields{};
 };
 
-// The tombstones of databases other than 0. Follows ResyncTombstones; unknown to release 0.1.0.
+// The tombstones of databases other than 0. Follows ResyncTombstones.
 struct NumberedTombstones {
   PartitionEpoch where;
   uint64_t request = 0;
@@ -507,7 +505,6 @@ using member::ChangedKeys;
 using member::Requester;
 
 // --- LRU and LFU clocks, cancelled requests ------------------------------------------------------
-// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 struct KeyUsage {
   std::string key;
@@ -545,7 +542,6 @@ struct RequestFloor {
 };
 
 // --- Merkle descent (merkle_tree.h) --------------------------------------------------------------
-// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 // Starts a resync that descends a Merkle tree of 2^bits leaves. The sender has hashed nothing
 // before change `count`.
@@ -594,7 +590,6 @@ struct TreeHashes {
 };
 
 // --- read repair (read_repair.h) -----------------------------------------------------------------
-// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 // The primary's hashes of the keys of a read, after change `count`.
 struct ReadCheck {
@@ -648,7 +643,6 @@ struct ReadDifference {
 };
 
 // --- attachments (attachment_dictionary.h) -------------------------------------------------------
-// These messages are sent only to nodes that run a release newer than 0.1.0.
 
 // Appends an entry to the receiver's dictionary. Index 0 empties the dictionary first.
 struct AttachmentDefinition {
@@ -707,8 +701,6 @@ struct Frame {
   uint64_t acknowledged = 0;  // the last of the receiver's parts that the sender has handled
   uint64_t first = 0;         // the sequence number of the frame's first part
   std::string parts;          // encoded by Pipe
-  // True if the sender runs a release newer than 0.1.0. This field is not encoded.
-  bool is_after_first_release = true;
 
   static constexpr FieldList<&Frame::from, &Frame::to, &Frame::map, &Frame::acknowledged,
                              &Frame::first, &Frame::parts>

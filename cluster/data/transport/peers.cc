@@ -64,7 +64,6 @@ bool Peers::note_boot(NodeNumber node, BootNumber boot) {
   peer.held.clear();
   peer.told_newest = 0;
   peer.is_heard = false;
-  peer.is_after_first_release = false;
   return true;
 }
 
@@ -91,7 +90,7 @@ void Peers::acknowledge(NodeNumber to, const Acknowledged& acknowledgement) {
 void Peers::send_acknowledgements() {
   for (auto& [node, peer] : peers_) {
     std::vector<Acknowledged>& all = peer.acknowledgements.all;
-    if (all.size() > 1 && peer.is_after_first_release) {
+    if (all.size() > 1) {
       send(node, peer.acknowledgements);
     } else {
       for (const Acknowledged& one : all) send(node, one);
@@ -136,8 +135,6 @@ void Peers::flush(LogIndex map) {
 void Peers::hold(NodeNumber from, Frame frame) {
   Peer& peer = at(from);
   peer.is_heard = true;
-  // The flag stays set until the peer restarts: its result table needs every change's result.
-  if (frame.is_after_first_release) peer.is_after_first_release = true;
   peer.alive_us = parts_.now_us();
   // Drop held frames that this one repeats: after a reconnect the peer resends unacknowledged data.
   while (!peer.held.empty() && peer.held.back().first >= frame.first) peer.held.pop_back();
@@ -196,11 +193,6 @@ bool Peers::is_linked(NodeNumber node) const {
 bool Peers::has_heard(NodeNumber node) const {
   const Peer* peer = find(node);
   return peer != nullptr && peer->is_heard;
-}
-
-bool Peers::is_after_first_release(NodeNumber node) const {
-  const Peer* peer = find(node);
-  return peer != nullptr && peer->is_after_first_release;
 }
 
 bool Peers::has_room(NodeNumber node) const {

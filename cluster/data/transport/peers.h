@@ -33,8 +33,7 @@ class Peers {
     AttachmentDictionary received_attachments;
     BootNumber boot{0};
     bool is_up = false;
-    bool is_heard = false;  // a frame from the peer's current process has arrived
-    bool is_after_first_release = false;
+    bool is_heard = false;      // a frame from the peer's current process has arrived
     uint8_t delay_ticks = 0;    // kLateFramesPoint holds its frames for this long
     bool is_malformed = false;  // the peer has sent a malformed frame
     uint8_t stalled_ticks = 0;  // kStalledSendPoint sends it nothing for this long
@@ -116,8 +115,6 @@ class Peers {
   [[nodiscard]] bool is_linked(NodeNumber node) const;
   // Returns true if a frame from the node's current process has arrived.
   [[nodiscard]] bool has_heard(NodeNumber node) const;
-  // Returns true if the node is known to run a release newer than 0.1.0.
-  [[nodiscard]] bool is_after_first_release(NodeNumber node) const;
   // Returns true if the send queue is short enough for background traffic, such as a resync.
   [[nodiscard]] bool has_room(NodeNumber node) const;
   // Returns true if this many bytes of changes fit into the send queue, with as much room to spare.

@@ -20,7 +20,7 @@ enum class Outcome : uint8_t {
   refused = 2,      // the request did not run, and may be retried
   uncertain = 3,    // the request may have run, or may still take effect
   unavailable = 4,  // the request did not run, and retries would fail for a while
-  busy = 5,         // did not run, because a script blocks a node; never sent to release 0.1.0
+  busy = 5,         // did not run, because a script blocks a node
   // The coordinator never returns the following outcomes to callers.
   overtaken = 6,   // the request did not run, but a later one of its connection did
   unknown = 7,     // the primary can't tell whether an earlier attempt has run

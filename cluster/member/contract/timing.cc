@@ -16,7 +16,6 @@ constexpr std::string_view check_relations(const Timing& t, const Timeouts& time
   QUORIS_RELATION(t.batched_read_timeout_us < timeouts.request_us);
   QUORIS_RELATION(t.hint_silence_us < timeouts.request_us);
   QUORIS_RELATION(2 * t.pending_notice_interval_us < timeouts.request_us);
-  QUORIS_RELATION(t.release_wait_us < timeouts.set_aside_us());
   // Locks are released before the requests that wait for them time out.
   QUORIS_RELATION(t.shared_key_search_us < timeouts.key_search_us());
   QUORIS_RELATION(timeouts.key_search_us() < timeouts.request_us);

@@ -122,8 +122,6 @@ struct Timing {
   uint64_t pending_notice_interval_us = 500'000;
   // A connection's uncertain writes and refusals are forgotten after this time: it may have closed.
   uint64_t uncertain_write_ttl_us = 600'000'000;
-  // A request waits this long for members that have not told their release yet, as after a start.
-  uint64_t release_wait_us = 1'000'000;
   // The sequencer drops a cached value that has not been used for this long.
   uint64_t value_cache_ttl_us = 60'000'000;
   // A pin is removed once no transaction has used a large value of its partition for this long.

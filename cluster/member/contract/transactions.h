@@ -63,7 +63,7 @@ struct Refusals {
 };
 
 // Why the sequencer answers a transaction with an error instead of running it again.
-enum class TransactionFailure : uint8_t { too_large, unstable_keys, killed, unsupported };
+enum class TransactionFailure : uint8_t { too_large, unstable_keys, killed };
 
 struct TransactionStats {
   // --- counted at the sequencer
@@ -110,9 +110,6 @@ class TransactionRunner {
     // Returns true once the run has used a key without its lock. Nothing counts from then on.
     std::function<bool()> is_speculative;
   };
-
-  // Returns true if all members are known to support transactions.
-  [[nodiscard]] virtual bool is_supported() const = 0;
 
   // Between begin_run() and end_run(), the Executor runs requests addressed to the sequencer, each
   // after a call of begin_request(). REQUIRES: a batch of the outbox is open.

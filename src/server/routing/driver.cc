@@ -160,8 +160,7 @@ void Driver::prepare_script(const Session& session, member::Command& command,
                             member::Ended& ended) {
   if (session.is_source) return;
   const ScriptOptions options{.reports_reads = exec_.tracking().needs_script_reads(session),
-                              .ignores_cache = exec_.scripts().was_flushed() &&
-                                               runtime_.cluster_databases().is_available()};
+                              .ignores_cache = exec_.scripts().was_flushed()};
   set_script_options(command.content, options);
   if (!options.reports_reads) return;
   ended = [this, id = session.id(), sent = exec_.tracking().now(), inner = std::move(ended)](
@@ -444,7 +443,7 @@ void Driver::cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint
 }
 
 void Driver::ask_fsync(const RunPtr& run, uint64_t timeout_us) {
-  const std::vector<NodeNumber> nodes = shared_.node_queries().upgraded_nodes();
+  const std::vector<NodeNumber> nodes = shared_.node_queries().answering_nodes();
   const auto on_reports = [this, run](const std::vector<std::string>& reports) {
     std::vector<Response> responses(reports.size());
     for (size_t i = 0; i < reports.size(); ++i) responses[i].reply = reports[i];

@@ -11,7 +11,6 @@
 #include "base/units.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
-#include "command/keys/databases.h"
 #include "server/exec/debug_object.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
@@ -442,7 +441,6 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
   WatchedKeys watched;
   read_watched(request, caller.db, watched);
   Transaction transaction;
-  bool needs_databases = false;
   while (request.is_good() && !request.at_end()) {
     request.words(arguments_);
     if (arguments_.empty()) {
@@ -452,7 +450,6 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
     }
     const command::Command* const command = find_command(true);
     if (command == nullptr) break;
-    needs_databases = needs_databases || command::needs_databases(*command->spec, arguments_);
     transaction.keyspaces.push_back(caller.db);
     transaction.add_borrowed(*command, arguments_, exec_.scripts().flags_of(*command, arguments_));
   }
@@ -461,11 +458,6 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
   std::vector<size_t> ends;
   if (!request.is_good() || !request.at_end()) {
     writer.error(command::errors::kNotKnownThere);
-  } else if (needs_databases && runtime_.cluster_databases().support ==
-                                    command::ClusterDatabases::Support::unconfirmed) {
-    // The error asks for a retry, so the transaction's other commands must not run either.
-    QUORIS_REACHED("server: a transaction needs databases that are not confirmed");
-    writer.error(command::errors::kDatabasesUnconfirmed);
   } else {
     exec_.dispatcher().run_for(caller, transaction, watched, writer, &ends);
   }

@@ -31,14 +31,6 @@ std::vector<NodeNumber> NodeQueries::answering_nodes() const {
   return nodes;
 }
 
-std::vector<NodeNumber> NodeQueries::upgraded_nodes() const {
-  std::vector<NodeNumber> nodes = answering_nodes();
-  for (const NodeNumber older : runtime_.cluster()->members_of_first_release()) {
-    std::erase(nodes, older);
-  }
-  return nodes;
-}
-
 std::vector<NodeNumber> NodeQueries::serving_nodes(topology::Feature feature) const {
   const member::Member& cluster = *runtime_.cluster();
   std::vector<NodeNumber> nodes{cluster.number()};

@@ -30,9 +30,6 @@ class NodeQueries {
   // Returns the members that are not down.
   [[nodiscard]] std::vector<NodeNumber> answering_nodes() const;
 
-  // The same without nodes of release 0.1.0, which close the link at a kind that they don't know.
-  [[nodiscard]] std::vector<NodeNumber> upgraded_nodes() const;
-
   // Returns this node, and the members with the feature that are neither down nor loading. A node
   // that is cut off returns only itself.
   [[nodiscard]] std::vector<NodeNumber> serving_nodes(topology::Feature feature) const;

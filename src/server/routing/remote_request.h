@@ -75,7 +75,7 @@ struct BlockingAnswer {
       kFields{};
 };
 
-// How the scripts of a request are run. Release 0.1.0 can't read a request with any of them set.
+// How the scripts of a request are run.
 struct ScriptOptions {
   bool reports_reads = false;  // if the scripts read keys, the reply is a TrackedAnswer
   bool ignores_cache = false;  // EVALSHA finds only the scripts that are attached to the request

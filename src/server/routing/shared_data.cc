@@ -69,7 +69,6 @@ void SharedData::receive(ClusterObserver& observer) {
   replication_.note_disk(!storage_.durability().refuses());
   replication_.receive();
   if (storage_.store().has_needed(store::DataFormat::databases)) cluster_.note_databases();
-  if (storage_.store().has_needed(store::DataFormat::producers)) cluster_.note_producers();
   if (storage_.store().has_needed(store::DataFormat::renames)) cluster_.note_renames();
   if (storage_.store().has_needed(store::DataFormat::modules)) cluster_.note_module_types();
   storage_.memory_limit().evict_for_replicas();

@@ -28,7 +28,6 @@ namespace {
 
 std::string_view error_of(member::TransactionFailure failure) {
   if (failure == member::TransactionFailure::too_large) return errors::kSequencedTooLarge;
-  if (failure == member::TransactionFailure::unsupported) return errors::kSequencerUnconfirmed;
   return failure == member::TransactionFailure::killed ? errors::kSequencedKilled
                                                        : errors::kSequencedUnstable;
 }
@@ -125,12 +124,6 @@ uint64_t TransactionRunner::RepeatableRng::next() {
   constexpr uint64_t kGoldenRatio = 0x9E3779B97F4A7C15ULL;
   state_ += kGoldenRatio;
   return mix_bits(state_);
-}
-
-bool TransactionRunner::is_supported() const {
-  const member::Member& cluster = *runtime_.cluster();
-  return cluster.uses_databases() ||
-         (!cluster.has_seen_first_release() && cluster.are_all_upgraded());
 }
 
 void TransactionRunner::begin_run(Run run) {

@@ -37,7 +37,6 @@ class TransactionRunner final : public member::TransactionRunner {
   [[nodiscard]] std::string link_state(PartitionIndex partition) override;
   void on_applied(std::span<const store::Mutation> mutations) override;
 
-  [[nodiscard]] bool is_supported() const override;
   void begin_run(Run run) override;
   void begin_request(uint64_t seed, member::Refusals refusals) override;
 

@@ -5,7 +5,6 @@
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/node_name.h"
-#include "command/upgrade_errors.h"
 #include "server/runtime/random_hex.h"
 
 namespace quoris::server {
@@ -51,8 +50,7 @@ command::ClusterDatabases Runtime::cluster_databases() const {
   // Cluster clients expect one database, as in Redis and by default in Valkey.
   if (values().cluster_client_mode == ClusterClientMode::slots) return with(Support::none);
   if (!cluster_->map().is_founded()) return with(Support::unconfirmed);
-  if (cluster_->has_seen_first_release()) return with(Support::none);
-  return with(cluster_->are_all_upgraded() ? Support::available : Support::unconfirmed);
+  return with(Support::available);
 }
 
 command::ClusterDatabases Runtime::databases_of(const Caller& caller) const {
@@ -61,13 +59,6 @@ command::ClusterDatabases Runtime::databases_of(const Caller& caller) const {
   // The REPLICAOF link sends commands behind its SELECT without waiting for the reply.
   if (caller.is_source) databases.support = std::max(databases.support, Support::unconfirmed);
   return databases;
-}
-
-std::string_view Runtime::idmp_refusal() const {
-  if (cluster_ == nullptr || cluster_->uses_producers() || cluster_->uses_databases()) return {};
-  if (cluster_->has_seen_first_release()) return command::errors::kIdmpNeedsUpgrade;
-  const bool is_confirmed = cluster_->map().is_founded() && cluster_->are_all_upgraded();
-  return is_confirmed ? std::string_view() : command::errors::kIdmpUnconfirmed;
 }
 
 bool Runtime::allows_module_types() const {

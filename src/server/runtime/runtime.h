@@ -175,9 +175,6 @@ class Runtime {
   // The same for a caller's SELECT. REQUIRES: cluster().
   [[nodiscard]] command::ClusterDatabases databases_of(const Caller& caller) const;
 
-  // As DataContext::idmp_refusal().
-  [[nodiscard]] std::string_view idmp_refusal() const;
-
   // As DataContext::allows_format(). Every release knows the types of the earlier formats.
   [[nodiscard]] bool allows_format(store::DataFormat format) const {
     return format < store::DataFormat::modules || allows_module_types();

@@ -2,7 +2,7 @@
 // process holds the link to it.
 //
 //   "host port holder boot generation origin home"
-//   "host port holder"   while a member runs release 0.1.0, which reads only this form: unfenced
+//   "host port holder"   as stored by release 0.1.0: unfenced
 //   "none number"        after REPLICAOF NO ONE. The number is random, so that a delayed proposal
 //                        that was made against an earlier value is refused.
 // Pure.

@@ -93,7 +93,6 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
   outbox_.breath() = Breath(&runtime.edge());
   data_settings_.is_partition = runtime.cluster() != nullptr;
   data_settings_.cluster_databases = [&runtime] { return runtime.cluster_databases(); };
-  data_settings_.idmp_refusal = [&runtime] { return runtime.idmp_refusal(); };
   data_settings_.allows_format = [&runtime](store::DataFormat format) {
     return runtime.allows_format(format);
   };

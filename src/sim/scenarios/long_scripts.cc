@@ -36,10 +36,8 @@ class LongScripts final : public Scenario {
   [[nodiscard]] std::string_view name() const override { return "long-scripts"; }
 
   void start() override {
-    // These fault points make writes uncertain by themselves.
-    for (const std::string_view point : {data::kLateWritePoint, data::kNoResultsPoint}) {
-      if (QUORIS_LIMIT(point, false, true)) failed_us_ = 0;
-    }
+    // This fault point makes writes uncertain by itself.
+    if (QUORIS_LIMIT(data::kLateWritePoint, false, true)) failed_us_ = 0;
     // So do these two together: the retry after a lost answer finds its result dropped.
     if (QUORIS_LIMIT(data::kLostAnswerPoint, false, true) &&
         QUORIS_LIMIT("data: the result table is full", false, true)) {

@@ -57,7 +57,6 @@ constexpr std::array kDurationRows = {
     QUORIS_DURATION(shared_key_search_us),
     QUORIS_DURATION(pending_notice_interval_us),
     QUORIS_DURATION(uncertain_write_ttl_us),
-    QUORIS_DURATION(release_wait_us),
     QUORIS_DURATION(value_cache_ttl_us),
     QUORIS_DURATION(pin_ttl_us),
     QUORIS_DURATION(pin_retry_us),

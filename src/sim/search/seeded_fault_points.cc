@@ -21,9 +21,7 @@ constexpr uint64_t kAlwaysPermille = 1'000;
 constexpr std::array<uint64_t, 4> kFiringPermille = {5, 20, 80, 300};
 
 // Returns true for the points that make many requests fail, which hides other bugs.
-bool is_disruptive(std::string_view name) {
-  return name == data::kLateWritePoint || name == data::kNoResultsPoint;
-}
+bool is_disruptive(std::string_view name) { return name == data::kLateWritePoint; }
 
 // Returns true for the points that have several parts, all of which must fire.
 bool acts_together(std::string_view name) {
@@ -70,7 +68,6 @@ void SeededFaultPoints::note_broken(std::string_view condition, std::string_view
 }
 
 bool SeededFaultPoints::fires(std::string_view name) {
-  if (name == data::kNoResultsPoint && reached_.contains(data::kSequencerUsed)) return false;
   if (!may_fire_ || is_quiet_) return false;
   Point& asked = point(name);
   if (asked.permille == 0 || !asked.rng.chance(asked.permille)) return false;

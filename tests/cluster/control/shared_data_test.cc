@@ -199,15 +199,15 @@ void start_old(SharedWorld& shared, size_t index, uint16_t version) {
 
 }  // namespace
 
-TEST_CASE("shared data: a build before the first release is refused, and told why", "[control]") {
+TEST_CASE("shared data: release 0.1.0 is refused, and told why", "[control]") {
   SharedWorld shared(3);
   shared.world.start_all();
   shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
   shared.add_node();
-  start_old(shared, 3, bus::kProtocolVersions.min - 1);
+  start_old(shared, 3, bus::kVersionOfFirstRelease);
   shared.world.advance_ms(3'000);
   CHECK_FALSE(shared.world.control(3).is_member());
-  CHECK(shared.world.node(3).has_logged("of the cluster protocol, not 1 to 8"));
+  CHECK(shared.world.node(3).has_logged("upgrade all nodes from release 0.1.0 to 0.3.0 first"));
 }
 
 TEST_CASE("shared data: no node is let in that doesn't know what the others hold", "[control]") {
@@ -217,35 +217,14 @@ TEST_CASE("shared data: no node is let in that doesn't know what the others hold
   const bool is_needed = GENERATE(false, true);
   if (is_needed) {
     for (const size_t holder : {0, 2}) {
-      shared.world.control(holder).need_version(bus::kVersionAfterFirstRelease, "novelties");
+      shared.world.control(holder).need_version(bus::kVersionOfThirdRelease, "novelties");
     }
   }
   shared.kill(1);
-  start_old(shared, 1, bus::kVersionAfterFirstRelease - 1);
+  start_old(shared, 1, bus::kVersionOfThirdRelease - 1);
   shared.world.advance_ms(3'000);
   CHECK(shared.is_state("n2", MemberState::up) == !is_needed);
   CHECK(shared.world.node(0).has_logged("which doesn't support novelties") == is_needed);
-}
-
-TEST_CASE("shared data: no change is made that a member's program can't read", "[control]") {
-  SharedWorld shared(3);
-  shared.world.start_all();
-  shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
-  const bool has_older = GENERATE(false, true);
-  topology::GuardedSetting change;
-  change.name = "a";
-  change.value = "1";
-  change.guard = "b";
-  if (has_older) {
-    shared.kill(1);
-    start_old(shared, 1, bus::kVersionAfterFirstRelease - 1);
-    shared.world.advance_ms(3'000);
-  }
-  bool has_ended = false;
-  shared.world.control(shared.world.leader())
-      .propose(change, [&](const ProposalResult& /*result*/) { has_ended = true; });
-  shared.world.until([&] { return has_ended; }, 60'000, "an answer");
-  CHECK((shared.map().find_setting("a") == nullptr) == has_older);
 }
 
 }  // namespace quoris::control::testing

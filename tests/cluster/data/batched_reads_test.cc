@@ -152,11 +152,9 @@ TEST_CASE("batched reads: none starts while the node holds a hint", "[data]") {
   });
 }
 
-TEST_CASE("acknowledgements: one message per turn, unless the primary runs 0.1.0", "[data]") {
+TEST_CASE("acknowledgements: one message per turn", "[data]") {
   Bench bench(kBatchSize);
-  bench.are_others_first_release = GENERATE(false, true);
   follow_all(bench);
-  CHECK(bench.replicator->may_batch_reads() == !bench.are_others_first_release);
   bench.writes = false;
   for (uint16_t i = 0; i < kBatchSize; ++i) {
     const std::string batch = bench.batch_of({.kind = store::MutationKind::put_string,
@@ -171,7 +169,7 @@ TEST_CASE("acknowledgements: one message per turn, unless the primary runs 0.1.0
 
   std::vector<Acknowledged> all = bench.heard<Acknowledged>(kSecond);
   const std::vector<Acknowledgements> joined = bench.heard<Acknowledgements>(kSecond);
-  REQUIRE(joined.size() == (bench.are_others_first_release ? 0 : 1));
+  REQUIRE(joined.size() == 1);
   for (const Acknowledgements& one : joined) all.insert(all.end(), one.all.begin(), one.all.end());
   REQUIRE(all.size() == kBatchSize);
   for (const Acknowledged& one : all) CHECK(one.count == 1);

@@ -129,7 +129,6 @@ bool Bench::say(NodeNumber from, const Item& item) {
   Member& member = members_.at(from);
   member.pipe.add(EncodedItem(item));
   Frame frame{.from = member.boot, .to = addressed, .map = map_.version, .parts = {}};
-  frame.is_after_first_release = !are_others_first_release;
   bool is_good = true;
   // A large item goes on only as its parts are acknowledged.
   do {

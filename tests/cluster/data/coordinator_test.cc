@@ -49,9 +49,7 @@ struct Desk : Coordinator::Delegate {
     return false;
   }
 
-  [[nodiscard]] std::optional<bool> keeps_results(NodeNumber /*node*/) const override {
-    return has_result_tables;
-  }
+  [[nodiscard]] bool has_heard(NodeNumber /*node*/) const override { return is_heard; }
 
   [[nodiscard]] bool is_silent(PartitionIndex /*partition*/) const override { return is_quiet; }
 
@@ -90,12 +88,20 @@ struct Desk : Coordinator::Delegate {
     coordinator.look_again();
   }
 
+  // Returns true if the only request is sent again once the new primary is reachable.
+  [[nodiscard]] bool is_retried() {
+    const topology::Primary before = std::exchange(reachable, entry_.primary);
+    coordinator.look_again();
+    reachable = before;
+    return sent.size() == 2;
+  }
+
   uint64_t now = 1'000;
   uint64_t held_us = 0;  // by long commands on this node
   NodeNumber busy{0};
   bool is_in_script = false;
   bool is_quiet = false;
-  std::optional<bool> has_result_tables = false;  // as in release 0.1.0
+  bool is_heard = true;
   std::vector<uint64_t> cancelled;
   std::vector<uint64_t> floors;
   uint64_t last_left = UINT64_MAX;  // later requests are still on this node
@@ -109,12 +115,12 @@ struct Desk : Coordinator::Delegate {
 
 using Ends = std::vector<std::string>;
 
-TEST_CASE("coordinator: no request goes to a primary whose release is unknown", "[data]") {
+TEST_CASE("coordinator: no request goes to a primary that has sent no frame", "[data]") {
   Desk desk;
-  desk.has_result_tables.reset();
+  desk.is_heard = false;
   desk.ask("INCR a");
   CHECK(desk.sent.empty());
-  desk.has_result_tables = true;
+  desk.is_heard = true;
   desk.coordinator.tick();
   REQUIRE(desk.sent.size() == 1);
   CHECK(desk.sent[0].retry.has_value());
@@ -144,14 +150,10 @@ TEST_CASE("coordinator: a write that never left the node is not uncertain", "[da
 
 TEST_CASE("coordinator: a batched read is sent at once or never", "[data]") {
   Desk desk;
-  SECTION("its primary has no link") {
-    desk.has_result_tables = true;
-    desk.reachable = {};
-  }
-  SECTION("its primary runs release 0.1.0") { desk.has_result_tables = false; }
-  SECTION("its primary's release is unknown") { desk.has_result_tables.reset(); }
+  SECTION("its primary has no link") { desk.reachable = {}; }
+  SECTION("its primary has sent no frame") { desk.is_heard = false; }
   desk.ask("MGET", true, {PartitionIndex{0}, PartitionIndex{1}});
-  desk.has_result_tables = true;
+  desk.is_heard = true;
   desk.reachable = desk.entry_.primary;
   desk.coordinator.look_again();
   desk.coordinator.tick();
@@ -161,7 +163,6 @@ TEST_CASE("coordinator: a batched read is sent at once or never", "[data]") {
 
 TEST_CASE("coordinator: a batched read is never sent twice", "[data]") {
   Desk desk;
-  desk.has_result_tables = true;
   desk.ask("MGET", true, {PartitionIndex{0}, PartitionIndex{1}});
   desk.coordinator.tick();
   REQUIRE(desk.ends.empty());
@@ -232,7 +233,7 @@ TEST_CASE("coordinator: requests that are sent in the wrong order are noticed", 
     plant_bug({});
     return desk.sent.size();
   };
-  // As in the cases around this one, where it is 1, 2 and 1.
+  // As in the cases around this one, where it is 1 and 2.
   CHECK(sent_with("data: a request overtakes those of the last epoch", [](Desk& desk) {
           desk.ask("INCR a");
           desk.begin_epoch(2);
@@ -245,12 +246,6 @@ TEST_CASE("coordinator: requests that are sent in the wrong order are noticed", 
           desk.begin_epoch(2);
           desk.answer(0, Outcome::refused);
         }) == 3);
-  CHECK(sent_with("data: a write is sent twice", [](Desk& desk) {
-          desk.ask("INCR a");
-          desk.reachable.boot = BootNumber{2};
-          desk.entry_.primary = desk.reachable;
-          desk.coordinator.on_restart(NodeNumber{1}, BootNumber{2});
-        }) == 2);
 }
 
 TEST_CASE("coordinator: what was refused waits for the fate of what is behind it", "[data]") {
@@ -265,19 +260,6 @@ TEST_CASE("coordinator: what was refused waits for the fate of what is behind it
   desk.answer(1, Outcome::done);
   desk.coordinator.tick();
   CHECK(desk.ends == Ends{"GET a: done", "SET a 1: refused"});
-}
-
-TEST_CASE("coordinator: a write to a node of release 0.1.0 is never sent twice", "[data]") {
-  Desk desk;
-  desk.ask("INCR a");
-  desk.ask("GET b", true);
-  desk.reachable.boot = BootNumber{2};
-  desk.coordinator.on_restart(NodeNumber{1}, BootNumber{2});
-  CHECK(desk.ends == Ends{"INCR a: uncertain"});
-  desk.entry_.primary.boot = BootNumber{2};
-  desk.begin_epoch(2);
-  REQUIRE(desk.sent.size() == 3);
-  CHECK(desk.sent[2].content == "GET b");
 }
 
 TEST_CASE("coordinator: who gives a partition away has time to refuse what it let wait", "[data]") {
@@ -297,15 +279,15 @@ TEST_CASE("coordinator: who gives a partition away has time to refuse what it le
     // A busy notice leaves after 100 ms, and may still be on its way.
     desk.now += 150'000;
     desk.coordinator.tick();
-    CHECK(desk.ends.empty());
+    CHECK_FALSE(desk.is_retried());
     desk.now += 100'001;
     desk.coordinator.tick();
-    CHECK(desk.ends == Ends{"INCR a: uncertain"});
+    CHECK(desk.is_retried());
   }
   SECTION("it can't be reached any more") {
     desk.reachable = desk.entry_.primary;
     desk.coordinator.tick();
-    CHECK(desk.ends == Ends{"INCR a: uncertain"});
+    CHECK(desk.is_retried());
   }
 }
 
@@ -325,7 +307,7 @@ TEST_CASE("coordinator: a link that a long command has cost is waited for", "[da
   desk.coordinator.tick();
   desk.now += 1'000'000;
   desk.coordinator.tick();
-  REQUIRE(desk.ends.empty());
+  REQUIRE_FALSE(desk.is_retried());
   SECTION("the answer comes with the link") {
     desk.answer(0, Outcome::done);
     CHECK(desk.ends == Ends{"INCR a: done"});
@@ -333,7 +315,7 @@ TEST_CASE("coordinator: a link that a long command has cost is waited for", "[da
   SECTION("the link stays down") {
     desk.now += 1'000'001;
     desk.coordinator.tick();
-    CHECK(desk.ends == Ends{"INCR a: uncertain"});
+    CHECK(desk.is_retried());
   }
 }
 
@@ -352,8 +334,6 @@ TEST_CASE("coordinator: without an answer a request ends in time", "[data]") {
 // --- retries ------------------------------------------------------------------------------------
 
 struct Failover : Desk {
-  Failover() { has_result_tables = true; }
-
   // The primary restarts, and its next process leads the next epoch.
   void lose_primary() {
     reachable.boot = entry_.primary.boot = static_cast<BootNumber>(raw(reachable.boot) + 1);
@@ -522,17 +502,13 @@ TEST_CASE("coordinator: only a lookup can tell that a lost write did not happen"
   CHECK(desk.ends == Ends{end});
 }
 
-TEST_CASE("coordinator: a lost write does not go to a node of release 0.1.0", "[data]") {
-  Failover desk;
-  desk.ask("INCR a");
-  desk.has_result_tables.reset();
-  desk.lose_primary();
-  desk.coordinator.tick();
-  CHECK(desk.ends.empty());
-  desk.has_result_tables = false;
-  desk.coordinator.tick();
-  CHECK(desk.sent.size() == 1);
-  CHECK(desk.ends == Ends{"INCR a: uncertain"});
+TEST_CASE("coordinator: the retry of a write asks for its earlier result", "[data]") {
+  testing::tell("data: a write is sent twice", [] {
+    Failover desk;
+    desk.ask("INCR a");
+    desk.lose_primary();
+    return desk.lookup_of(1).has_value();
+  });
 }
 
 TEST_CASE("coordinator: a command that ran in place is retried with its position", "[data]") {

@@ -23,9 +23,8 @@ void plant_key(Bench& bench, size_t number, uint64_t version) {
 
 // Each bench is node 1 to itself. The replica is the primary's kThird, the primary its kSecond.
 struct ResyncPair {
-  ResyncPair(size_t keys, const ResyncSizes& sizes, bool is_replica_first_release = false)
+  ResyncPair(size_t keys, const ResyncSizes& sizes)
       : primary(1, 1, Pipe::kWaitingMax, sizes), replica(1, 1, Pipe::kWaitingMax, sizes) {
-    primary.are_others_first_release = is_replica_first_release;
     lead(primary);
     follow(replica);
     static_cast<void>(primary.heard_all(kThird));
@@ -158,16 +157,17 @@ TEST_CASE("merkle: an empty replica and one of the first release get leaf hashes
 }
 
 TEST_CASE("merkle: a wholly different replica costs no more than with leaf hashes", "[data]") {
-  const auto traffic = [](bool is_first_release) {
-    ResyncPair pair(9'000, {}, is_first_release);
+  const auto traffic = [](const ResyncSizes& sizes) {
+    ResyncPair pair(9'000, sizes);
     for (size_t i = 0; i < 9'000; ++i) plant_key(pair.replica, i, 2);
     pair.compare_digests();
     pair.exchange();
     CHECK(pair.are_equal());
     return std::pair(pair.bytes, pair.messages);
   };
-  const auto [flat_bytes, flat_messages] = traffic(true);
-  const auto [bytes, messages] = traffic(false);
+  // A tree that is lower than one step of a descent is sent as leaf hashes.
+  const auto [flat_bytes, flat_messages] = traffic({.fan_out_bits = 16});
+  const auto [bytes, messages] = traffic({});
   CHECK(bytes < flat_bytes * 101 / 100);
   CHECK(messages <= flat_messages + 3);
 }

@@ -93,7 +93,7 @@ TEST_CASE("forwarded scripts: retries and restarted nodes have the script", "[se
   CHECK(members.ask(0, {"EVALSHA", sha1, "1", other}) == ":1\r\n");
 }
 
-TEST_CASE("forwarded scripts: release 0.1.0 gets EVAL with the body", "[server]") {
+TEST_CASE("forwarded scripts: an inlined script is an EVAL with the body", "[server]") {
   const ForwardedCaller caller("address", "name");
   const auto traced_transaction = [&](const std::vector<Words>& commands) {
     RemoteRequestWriter writer(RemoteRequestKind::transaction, caller);

@@ -99,7 +99,7 @@ void poll_barrier(const std::shared_ptr<BarrierWait>& wait) {
   if (shared == nullptr) return on_barrier_answers(wait, {});  // this node is still loading
   NodeQueries& queries = shared->node_queries();
   queries.ask(
-      member::Notification::Kind::barrier, wait->query, queries.upgraded_nodes(),
+      member::Notification::Kind::barrier, wait->query, queries.answering_nodes(),
       [wait](const std::vector<std::string>& answers) { on_barrier_answers(wait, answers); });
 }
 
@@ -119,9 +119,7 @@ void await_barrier(Modules& node, Barrier barrier) {
 
 std::function<void(const ChangeDone&)> await_members(NodeContext& context) {
   Modules& node = context.node();
-  if (!may_await_members(context) || !node.runtime.cluster()->members_of_first_release().empty()) {
-    return {};
-  }
+  if (!may_await_members(context)) return {};
   return [&node](const ChangeDone& done) {
     await_barrier(node, {.timeout_ns = kNsPerSecond / 2,
                          .done = [done](const std::string& /*problem*/) { done({}); }});

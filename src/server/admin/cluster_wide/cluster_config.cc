@@ -220,8 +220,7 @@ void reply_config_help(NodeContext& context) {
 
 const Settings::Change* find_cluster_wide_change(Modules& node, ClientPort port,
                                                  std::span<const Settings::Change> changes) {
-  if (node.shared_data == nullptr || !node.runtime.cluster()->members_of_first_release().empty() ||
-      node.runtime.client_mode(port) == ClusterClientMode::slots) {
+  if (node.shared_data == nullptr || node.runtime.client_mode(port) == ClusterClientMode::slots) {
     return nullptr;
   }
   const auto found = std::ranges::find_if(changes, [](const Settings::Change& change) {

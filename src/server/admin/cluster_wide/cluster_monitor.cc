@@ -88,7 +88,8 @@ void ClusterMonitor::schedule_renewal() {
 void ClusterMonitor::subscribe(std::function<void()> then) {
   const MonitorPosition subject{.node = cluster_.number(), .subscription = subscription_};
   NodeQueries& queries = node_.shared_data->node_queries();
-  queries.ask(member::Notification::Kind::monitor, encode_fields(subject), queries.upgraded_nodes(),
+  queries.ask(member::Notification::Kind::monitor, encode_fields(subject),
+              queries.answering_nodes(),
               [this, subject, then = std::move(then)](const std::vector<std::string>& answers) {
                 if (subscription_ != 0 && subject.subscription == subscription_)
                   on_answers(answers);

@@ -47,10 +47,9 @@ bool ClusterPause::is_shared() const {
 }
 
 void ClusterPause::begin(NodeContext& context, Pause kind, int64_t until_ms) {
-  // Clients of Redis Cluster pause each node by itself, and release 0.1.0 knows no other way.
+  // Clients of Redis Cluster pause each node by itself.
   const bool is_per_node =
-      node_.runtime.client_mode(context.session().port) == ClusterClientMode::slots ||
-      !cluster_.members_of_first_release().empty();
+      node_.runtime.client_mode(context.session().port) == ClusterClientMode::slots;
   if (!is_shared() || is_per_node || until_ms <= node_.runtime.now_ms()) {
     return context.reply().ok();
   }

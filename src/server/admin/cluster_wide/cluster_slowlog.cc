@@ -111,7 +111,7 @@ void run_on_all_slowlogs(NodeContext& context, const SlowlogQuery& query) {
         [&](resp::ReplyWriter& reply) { write_slowlog_answers(node, reply, query, answers); });
   };
   NodeQueries& queries = node.shared_data->node_queries();
-  queries.ask(member::Notification::Kind::slowlog, encode_fields(query), queries.upgraded_nodes(),
+  queries.ask(member::Notification::Kind::slowlog, encode_fields(query), queries.answering_nodes(),
               ended, kSlowlogAnswerUs);
 }
 

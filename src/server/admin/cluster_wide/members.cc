@@ -17,13 +17,8 @@ namespace quoris::server {
 bool may_query_members(NodeContext& context) {
   const member::Member* const cluster = as_member(context);
   if (cluster == nullptr) return false;
-  const std::vector<NodeNumber> older = cluster->members_of_first_release();
   if (!context.may_block()) {
     context.reply().error(command::errors::kNotInMulti);
-  } else if (!older.empty()) {
-    context.reply().error(
-        fmt::format("ERR this command needs release 0.2.0 on all nodes: upgrade {}",
-                    member_names(context.node(), older)));
   } else if (!cluster->map().shares_data()) {
     context.reply().error("ERR this command needs a cluster with replication enabled");
   } else if (context.node().shared_data == nullptr) {

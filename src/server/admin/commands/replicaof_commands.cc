@@ -16,7 +16,6 @@
 #include "server/exec/node_context.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/jobs/migration.h"
-#include "server/interop/jobs/scan_export.h"
 #include "server/interop/jobs/snapshot_export.h"
 #include "server/interop/replicaof/replicaof.h"
 
@@ -88,10 +87,6 @@ void handle_sync(NodeContext& context) {
   if (session.wants_to_follow) return context.reply().error(errors::kNoReplicas);
   if (!session.takes_unknown_lengths) return context.reply().error(errors::kNeedsEof);
   Modules& node = context.node();
-  if (ScanExport::is_needed(node.runtime)) {
-    return node.jobs.add(std::make_unique<ScanExport>(node.runtime, node.connections, session,
-                                                      node.exec.exports().version_bound()));
-  }
   node.jobs.add(std::make_unique<SnapshotExport>(node.runtime, node.connections,
                                                  node.exec.exports(), session));
 }

@@ -23,7 +23,7 @@ namespace quoris::server {
 
 struct Modules;
 
-// The map setting that holds the encoded entries. Release 0.1.0 ignores it.
+// The map setting that holds the encoded entries.
 inline constexpr std::string_view kClusterConfigSetting = "cluster-config";
 
 struct ConfigEntry {

@@ -132,10 +132,6 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
   if (placement && placement->kind != PlacementSetting::Kind::rack && *value == "0") {
     return refuse("argument must be at least 1");
   }
-  if (row.name == topology::kMinReplicasSetting && *value != "0" &&
-      !cluster.members_of_first_release().empty()) {
-    return refuse("a member runs an older version, which would ignore it");
-  }
   if (placement) {
     placement->value = *value;
     return change_map(context, steps_to(*placement), {}, std::move(then));

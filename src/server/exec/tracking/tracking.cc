@@ -328,8 +328,7 @@ void Tracking::note_sent(Session& session, const command::Command& command, Argu
   // Inside MULTI, CLIENT CACHING itself runs only after the reads that it is meant for.
   if (state->is_opt_in && command.full_name == "client|caching") state->is_caching = true;
   if (!state->keeps_reads()) return;
-  // Release 0.1.0 doesn't report a script's reads, so beside it the declared keys count as read.
-  if (is_script(command) ? needs_script_reads(session) : !command.has(command::readonly)) return;
+  if (is_script(command) || !command.has(command::readonly)) return;
   remember(session.id(), command, arguments);
   const auto keys = command::find_keys(command, arguments);
   if (!keys) return;
@@ -345,8 +344,7 @@ bool Tracking::is_notified_of(std::string_view key) const {
 }
 
 bool Tracking::needs_script_reads(const Session& session) const {
-  return session.tracking() != nullptr && session.tracking()->keeps_reads() &&
-         runtime_.cluster_databases().is_available();
+  return session.tracking() != nullptr && session.tracking()->keeps_reads();
 }
 
 void Tracking::note_script_reads(SessionId reader, RecentChanges::Moment sent,

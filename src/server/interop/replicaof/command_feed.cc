@@ -61,8 +61,7 @@ bool CommandFeed::takes_database(uint64_t db, std::string_view key) {
 
 // Only a fenced link tells other primaries that a command comes from the source.
 bool CommandFeed::takes_producers() const {
-  const bool is_marked = runtime_.replication() == nullptr || runtime_.upstream().generation() != 0;
-  return is_marked && runtime_.idmp_refusal().empty();
+  return runtime_.replication() == nullptr || runtime_.upstream().generation() != 0;
 }
 
 bool CommandFeed::is_plain(Words words) const {

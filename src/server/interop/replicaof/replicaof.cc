@@ -35,9 +35,7 @@ Replicaof::~Replicaof() = default;
 
 // --- what is to be copied ------------------------------------------------------------------------
 
-bool can_fence_links(Runtime& runtime) {
-  return runtime.replication() != nullptr && !runtime.cluster()->has_seen_first_release();
-}
+bool can_fence_links(Runtime& runtime) { return runtime.replication() != nullptr; }
 
 std::optional<SourceSetting> Replicaof::wanted() const {
   if (runtime_.cluster() != nullptr) return source_in(runtime_.cluster()->map());
@@ -71,8 +69,6 @@ void Replicaof::look() {
   if (!source_) {
     runtime_.log().write(LogLevel::notice,
                          "REPLICAOF has ended: no longer replicating from another server");
-  } else if (source_->is_fenced()) {
-    runtime_.cluster()->exclude_first_release("a fenced REPLICAOF link");
   }
 }
 
@@ -356,9 +352,6 @@ void Replicaof::take_key(const rdb::FileKey& key) {
         key.key);
   }
   if (!key.value.lacks.empty()) leave_out(std::string(key.value.lacks), key.key);
-  if (key.value.has_producers() && !runtime_.idmp_refusal().empty()) {
-    leave_out(std::string(rdb::kProducerIds), key.key);
-  }
   std::string payload;
   payload.reserve(key.bytes_of_value.size() + 16);
   payload += static_cast<char>(key.type);

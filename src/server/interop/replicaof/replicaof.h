@@ -47,7 +47,7 @@ inline constexpr std::string_view kPromotionWhileLoading =
     "LOADING a full sync has loaded only a part of the source's keys. Wait for "
     "master_link_status:up, or accept the loss with REPLICAOF NO ONE FORCE";
 
-// The node's cluster can use a fenced link: it replicates its data, and no member is too old.
+// The node's cluster can use a fenced link: it replicates its data.
 [[nodiscard]] bool can_fence_links(Runtime& runtime);
 
 class Replicaof final : private SourceLink::Taker, private LinkStamper {

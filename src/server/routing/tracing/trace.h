@@ -47,7 +47,7 @@ struct TraceReport {
   uint64_t trace = 0;  // the trace number on the requesting node
   PartitionIndex partition{0};
   std::vector<TraceStep> steps;
-  // Only in a report of the sequencer. Encoded after the fields, which release 0.1.0 has too.
+  // Only in a report of the sequencer. Encoded after the fields.
   std::vector<SequencerStep> sequenced = {};
 
   static constexpr FieldList<&TraceReport::trace, &TraceReport::partition, &TraceReport::steps>
