@@ -75,7 +75,7 @@ void ConnectionOrder::schedule(Connection& connection) {
 
 void ConnectionOrder::submit(Command&& command, Ended&& ended) {
   Connection& connection = at(command.connection);
-  OrderedWork work = work_of(command);
+  const OrderedWork work = work_of(command);
   if (work.kind == Work::transaction) join_transactions(connection);
   if (may_start(connection, work)) [[likely]] {
     if (work.kind == Work::transaction) command.partition = sequencer();
@@ -85,12 +85,13 @@ void ConnectionOrder::submit(Command&& command, Ended&& ended) {
     }
     return coordinator_->submit(std::move(command), std::move(ended));
   }
-  if (work.order.is_strict && may_be_sequenced(work)) {
-    QUORIS_REACHED("data: a strict request becomes a transaction");
-    work = {.kind = Work::transaction};
-  }
+  extend_group(connection, work.order);
   command.now_us = 0;
   Entry held{.work = work, .ended = std::move(ended)};
+  if (work.order.is_strict && may_be_sequenced(work)) {
+    QUORIS_REACHED("data: a strict request becomes a transaction");
+    held.join_transactions();
+  }
   held.command = std::make_unique<Command>(std::move(command));
   append(connection, std::move(held));
 }
@@ -136,18 +137,33 @@ void ConnectionOrder::join_transactions(Connection& connection) const {
   if (QUORIS_PLANTED("order: a transaction overtakes the requests that join it")) {
     connection.open = {};
   }
-  for (; first != end; ++first) first->work = {.kind = Work::transaction};
+  for (; first != end; ++first) first->join_transactions();
+}
+
+// Tells the held writes at the end of the list that a write of the same key follows them.
+void ConnectionOrder::extend_group(Connection& connection, const Order& next) {
+  if (next.key == 0 || next.rank == WriteRank::none) return;
+  for (size_t i = connection.entries.size(); i-- > 0;) {
+    Order& earlier = connection.entries[i].work.order;
+    const WriteRank lowest =
+        earlier.group_rank == WriteRank::none ? earlier.rank : earlier.group_rank;
+    if (earlier.key != next.key || lowest <= next.rank) return;
+    earlier.group_rank = next.rank;
+  }
 }
 
 // A write behind a held write of the same key takes that one's rank, if it is higher. Otherwise
-// each pair in LPUSH a, LTRIM a, LPUSH b, LTRIM b would wait for the pair before it.
+// each pair in LPUSH a, LTRIM a, LPUSH b, LTRIM b would wait for the pair before it. Other writes still
+// wait for it by its own rank.
 void ConnectionOrder::inherit_rank(Connection& connection, size_t index) {
   Order& own = connection.entries[index].work.order;
   if (own.key == 0 || own.rank == WriteRank::none || own.rank >= WriteRank::push) return;
   while (index-- > 0) {
     const Entry& earlier = connection.entries[index];
     if (earlier.work.order.key != own.key || earlier.work.order.rank == WriteRank::none) continue;
-    if (earlier.state == State::held) own.rank = std::max(own.rank, earlier.work.order.rank);
+    if (earlier.state == State::held && earlier.work.order.rank > own.rank) {
+      own.own_rank = std::exchange(own.rank, earlier.work.order.rank);
+    }
     return;
   }
 }
@@ -156,10 +172,13 @@ void ConnectionOrder::inherit_rank(Connection& connection, size_t index) {
 
 bool ConnectionOrder::may_start(uint64_t connection, const OrderedWork& work) {
   Connection* const known = find(connection);
-  return known == nullptr || may_start(*known, work);
+  return known == nullptr ? !may_miss_uncertain_join(work) : may_start(*known, work);
 }
 
 bool ConnectionOrder::may_start(Connection& connection, const OrderedWork& work) {
+  if (may_miss_uncertain_join(work)) [[unlikely]] {
+    connection.unsettled.try_emplace(sequencer(), Unsettled{.is_foreign = true});
+  }
   for (const auto& [partition, unsettled] : connection.unsettled) {
     if (must_follow(work, partition, unsettled)) return false;
   }
@@ -216,6 +235,10 @@ void ConnectionOrder::close(Ticket ticket) {
 void ConnectionOrder::on_ended(const Command& command, Outcome outcome) {
   if (outcome == Outcome::uncertain) {
     note_unsettled(command.connection, command.partition, command.order.lowest_rank());
+    if (command.partition == sequencer() && command.ticket != 0) {
+      const Entry& entry = entry_of(at(command.connection), command.ticket);
+      if (entry.has_joined) uncertain_joins_.insert(entry.work.partition);
+    }
   }
   close({.connection = command.connection, .number = command.ticket});
 }
@@ -253,6 +276,7 @@ void ConnectionOrder::note_unsettled(uint64_t connection, PartitionIndex partiti
     unsettled.rank = rank;
   }
   unsettled.noted_us = 0;
+  unsettled.is_foreign = false;
   unsettled.probe = 0;  // a probe in flight is ahead of this write
 }
 
@@ -261,10 +285,19 @@ bool ConnectionOrder::is_unsettled(PartitionIndex partition) const {
          (partition != sequencer() && context_.hint_delivery().hints().size() > 0);
 }
 
+// A client can't know that its command went to the sequencer, so it may look for the effect on any
+// connection.
+bool ConnectionOrder::may_miss_uncertain_join(const OrderedWork& work) const {
+  return has_uncertain_joins() && (work.is_for_partition() || work.kind == Work::local_read) &&
+         work.order.rank == WriteRank::none && uncertain_joins_.contains(work.partition) &&
+         !QUORIS_PLANTED("order: a read overtakes an uncertain command at the sequencer");
+}
+
 bool ConnectionOrder::must_follow(const OrderedWork& work, PartitionIndex partition,
                                   const Unsettled& unsettled) const {
   const bool may_follow = work.kind <= Work::message || work.kind == Work::local_read;
   if (!may_follow || !is_unsettled(partition)) return false;
+  if (unsettled.is_foreign) return may_miss_uncertain_join(work);
   // Within one lane, a cancellation or a hint is sent ahead of the next request.
   if (work.kind == Work::transaction) return partition != sequencer();
   if (work.is_for_partition() && work.partition == partition) return false;
@@ -446,6 +479,7 @@ void ConnectionOrder::prune() {
   const uint64_t now_us = context_.now_us();
   const bool has_hints = context_.hint_delivery().hints().size() > 0;
   last_found_ = nullptr;
+  if (!has_uncertain_joins()) uncertain_joins_.clear();
   for (auto next = connections_.begin(); next != connections_.end();) {
     Connection& connection = next->second;
     for (auto& [partition, unsettled] : connection.unsettled) {

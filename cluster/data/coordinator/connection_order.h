@@ -56,6 +56,12 @@ class ConnectionOrder {
   void on_parked(const OpenRequest& request);
   void note_unsettled(uint64_t connection, PartitionIndex partition, WriteRank rank);
 
+  // Returns true if a command for one partition has ended as uncertain at the sequencer, and may
+  // still run there.
+  [[nodiscard]] bool has_uncertain_joins() const {
+    return !uncertain_joins_.empty() && is_unsettled(sequencer());
+  }
+
   // --- redirected scripts
   [[nodiscard]] bool is_redirected(uint64_t script) const { return scripts_.contains(script); }
 
@@ -92,9 +98,15 @@ class ConnectionOrder {
     OrderedWork work;
     State state = State::held;
     bool has_final_rank = false;
+    bool has_joined = false;  // a request for `work.partition` that has become a transaction
     uint64_t parked_id = 0;
     std::unique_ptr<Command> command = {};  // of a held request
     Ended ended = {};  // of a held request; resumes a held message or a split read
+
+    void join_transactions() {
+      work = {.kind = Work::transaction, .partition = work.partition};
+      has_joined = true;
+    }
 
     [[nodiscard]] bool is_parked() const {
       return state == State::parked || state == State::redirected;
@@ -106,6 +118,7 @@ class ConnectionOrder {
     uint64_t noted_us = 0;             // set by prune()
     uint64_t probe = 0;                // the id of the probe in flight
     bool has_probe_failed = false;
+    bool is_foreign = false;  // the uncertain write is another connection's
   };
 
   struct Connection {
@@ -140,9 +153,11 @@ class ConnectionOrder {
   [[nodiscard]] bool may_start(Connection& connection, const OrderedWork& work);
   [[nodiscard]] bool may_be_sequenced(const OrderedWork& work) const;
   void join_transactions(Connection& connection) const;
+  static void extend_group(Connection& connection, const Order& next);
   static void inherit_rank(Connection& connection, size_t index);
 
   [[nodiscard]] bool is_unsettled(PartitionIndex partition) const;
+  [[nodiscard]] bool may_miss_uncertain_join(const OrderedWork& work) const;
   [[nodiscard]] bool must_follow(const OrderedWork& work, PartitionIndex partition,
                                  const Unsettled& unsettled) const;
   [[nodiscard]] bool has_failed_probe(const Connection& connection, const OrderedWork& work) const;
@@ -163,6 +178,7 @@ class ConnectionOrder {
   // The connections whose parked script waits for a refusal, which ends nothing in their list.
   std::vector<uint64_t> next_turn_;
   std::unordered_set<uint64_t> scripts_;
+  std::unordered_set<PartitionIndex> uncertain_joins_;  // the partitions of such commands
 };
 
 }  // namespace quoris::data

@@ -70,6 +70,12 @@ uint32_t planted_omissions(const OrderedWork& work) {
   return 0;
 }
 
+// Consecutive writes of one key compare by their lowest rank, as MULTI blocks do.
+WriteRank rank_of_group(const Order& order) {
+  if (order.group_rank != WriteRank::none) return order.group_rank;
+  return order.own_rank != WriteRank::none ? order.own_rank : order.rank;
+}
+
 }  // namespace
 
 void OpenWork::Spread::add(const OrderedWork& work, bool is_held) {
@@ -87,6 +93,10 @@ void OpenWork::add(const OrderedWork& work, bool is_held) {
   if (work.order.lower_rank != WriteRank::none &&
       !QUORIS_PLANTED("order: a MULTI has only its highest rank")) {
     by_lower_rank_[raw(work.order.lower_rank)].add(work, is_held);
+  }
+  if (work.order.own_rank != WriteRank::none &&
+      !QUORIS_PLANTED("order: a write has only its inherited rank")) {
+    by_own_rank_[raw(work.order.own_rank)].add(work, is_held);
   }
   if (!has(Work::plan)) requests_.add(work, is_held);
   // A transaction holds all later requests anyway.
@@ -120,6 +130,9 @@ bool OpenWork::awaits_lower_rank(const OrderedWork& work) const {
   }
   for (size_t lower = raw(WriteRank::plain); lower < raw(rank); ++lower) {
     if (!by_rank_[lower].is_ahead_in_lane_of(work)) return true;
+    if (!by_own_rank_[lower].is_ahead_in_lane_of(work) && lower < raw(rank_of_group(work.order))) {
+      return true;
+    }
     // MULTI blocks compare lowest with lowest, so that blocks of one shape can overlap.
     if (lower < raw(work.order.lowest_rank()) && !by_lower_rank_[lower].is_ahead_in_lane_of(work)) {
       return true;

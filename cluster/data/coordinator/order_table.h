@@ -60,6 +60,7 @@ class OpenWork {
   uint32_t held_kinds_ = 0;  // the same for work that has not started
   std::array<Spread, raw(WriteRank::message) + 1> by_rank_;
   std::array<Spread, raw(WriteRank::message) + 1> by_lower_rank_;
+  std::array<Spread, raw(WriteRank::message) + 1> by_own_rank_;
   Spread requests_;  // without those of an open plan, which may run side by side
   std::unique_ptr<HeldRequests> held_;
 };

@@ -42,6 +42,10 @@ struct Order {
   WriteRank rank = WriteRank::none;
   // The lowest rank among the writes of a MULTI, whose `rank` is the highest.
   WriteRank lower_rank = WriteRank::none;
+  // Set by the coordinator if `rank` is inherited: the rank that the write had before.
+  WriteRank own_rank = WriteRank::none;
+  // Set by the coordinator if writes of a lower rank to the same key follow directly: their lowest.
+  WriteRank group_rank = WriteRank::none;
   bool is_strict = false;  // strict-order: it follows all earlier work of its connection
   Sequencing sequencing = Sequencing::never;
   std::optional<Slot> slot = {};  // empty if the request may use any key of its partition

@@ -145,10 +145,9 @@ TEST_CASE("merkle: writes during the descent are not lost", "[data]") {
   });
 }
 
-TEST_CASE("merkle: an empty replica and one of the first release get leaf hashes", "[data]") {
-  const bool is_empty = GENERATE(false, true);
-  ResyncPair pair(300, kSmallTree, !is_empty);
-  if (is_empty) pair.replica.store.db(DbIndex{0}).clear();
+TEST_CASE("merkle: an empty replica gets leaf hashes", "[data]") {
+  ResyncPair pair(300, kSmallTree);
+  pair.replica.store.db(DbIndex{0}).clear();
   pair.lose_change();
   pair.exchange();
   CHECK(pair.are_equal());

@@ -85,6 +85,40 @@ TEST_CASE("transaction order: a transaction that is cancelled in its batch never
   });
 }
 
+TEST_CASE("transaction order: any connection's read settles a command that has joined transactions",
+          "[sim][stories]") {
+  tell("order: a read overtakes an uncertain command at the sequencer", [] {
+    ScriptedCluster cluster({.settings = {{"request-timeout", "1500"}}});
+    Connection& client = cluster.connect();
+    Connection& reader = cluster.connect();
+    const Hold& requests = cluster.hold<data::Request>(kCoordinator, {kSequencer});
+    const Hold& cancellation = cluster.hold<data::Cancellation>(kCoordinator, {kSequencer});
+    client.send_pipeline({"MSET y 1 z 1", "SET x 1", "MSET y 2 z 2"});
+    REQUIRE(client.replies() == "-UNCERTAIN, -UNCERTAIN, -UNCERTAIN");
+    reader.send("GET x");
+    cluster.release(requests);
+    cluster.release(cancellation);
+    const std::string first = reader.replies();
+    return first == reader.ask("GET x");
+  });
+}
+
+// --- ranks --------------------------------------------------------------------------------------
+
+TEST_CASE("write ranks: a delete waits for a plain write that follows another delete",
+          "[sim][stories]") {
+  tell("order: a write has only its inherited rank", [] {
+    ScriptedCluster cluster;
+    Connection& other = cluster.connect(kSequencer);
+    other.expect("SET y locked", "OK");
+    const Hold& result = cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+    cluster.connect().send_pipeline({"INCR b", "DEL x", "SET x result", "DEL y"});
+    const bool is_locked = other.ask("GET y") == "locked";
+    cluster.release(result);
+    return is_locked && other.ask("MGET x y") == "result nil";
+  });
+}
+
 // --- redirects ----------------------------------------------------------------------------------
 
 // Starts at x's primary, which redirects it because it reads y.
