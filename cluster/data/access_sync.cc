@@ -24,14 +24,25 @@ constexpr size_t kSyncedKeyBytesMax = 4'096;
 
 // Beyond this many bytes of clocks in one tick, local reads leave it to a scan to find their keys.
 constexpr size_t kReadBytesOfTick = size_t{2} << 20;
+// The same if eviction doesn't depend on the clocks: about 10,000 keys a second.
+constexpr size_t kIdleTimeBytesOfTick = size_t{16} << 10;
 
 }  // namespace
+
+bool AccessSync::begin_read(PartitionIndex partition) {
+  if (read_bytes_ <= (store_.access().guides_eviction ? kReadBytesOfTick : kIdleTimeBytesOfTick)) {
+    return true;
+  }
+  Scan& scan = scans_[raw(partition)];
+  scan.is_used = true;
+  if (scan.skipped_us == 0) scan.skipped_us = context_.now_us();
+  return false;
+}
 
 void AccessSync::note_read(PartitionIndex partition, DbIndex database, std::string_view key,
                            uint32_t access) {
   if (QUORIS_PLANTED("reads: the primary never hears of local reads")) return;
   if (partitions_[raw(partition)]->is_led_here() || key.size() > kSyncedKeyBytesMax) return;
-  if (read_bytes_ > kReadBytesOfTick) return note_used(partition);
   read_bytes_ += sizeof(KeyUsage) + key.size();
   const store::AccessPolicy& policy = store_.access();
   const bool is_lfu = policy.mode == store::AccessMode::lfu;
@@ -56,10 +67,12 @@ void AccessSync::tick() {
     for (AccessClocks& clocks : reads_) send_to_primary(clocks);
   }
   spent_ = 0;
-  if (store_.access().guides_eviction &&
-      context_.now_us() >= planned_us_ + member::timing().access_scan_interval_us) {
+  if (context_.now_us() >= planned_us_ + member::timing().access_scan_interval_us) {
     planned_us_ = context_.now_us();
-    for (size_t i = 0; i < scans_.size(); ++i) plan(PartitionIndex{static_cast<uint16_t>(i)});
+    for (size_t i = 0; i < scans_.size(); ++i) {
+      const PartitionIndex partition{static_cast<uint16_t>(i)};
+      store_.access().guides_eviction ? plan(partition) : plan_for_skipped_reads(partition);
+    }
   }
   work();
 }
@@ -100,6 +113,16 @@ void AccessSync::plan(PartitionIndex partition) {
           .began_us = context_.now_us(),
           .since_us = scan.began_us,
           .is_full = has_new,
+          .is_running = true};
+}
+
+void AccessSync::plan_for_skipped_reads(PartitionIndex partition) {
+  Scan& scan = scans_[raw(partition)];
+  if (scan.skipped_us == 0 || scan.is_running) return;
+  running_.push_back(partition);
+  scan = {.receivers = {partitions_[raw(partition)]->entry().primary.node},
+          .began_us = context_.now_us(),
+          .since_us = scan.skipped_us,
           .is_running = true};
 }
 

@@ -8,8 +8,8 @@
 // hotter of the two clocks. So the messages need no order and no epoch, and a scan goes on after
 // its partition was handed over.
 //
-// Costs nothing unless `maxmemory-policy` is an LRU or LFU policy, and then costs one memory write
-// per command.
+// Without an LRU or LFU policy only OBJECT IDLETIME needs the clocks. Then only replicas send them,
+// and only those of their own reads.
 // docs/protocol.md, "Memory".
 #pragma once
 
@@ -33,6 +33,9 @@ class AccessSync {
   // Notes that a command runs in the partition.
   void note_used(PartitionIndex partition) { scans_[raw(partition)].is_used = true; }
 
+  // Returns true if a local read must call note_read(). Otherwise a scan will find its keys.
+  [[nodiscard]] bool begin_read(PartitionIndex partition);
+
   // Notes that a local read has changed a key's clock to `access`.
   void note_read(PartitionIndex partition, DbIndex database, std::string_view key, uint32_t access);
 
@@ -55,8 +58,9 @@ class AccessSync {
     uint16_t database = 0;
     uint64_t cursor = 0;
     uint64_t began_us = 0;
-    uint64_t since_us = 0;  // keys that were last used before this are skipped
-    bool is_full = false;   // the scan sends the access clock of every key
+    uint64_t since_us = 0;    // keys that were last used before this are skipped
+    uint64_t skipped_us = 0;  // the first local read since `began_us` that was not reported, or 0
+    bool is_full = false;     // the scan sends the access clock of every key
     bool is_running = false;
     bool is_used = false;  // a command has run since the scan began
   };
@@ -65,6 +69,8 @@ class AccessSync {
   [[nodiscard]] bool can_send_to(NodeNumber node) const;
   // Starts a scan of the partition if a replica lacks access clocks or keys were used.
   void plan(PartitionIndex partition);
+  // Starts a scan for the keys of the local reads that were not reported.
+  void plan_for_skipped_reads(PartitionIndex partition);
   // Scans and sends until the budget of this tick is spent.
   void work();
   [[nodiscard]] bool scan_some(PartitionIndex partition);

@@ -17,6 +17,7 @@
 #include "cluster/data/coordinator/answer_queue.h"
 #include "cluster/data/primary/read_rounds.h"
 #include "cluster/data/replica/log_progress.h"
+#include "cluster/data/replica/recent_changes.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/data/replica/result_table.h"
 #include "cluster/data/resync/backlog.h"
@@ -251,6 +252,8 @@ class Context {
 
   [[nodiscard]] ReadRounds& rounds() { return rounds_; }
 
+  [[nodiscard]] RecentChanges& recent_changes() { return recent_changes_; }
+
   // Returns the nodes that have lately read from their own replicas, sorted. LocalReads sets them.
   [[nodiscard]] std::vector<NodeNumber>& readers() { return readers_; }
 
@@ -302,6 +305,7 @@ class Context {
   BusyWatch busy_{parts_, map_, peers_};
   TransferWatch transfers_{parts_, map_, peers_, busy_};
   ReadRounds rounds_;
+  RecentChanges recent_changes_;
   std::vector<NodeNumber> readers_;
   LogProgress log_progress_;
   Backlog backlog_;

@@ -17,9 +17,8 @@ bool Partition::is_stable() const {
   return can_be_stable() && follows_primary() && is_on_both_logs();
 }
 
-bool Partition::is_on_both_logs() const {
+bool Partition::is_on_both_logs(uint64_t count) const {
   if (!replica_.is_in_sync()) return QUORIS_PLANTED("reads: a replica that is out of sync is read");
-  const uint64_t count = replica_.state().position.count;
   return (replica_.acknowledged() >= count ||
           QUORIS_PLANTED("transactions: a replica is stable before its own log")) &&
          (primary_acknowledged_ >= count ||
@@ -63,6 +62,7 @@ void Partition::remember_predecessor(Epoch next) {
 void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   if (entry.epoch <= entry_.epoch) return;
   remember_predecessor(entry.epoch);
+  context_.recent_changes().note_all_changed();
   const std::unique_ptr<Leadership> last = std::move(leadership_);
   const bool is_next = raw(entry.epoch) == raw(entry_.epoch) + 1;
   entry_ = entry;
@@ -164,6 +164,7 @@ size_t Partition::work() {
 }
 
 void Partition::on_in_sync() {
+  context_.recent_changes().note_all_changed();
   context_.debug_log(LogTopic::repair,
                      "partition {}: this replica is in sync at offset {}, epoch {}", raw(index_),
                      replica_.state().position.count, raw(entry_.epoch));

@@ -58,7 +58,11 @@ class Partition {
   // map, of the change stream, and of the two logs.
   [[nodiscard]] bool can_be_stable() const;
   [[nodiscard]] bool follows_primary() const;
-  [[nodiscard]] bool is_on_both_logs() const;
+  [[nodiscard]] bool is_on_both_logs(uint64_t count) const;
+
+  [[nodiscard]] bool is_on_both_logs() const {
+    return is_on_both_logs(replica_.state().position.count);
+  }
 
   // Returns this node's Leadership, even during the takeover, or null if it is not the primary.
   [[nodiscard]] const Leadership* primary_role() const { return leadership_.get(); }

@@ -121,7 +121,7 @@ void Replicator::settle_later(Command&& command, const LocalRun& run, Ended&& en
 bool Replicator::may_batch_reads() const {
   if (hint_delivery_.hints().size() > 0 && !QUORIS_PLANTED("data: a batched read overtakes a hint"))
     return false;
-  return context_.is_open();
+  return context_.is_open() && !order_.has_uncertain_joins();
 }
 
 // --- the cluster --------------------------------------------------------------------------------
@@ -415,6 +415,7 @@ void Replicator::admit(NodeNumber from, Request&& request) {
 
 void Replicator::on_batch(std::span<const store::Mutation> batch) {
   hint_delivery_.on_batch(batch);
+  context_.recent_changes().on_batch(batch);
   const size_t bytes = context_.parts().outbox.open_bytes();
   if (bytes > kLargeItemBytes) context_.transfers().on_large_batch(bytes);
   const store::PartitionLayout& layout = context_.replica_store().layout();
@@ -509,6 +510,7 @@ void Replicator::tick() {
   coordinator_.tick();
   local_reads_.tick();
   if (is_new_second) prune();
+  if (is_new_second) context_.recent_changes().on_second();
   access_sync_.tick();
   run_next_anti_entropy();
   if (!is_anti_entropy_paused_) scrub_.go_on(anti_entropy_interval_us_);

@@ -102,6 +102,8 @@ class Replicator final : public store::BatchListener {
 
   [[nodiscard]] LocalReads& local_reads() { return local_reads_; }
 
+  [[nodiscard]] RecentChanges& recent_changes() { return context_.recent_changes(); }
+
   [[nodiscard]] AccessSync& access_sync() { return access_sync_; }
 
   [[nodiscard]] bool has_unlogged_changes() { return context_.log_progress().has_fresh_changes(); }

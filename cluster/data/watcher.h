@@ -47,6 +47,9 @@ class Watcher {
   virtual void on_local_read(const Coordinator& coordinator, NodeNumber reader,
                              PartitionIndex index, const topology::Partition& entry,
                              const Position& position, uint64_t barrier) = 0;
+  // Called when the reply of such a read may leave. It shows no change after `position`.
+  virtual void on_local_reply(NodeNumber reader, PartitionIndex index,
+                              const topology::Partition& entry, const Position& position) = 0;
 
   // Called when a primary begins to handle a request, which it will either run or look up.
   virtual void on_request(const Origin& origin, const Request& request) = 0;

@@ -105,6 +105,14 @@ ReadDecision Requests::check_read(const LocalRead& read, const ReadBarrier* barr
   return replicator_.local_reads().check(read, barrier);
 }
 
+HeldRead Requests::hold_read(PartitionIndex partition) const {
+  return replicator_.local_reads().hold(partition);
+}
+
+ReadDecision Requests::check_held(const HeldRead& read) {
+  return replicator_.local_reads().check(read);
+}
+
 bool Requests::is_barrier_pending(PartitionIndex partition, uint64_t round) const {
   return replicator_.local_reads().is_pending(partition, round);
 }
@@ -113,9 +121,22 @@ uint64_t Requests::barrier_events() const { return replicator_.local_reads().eve
 
 bool Requests::has_unlogged_changes() const { return replicator_.has_unlogged_changes(); }
 
+bool Requests::wants_access(PartitionIndex partition) {
+  return replicator_.access_sync().begin_read(partition);
+}
+
 void Requests::note_access(PartitionIndex partition, DbIndex number, std::string_view key,
                            uint32_t access) {
   replicator_.access_sync().note_read(partition, number, key, access);
+}
+
+uint64_t Requests::mark_changes() {
+  replicator_.recent_changes().watch();
+  return replicator_.recent_changes().mark();
+}
+
+bool Requests::has_changed(std::span<const std::string_view> keys, uint64_t mark) const {
+  return replicator_.recent_changes().has_changed(keys, mark);
 }
 
 // --- transactions across partitions --------------------------------------------------------------

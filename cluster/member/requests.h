@@ -96,14 +96,25 @@ class Requests {
   // Returns whether the read may run here. Without a barrier, `waits` means that one is worth
   // opening. After `ready`, the read must run before anything else does.
   [[nodiscard]] ReadDecision check_read(const LocalRead& read, const ReadBarrier* barrier);
+  // Call it when a read runs whose decision was `held`.
+  [[nodiscard]] HeldRead hold_read(PartitionIndex partition) const;
+  // Returns `ready` if the reply may leave, or `declined` if the read must run again as a request.
+  [[nodiscard]] ReadDecision check_held(const HeldRead& read);
   // Returns true while reads of the partition should go on waiting for the barrier of this round.
   [[nodiscard]] bool is_barrier_pending(PartitionIndex partition, uint64_t round) const;
-  // Counts the events that may have changed the answers of is_barrier_pending().
+  // Counts the events that may have changed the answers of is_barrier_pending() or check_held().
   [[nodiscard]] uint64_t barrier_events() const;
   // Returns true if a replica has a change that only the end of the turn will write to the log.
   [[nodiscard]] bool has_unlogged_changes() const;
+  // Call it before a local read. Returns false if the primary will learn of it without note_access().
+  [[nodiscard]] bool wants_access(PartitionIndex partition);
   // Tells the primary that a local read has changed the key's LRU or LFU clock to `access`.
   void note_access(PartitionIndex partition, DbIndex number, std::string_view key, uint32_t access);
+
+  // Returns a mark for this moment, which is usable for some seconds.
+  [[nodiscard]] uint64_t mark_changes();
+  // Returns false only if none of the keys has changed on this node since the mark.
+  [[nodiscard]] bool has_changed(std::span<const std::string_view> keys, uint64_t mark) const;
 
   // --- transactions across partitions ------------------------------------------------------------
   // These are about scripts that have needed another partition; see Command::script.

@@ -19,7 +19,7 @@ namespace quoris::data {
 ReadBarrier LocalReads::open_barrier() {
   Watcher* const watcher = Watcher::installed;
   return {.round = context_.rounds().join(),
-          .committed = context_.records().newest_committed(),
+          .mark = context_.recent_changes().mark(),
           .watched = watcher == nullptr ? 0 : watcher->on_read(context_.self())};
 }
 
@@ -29,18 +29,20 @@ ReadDecision LocalReads::check(const LocalRead& read, const ReadBarrier* barrier
   if ((!is_stable && !may_become_readable(read.partition)) || !is_possible(read)) {
     return ReadDecision::declined;
   }
+  if (read.is_split) context_.recent_changes().watch();
   if (barrier == nullptr) return barrier_state(read.partition, kNextRound);
   const ReadDecision state = barrier_state(read.partition, barrier->round);
   if (state == ReadDecision::declined) QUORIS_REACHED("data: a read gives up its barrier");
   if (state != ReadDecision::ready) return state;
-  if (!is_stable) {
+  const bool is_final = is_stable || are_keys_committed(read);
+  if (!is_final && !read.may_hold) {
     QUORIS_REACHED("data: a replica is not stable after a barrier");
     return ReadDecision::declined;
   }
-  // A newer batch may not even be prepared in the replica of another of the read's partitions.
-  if (read.is_split && context_.records().summary(read.partition).applied > barrier->committed &&
-      !QUORIS_PLANTED("reads: a split read ignores batches that are newer than its barrier")) {
-    QUORIS_REACHED("data: a local split read meets a newer batch");
+  // Each replica lags by its own amount. Only the state at the barrier's opening is known in all.
+  if (read.is_split && context_.recent_changes().has_changed(read.keys, barrier->mark) &&
+      !QUORIS_PLANTED("reads: a split read ignores changes that are newer than its barrier")) {
+    QUORIS_REACHED("data: a local split read meets a newer change");
     return ReadDecision::declined;
   }
   if (role(read.partition) == ReadRole::primary) access_sync_.note_used(read.partition);
@@ -49,8 +51,66 @@ ReadDecision LocalReads::check(const LocalRead& read, const ReadBarrier* barrier
     Watcher::installed->on_local_read(coordinator_, context_.self(), read.partition,
                                       partition.entry(), partition.replica().state().position,
                                       barrier->watched);
+    if (is_final) {
+      report_reply(read.partition, is_stable ? partition.replica().state().position.count
+                                             : commits_[raw(read.partition)].committed.count);
+    }
   }
-  return ReadDecision::ready;
+  if (is_final) return ReadDecision::ready;
+  ++events_;
+  return ReadDecision::held;
+}
+
+void LocalReads::report_reply(PartitionIndex index, uint64_t count) const {
+  const Partition& partition = *partitions_[raw(index)];
+  Watcher::installed->on_local_reply(
+      context_.self(), index, partition.entry(),
+      {.synced = partition.replica().state().position.synced, .count = count});
+}
+
+bool LocalReads::are_keys_committed(const LocalRead& read) {
+  RecentChanges& changes = context_.recent_changes();
+  changes.watch();
+  advance_commits(read.partition);
+  if (changes.has_changed(read.keys, commits_[raw(read.partition)].committed.mark)) {
+    return QUORIS_PLANTED("reads: all keys of an unstable replica count as committed");
+  }
+  QUORIS_REACHED("data: an unstable replica reads committed keys");
+  return true;
+}
+
+// Under steady writes the newest change is never committed, so one older checkpoint is awaited.
+void LocalReads::advance_commits(PartitionIndex index) {
+  const Partition& partition = *partitions_[raw(index)];
+  const RecentChanges& changes = context_.recent_changes();
+  const Checkpoint now{.count = partition.replica().state().position.count, .mark = changes.mark()};
+  Commits& commits = commits_[raw(index)];
+  if (changes.is_outdated(commits.next.mark) || partition.is_on_both_logs()) commits.next = now;
+  if (partition.is_on_both_logs(commits.next.count))
+    commits.committed = std::exchange(commits.next, now);
+}
+
+member::HeldRead LocalReads::hold(PartitionIndex index) const {
+  const Partition& partition = *partitions_[raw(index)];
+  return {.partition = index,
+          .epoch = partition.entry().epoch,
+          .count = partition.replica().state().position.count,
+          .ran_us = context_.now_us()};
+}
+
+ReadDecision LocalReads::check(const member::HeldRead& read) {
+  const Partition& partition = *partitions_[raw(read.partition)];
+  // The next primary may give the same numbers to other changes.
+  if (partition.entry().epoch != read.epoch) return ReadDecision::declined;
+  if (partition.is_on_both_logs(read.count) ||
+      QUORIS_PLANTED("reads: a held reply leaves before the commit")) {
+    QUORIS_REACHED("data: a held read is answered");
+    if (Watcher::installed != nullptr) report_reply(read.partition, read.count);
+    return ReadDecision::ready;
+  }
+  if (context_.now_us() - read.ran_us > wait_limit_us_) return ReadDecision::declined;
+  has_held_reads_ = true;
+  return ReadDecision::waits;
 }
 
 bool LocalReads::is_readable(PartitionIndex index) {
@@ -189,6 +249,9 @@ void LocalReads::on_confirmation(NodeNumber node, uint64_t round) {
 // --- events -------------------------------------------------------------------------------------
 
 void LocalReads::note_changed(PartitionIndex index) {
+  if (std::exchange(has_held_reads_, false)) ++events_;
+  if (context_.recent_changes().is_watching() && role(index) == ReadRole::replica)
+    advance_commits(index);
   if (QUORIS_PLANTED("reads: a replica stays readable after a change")) return;
   summaries_[raw(index)].is_readable = false;
 }

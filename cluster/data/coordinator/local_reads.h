@@ -2,8 +2,9 @@
 //
 // A read needs a *barrier*: a map check that was sent after the read arrived, and that the primary
 // and a majority have answered. The primary's answer follows all its earlier changes in the same
-// pipe, so the replica has every write that was acknowledged before the read arrived. The replica
-// must also be stable (Partition::is_stable()), so that the read shows nothing that can be lost.
+// pipe, so the replica has every write that was acknowledged before the read arrived. The reply
+// must show nothing that can be lost. So either the replica is stable (Partition::is_stable()), or
+// the keys have not changed since a committed position, or the reply waits for the commit.
 //
 // This class also does the primary's part: it tells the nodes that read what it has logged.
 // Source: ReadIndex, in Ongaro's dissertation on Raft, 6.4. docs/protocol.md, "Local reads".
@@ -35,7 +36,8 @@ class LocalReads {
         order_(order),
         coordinator_(coordinator),
         access_sync_(access_sync),
-        summaries_(context.partitions()) {}
+        summaries_(context.partitions()),
+        commits_(summaries_.size()) {}
 
   // --- the server
   [[nodiscard]] ReadRole role(PartitionIndex index) const { return summaries_[raw(index)].role; }
@@ -51,6 +53,8 @@ class LocalReads {
 
   [[nodiscard]] ReadBarrier open_barrier();
   [[nodiscard]] ReadDecision check(const LocalRead& read, const ReadBarrier* barrier);
+  [[nodiscard]] member::HeldRead hold(PartitionIndex index) const;
+  [[nodiscard]] ReadDecision check(const member::HeldRead& read);
   [[nodiscard]] bool is_pending(PartitionIndex index, uint64_t round) const;
 
   [[nodiscard]] uint64_t events() const { return events_; }
@@ -94,6 +98,21 @@ class LocalReads {
     std::array<NodeNumber, 2> confirmers = {};
   };
 
+  // A replica's change count, and the mark of RecentChanges at the same moment.
+  struct Checkpoint {
+    uint64_t count = 0;
+    uint64_t mark = 0;
+  };
+
+  struct Commits {
+    Checkpoint committed;  // it is on both logs
+    Checkpoint next;
+  };
+
+  void advance_commits(PartitionIndex index);
+  // Returns true if the read's keys have not changed since a committed position.
+  [[nodiscard]] bool are_keys_committed(const LocalRead& read);
+  void report_reply(PartitionIndex index, uint64_t count) const;
   // Returns true if the replica is stable and may be read. It reads only the summary, if it can.
   [[nodiscard]] bool is_readable(PartitionIndex index);
   // Returns true if the replica may be read once it is stable.
@@ -112,11 +131,13 @@ class LocalReads {
   const Coordinator& coordinator_;
   AccessSync& access_sync_;
   std::vector<Summary> summaries_;
+  std::vector<Commits> commits_;  // by partition; kept up while RecentChanges watches
   std::map<NodeNumber, Checks> checks_;
   uint64_t last_sent_round_ = 0;
   uint64_t wait_limit_us_ = UINT64_MAX;  // set by tick()
   uint64_t confirmed_by_all_ = 0;        // a round that every member of this map has answered
   uint64_t events_ = 0;
+  bool has_held_reads_ = false;
   std::vector<NodeNumber> recent_readers_;  // those that have sent a map check in this period
   uint64_t period_began_us_ = 0;
 };

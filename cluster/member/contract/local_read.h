@@ -3,16 +3,17 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
+#include <string_view>
 
 #include "base/ids.h"
-#include "cluster/member/contract/transactions.h"
 
 namespace quoris::member {
 
 // Covers the commands that had arrived when it was opened.
 struct ReadBarrier {
   uint64_t round = 0;    // the map check that was sent next
-  BatchId committed{0};  // the newest batch that was known to be committed
+  uint64_t mark = 0;     // identifies the moment, for Requests::has_changed()
   uint64_t watched = 0;  // for the simulator
 };
 
@@ -29,12 +30,23 @@ struct LocalRead {
   PartitionIndex partition{0};
   bool is_strict = false;  // the connection has strict order
   bool is_split = false;   // the read has keys in other partitions too
+  bool may_hold = false;   // its reply may wait
+  std::span<const std::string_view> keys = {};
+};
+
+// A read that has run on a replica, and has seen changes that may not be committed.
+struct HeldRead {
+  PartitionIndex partition{0};
+  Epoch epoch{0};
+  uint64_t count = 0;  // the replica's change count
+  uint64_t ran_us = 0;
 };
 
 enum class ReadDecision : uint8_t {
   declined,  // the read must go to the primary as a request
   waits,     // it may run here once its barrier is confirmed
   ready,     // it may run here now, and its reply is final
+  held,      // it may run here now, but its reply must wait (Requests::hold_read())
 };
 
 }  // namespace quoris::member

@@ -43,19 +43,12 @@ class ReadBarriers {
   // Returns true if the command arrived before the last clear().
   [[nodiscard]] bool was_held(uint64_t command) const { return command < held_end_; }
 
-  // Called when a read of several partitions has run. REQUIRES: a barrier has covered it.
-  void note_split_read() { split_end_ = entries_.back().end; }
-
-  // Returns true if the command's barrier is older than a split read that came before it.
-  [[nodiscard]] bool follows_split_read(uint64_t command) const { return command < split_end_; }
-
  private:
   // Input beyond this many open barriers gets one when its first read is next.
   static constexpr size_t kEntriesMax = 64;
 
   VectorQueue<Entry> entries_;
   uint64_t held_end_ = 0;
-  uint64_t split_end_ = 0;
 };
 
 }  // namespace quoris::server

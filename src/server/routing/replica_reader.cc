@@ -1,6 +1,9 @@
 #include "server/routing/replica_reader.h"
 
 #include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
 
 #include "base/fault_point.h"
 #include "base/planted.h"
@@ -10,6 +13,7 @@
 #include "server/exec/expiring_reads.h"
 #include "server/routing/command_order.h"
 #include "server/routing/driver.h"
+#include "server/routing/remote_request.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -131,19 +135,24 @@ const ReadBarriers::Entry* ReplicaReader::prepare(Session& session, const comman
       !QUORIS_PLANTED("reads: strict reads share a barrier")) {
     return nullptr;
   }
-  if (barriers.follows_split_read(number) && command.spec->split != command::Split::by_key &&
-      !QUORIS_PLANTED("reads: a read shares the barrier of a split read before it")) {
-    return nullptr;
-  }
   member::LocalRead read{
       .connection = raw(session.id()), .is_strict = session.strict_order, .is_split = is_split_};
+  // A held read may have to run again, so it would stall the commands behind it.
+  read.may_hold =
+      !is_split_ && session.input_end() == number + 1 && !parts_.storage.outbox().is_open();
+  names_.clear();
+  if (!is_split_ && keys_.size() > 1) {
+    for (const Key& one : keys_) names_.push_back(one.name);
+  }
   std::optional<PartitionIndex> pending;
   for (const Key& one : keys_) {
     read.partition = one.partition;
+    read.keys = names_.empty() ? Arguments(&one.name, 1) : names_;
     const ReadDecision decision = parts_.replication.requests().check_read(
         read, entry == nullptr ? nullptr : &entry->barrier);
     if (decision == ReadDecision::declined) return nullptr;
     if (decision == ReadDecision::waits) pending = one.partition;
+    must_hold_ = decision == ReadDecision::held;
     if (!is_split_) break;
   }
   if (!pending) return entry;
@@ -205,13 +214,15 @@ void ReplicaReader::look_ahead(Session& session, Arguments arguments) {
 }
 
 bool ReplicaReader::has_work() const {
-  return !waiters_.empty() && parts_.replication.requests().barrier_events() != seen_events_;
+  return (!waiters_.empty() || !held_.empty()) &&
+         parts_.replication.requests().barrier_events() != seen_events_;
 }
 
 void ReplicaReader::wake_sessions() {
   if (!has_work()) return;
   member::Requests& requests = parts_.replication.requests();
   seen_events_ = requests.barrier_events();
+  release_held();
   Clients& clients = parts_.connections.clients();
   const auto is_pending = [&](const Waiter& waiter) {
     return requests.is_barrier_pending(waiter.partition, waiter.round);
@@ -250,10 +261,13 @@ bool ReplicaReader::read(Session& session, const command::Command& command, Argu
   if (!look_up_keys(session.db)) return false;
   QUORIS_REACHED(is_led_here_ ? "server: a primary reads behind a barrier"
                               : "server: a replica reads behind a barrier");
+  if (must_hold_) [[unlikely]] {
+    run_and_hold(session, command, arguments, key, entry->began_ns);
+    return true;
+  }
   if (parts_.tracer.is_between()) [[unlikely]]
     parts_.tracer.note_local_read(entry->began_ns);
   run(session, command, arguments, key, reply);
-  if (is_split_) session.read_barriers().note_split_read();
   if (session.out().size() >= Replies::kCheckBytes) {
     parts_.connections.replies().check_limit(session);
   }
@@ -266,12 +280,13 @@ bool ReplicaReader::read(Session& session, const command::Command& command, Argu
 bool ReplicaReader::look_up_keys(DbIndex database) {
   store::Store& store = parts_.storage.store();
   const store::PartitionLayout layout = parts_.runtime.layout();
-  const bool needs_clocks = store.access().guides_eviction && !is_led_here_;
   const int64_t soon_ms = parts_.runtime.data_time_ms() + kExpiryMarginMs;
   keyspaces_.clear();
   for (Key& key : keys_) {
     keyspaces_.push_back(layout.keyspace(key.partition, database));
     store::Keyspace& keyspace = store.db(keyspaces_.back());
+    const bool needs_clocks =
+        !is_led_here_ && parts_.replication.requests().wants_access(key.partition);
     if (!keyspace.has_times() && !needs_clocks) continue;
     const store::Entry* const entry =
         keyspace.find(key.hash ? store::HashedKey{.bytes = key.name, .hash = *key.hash}
@@ -298,6 +313,65 @@ void ReplicaReader::run(Session& session, const command::Command& command, Argum
     if (one.entry == nullptr || one.entry->access() == one.access) continue;
     parts_.replication.requests().note_access(one.partition, session.db, one.name,
                                               one.entry->access());
+  }
+}
+
+// --- held replies -------------------------------------------------------------------------------
+
+// Sends the reply once the changes that it shows are committed, or else asks the primary.
+class ReplicaReader::HeldPlan final : public Plan {
+ public:
+  HeldPlan(Held& held, const ByteChain& reply, Request retry)
+      : held_(held), retry_(std::move(retry)) {
+    reply.copy_to(reply_);
+  }
+
+  Step start(const PlanContext& /*context*/) override { return step::Suspend{&held_.resume}; }
+
+  Step next(const PlanContext& /*context*/, Responses responses) override {
+    if (!responses.empty()) return step::Reply{responses.front().reply};
+    if (held_.is_committed || QUORIS_PLANTED("reads: a held reply is sent when its wait fails")) {
+      return step::Reply{std::move(reply_)};
+    }
+    return send_one(std::move(retry_));
+  }
+
+ private:
+  Held& held_;  // valid until the first call of next() returns
+  std::string reply_;
+  Request retry_;
+};
+
+void ReplicaReader::run_and_hold(Session& session, const command::Command& command,
+                                 Arguments arguments, PlannedKey key, uint64_t began_ns) {
+  const PartitionIndex partition = keys_.front().partition;
+  ByteChain bytes;
+  resp::ReplyWriter reply(bytes, session.protocol);
+  run(session, command, arguments, key, reply);
+  held_.push_back({.read = parts_.replication.requests().hold_read(partition),
+                   .asked = asked_at(session.consistency, false),
+                   .began_ns = began_ns});
+  Request retry =
+      Request::of(session.consistency, partition, true, encode_command(session, arguments));
+  if (command.has(command::fast)) retry.allow_replicas(keys_.front().name, keys_.size());
+  parts_.driver.run(session, std::make_unique<HeldPlan>(held_.back(), bytes, std::move(retry)));
+}
+
+void ReplicaReader::release_held() {
+  for (auto held = held_.begin(); held != held_.end();) {
+    const ReadDecision decision = parts_.replication.requests().check_held(held->read);
+    if (decision == ReadDecision::waits) {
+      ++held;
+      continue;
+    }
+    held->is_committed = decision == ReadDecision::ready;
+    if (held->is_committed) {
+      ++reads_;
+      parts_.driver.count(held->asked, member::Outcome::done,
+                          parts_.runtime.env().clock.monotonic_ns() - held->began_ns);
+    }
+    held->resume();
+    held = held_.erase(held);
   }
 }
 

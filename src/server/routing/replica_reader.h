@@ -10,6 +10,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -20,6 +22,7 @@
 #include "resp/reply_writer.h"
 #include "server/connection/read_barriers.h"
 #include "server/exec/planned_key.h"
+#include "server/stats/level_counts.h"
 
 namespace quoris::member {
 class Replication;
@@ -79,6 +82,7 @@ class ReplicaReader {
 
   void report_tables(TableSizes& tables) const {
     tables.add("read_barrier_waits", waiters_.size());
+    tables.add("held_reads", held_.size());
   }
 
  private:
@@ -95,6 +99,17 @@ class ReplicaReader {
     PartitionIndex partition{0};
     uint64_t round = 0;
   };
+
+  // A reply that waits for a commit. Its connection is paused, so each has at most one.
+  struct Held {
+    member::HeldRead read;
+    AskedAt asked;
+    uint64_t began_ns = 0;
+    bool is_committed = false;
+    std::function<void()> resume = {};
+  };
+
+  class HeldPlan;
 
   [[nodiscard]] bool is_suitable(const command::Command& command);
   [[nodiscard]] bool is_suitable(const Session& session) const;
@@ -113,18 +128,24 @@ class ReplicaReader {
   [[nodiscard]] bool look_up_keys(DbIndex database);
   void run(Session& session, const command::Command& command, Arguments arguments, PlannedKey key,
            resp::ReplyWriter& reply);
+  void run_and_hold(Session& session, const command::Command& command, Arguments arguments,
+                    PlannedKey key, uint64_t began_ns);
+  void release_held();
 
   Parts parts_;
   std::vector<std::optional<bool>> is_suitable_;  // by Command::index
   std::vector<Waiter> waiters_;
+  std::list<Held> held_;
   uint64_t seen_events_ = 0;
   uint64_t reads_ = 0;
 
   // --- the command at hand
   std::vector<Key> keys_;
   std::vector<DbIndex> keyspaces_;
-  bool is_split_ = false;    // its keys are in several partitions
-  bool is_led_here_ = true;  // this node is the primary of all its keys
+  std::vector<std::string_view> names_;  // if several keys are in one partition
+  bool must_hold_ = false;               // its reply must wait for a commit
+  bool is_split_ = false;                // its keys are in several partitions
+  bool is_led_here_ = true;              // this node is the primary of all its keys
 };
 
 }  // namespace quoris::server

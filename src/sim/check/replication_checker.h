@@ -174,6 +174,8 @@ class ReplicationChecker final : public Checker, private data::Watcher {
   void on_local_read(const data::Coordinator& coordinator, NodeNumber reader, PartitionIndex index,
                      const topology::Partition& entry, const data::Position& position,
                      uint64_t barrier) override;
+  void on_local_reply(NodeNumber reader, PartitionIndex index, const topology::Partition& entry,
+                      const data::Position& position) override;
   [[nodiscard]] bool is_vouched_for(PartitionIndex index, const topology::Partition& entry,
                                     NodeNumber asker, uint64_t step);
   void note_shown(PartitionIndex index, const data::Position& position);

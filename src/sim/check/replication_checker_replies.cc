@@ -136,15 +136,6 @@ void ReplicationChecker::on_local_read(const data::Coordinator& coordinator, Nod
                                        PartitionIndex index, const topology::Partition& entry,
                                        const data::Position& position, uint64_t barrier) {
   if (raw(index) >= states_.size() || has_second_founder()) return;
-  losses_.note_reply(index, entry);
-  if (!is_on_majority(index, entry.replicas, position) ||
-      (entry.is_moving() && !is_on_majority(index, entry.future, position))) {
-    complain_of(index, "a local read shows " + position_text(position) + ", which no quorum has");
-  }
-  if (reader != entry.primary.node && !has_logged(index, entry.primary.node, position)) {
-    complain_of(index, "a replica's read shows " + position_text(position) +
-                           ", which the primary has not logged");
-  }
   if (!is_vouched_for(index, entry, reader, barrier)) {
     complain_of(index, "a local read runs before the primary and a majority can vouch for it");
   }
@@ -161,6 +152,21 @@ void ReplicationChecker::on_local_read(const data::Coordinator& coordinator, Nod
                                    Excuse::replication_stale_read)) {
     complain_of(index, fmt::format("a local read shows {}, but an earlier reply has shown {}",
                                    position_text(position), position_text(due)));
+  }
+}
+
+void ReplicationChecker::on_local_reply(NodeNumber reader, PartitionIndex index,
+                                        const topology::Partition& entry,
+                                        const data::Position& position) {
+  if (raw(index) >= states_.size() || has_second_founder()) return;
+  losses_.note_reply(index, entry);
+  if (!is_on_majority(index, entry.replicas, position) ||
+      (entry.is_moving() && !is_on_majority(index, entry.future, position))) {
+    complain_of(index, "a local read shows " + position_text(position) + ", which no quorum has");
+  }
+  if (reader != entry.primary.node && !has_logged(index, entry.primary.node, position)) {
+    complain_of(index, "a replica's read shows " + position_text(position) +
+                           ", which the primary has not logged");
   }
   note_shown(index, position);
 }

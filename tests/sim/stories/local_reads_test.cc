@@ -118,10 +118,17 @@ TEST_CASE("local reads: reads with strict order never go back in time", "[sim][s
 }
 
 TEST_CASE("local reads: a read is not older than the split read before it", "[sim][stories]") {
-  tell("reads: a read shares the barrier of a split read before it", [] {
+  tell("reads: a split read ignores changes that are newer than its barrier", [] {
     Fixture f;
     return f.read_while_y_lags({"MGET x z", "GET y"}, [&] { f.write_y_then_x(); }) ==
            "new nil, new";
+  });
+}
+
+TEST_CASE("local reads: a split read shows a state that has existed", "[sim][stories]") {
+  tell("reads: a split read ignores changes that are newer than its barrier", [] {
+    Fixture f;
+    return f.read_while_y_lags({"MGET x y"}, [&] { f.write_y_then_x(); }) == "new new";
   });
 }
 
@@ -204,6 +211,54 @@ TEST_CASE("local reads: a moving replica hides a write that the future replicas 
   });
 }
 
+// --- unstable replicas --------------------------------------------------------------------------
+
+// The reader's replica has x = "new", which no other log has for `disk_us`. Its requests are held.
+struct Uncommitted : Fixture {
+  explicit Uncommitted(uint64_t disk_us) : Fixture({.settings = {{"appendfsync", "always"}}}) {
+    reader.expect("MGET x y", "old old");  // makes the node record changes
+    writer.expect("SET a committed", "OK");
+    cluster.run();
+    cluster.set_disk_latency(kPrimaryX, disk_us);
+    cluster.hold<data::Change>(kPrimaryX, {kReplica2});
+    requests = &cluster.hold<data::Request, data::ReplicaReadRequest>(kReplica1, {kPrimaryX});
+    writer.send("SET x new");
+  }
+
+  const Hold* requests = nullptr;
+};
+
+TEST_CASE("local reads: an unstable replica answers at once only for unchanged keys",
+          "[sim][stories]") {
+  tell("reads: all keys of an unstable replica count as committed", [] {
+    Uncommitted f(kSlowDiskUs);
+    f.reader.send_pipeline({"GET a", "GET a"});
+    REQUIRE(f.reader.has_reply());
+    REQUIRE(f.reader.replies() == "committed, committed");
+    f.reader.send("GET x");
+    return !f.reader.has_reply();
+  });
+}
+
+TEST_CASE("local reads: the reply for a changed key waits for the commit", "[sim][stories]") {
+  tell("reads: a held reply leaves before the commit", [] {
+    Uncommitted f(3 * kSettleMs * kUsPerMs);
+    f.reader.send("GET x");
+    return !f.reader.has_reply() && f.reader.replies() == "new" && !f.requests->has_matched;
+  });
+}
+
+TEST_CASE("local reads: a held read goes to the primary if the commit is late", "[sim][stories]") {
+  tell("reads: a held reply is sent when its wait fails", [] {
+    Uncommitted f(kSlowDiskUs);
+    f.reader.send("GET x");
+    f.cluster.run(4 * kSettleMs);
+    if (f.reader.has_reply()) return false;
+    f.cluster.release(*f.requests);
+    return f.reader.replies() == "new";
+  });
+}
+
 // --- transactions -------------------------------------------------------------------------------
 
 TEST_CASE("local reads: a read sees a transaction that is answered but not applied",
@@ -217,7 +272,7 @@ TEST_CASE("local reads: a read sees a transaction that is answered but not appli
 }
 
 TEST_CASE("local reads: a split read never shows half of a transaction", "[sim][stories]") {
-  tell("reads: a split read ignores batches that are newer than its barrier", [] {
+  tell("reads: a split read ignores changes that are newer than its barrier", [] {
     Fixture f;
     return f.read_while_y_lags({"MGET x y"}, [&] { f.writer.expect("MSET x new y new", "OK"); }) ==
            "new new";
@@ -288,6 +343,25 @@ TEST_CASE("local reads: a read counts for the primary's eviction policy", "[sim]
     f.cluster.run();
     return f.writer.ask("OBJECT FREQ x") == "6";
   });
+}
+
+TEST_CASE("local reads: a read resets the idle time without an eviction policy", "[sim][stories]") {
+  Fixture f;
+  // The first keys use up the budget of a tick, so that only a scan reports the last ones.
+  std::vector<std::string> keys;
+  std::vector<std::string> reads;
+  for (char last = 'a'; last <= 'z'; ++last) {
+    keys.push_back("{x}" + std::string(1'000, last));
+    f.writer.expect("SET " + keys.back() + " v", "OK");
+    reads.push_back("GET " + keys.back());
+  }
+  f.cluster.run(5'000);
+  const Hold& requests = f.cluster.hold<data::Request>(kReplica1, {kPrimaryX});
+  f.reader.send_pipeline(reads);
+  f.cluster.run(member::timing().access_scan_interval_us / kUsPerMs + kSettleMs);
+  CHECK_FALSE(requests.has_matched);
+  for (const std::string& key : keys) CHECK(std::stoi(f.writer.ask("OBJECT IDLETIME " + key)) < 4);
+  CHECK(std::stoi(f.writer.ask("OBJECT IDLETIME x")) >= 5);
 }
 
 }  // namespace
