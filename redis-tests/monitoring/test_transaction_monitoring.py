@@ -125,19 +125,6 @@ class ThreeNodes(unittest.TestCase):
         self.assert_in_order(steps, f"no answer from {self.where(self.far)}", "batch aborted",
                              "batch of 1 started", "commit record")
 
-    def test_trace_follows_a_split_read_to_the_sequencer(self):
-        for node in (self.sequencer, self.second):
-            self.delay(node, self.third, 150)
-
-        def repeated_read():
-            self.sequencer.call("EVAL", "return redis.call('MSET', KEYS[1], 1, KEYS[2], 2)", 2,
-                                self.near, self.far)
-            reply, steps = self.trace(self.third, "MGET", self.near, self.far)
-            self.assertEqual(reply, ["1", "2"])
-            return steps if "a newer transaction" in steps else None
-        self.assert_in_order(wait_until(repeated_read, "a read meets a newer batch"),
-                             "a newer transaction", "the sequencer", "nothing to commit")
-
     # --- runs that don't count ------------------------------------------------------------------
 
     def test_a_script_that_runs_three_times_is_counted_once(self):

@@ -150,7 +150,8 @@ class ThreeNodes(unittest.TestCase):
         steps = [line.decode().split(maxsplit=2)[1:] for line in lines[1:]]
         self.assertEqual(value, b"v")
         self.assertEqual(steps, [[self.replica.name, what] for what in (
-            "request received", "read barrier confirmed", "answered from the local replica")])
+            "request received", "route: local replica", "read barrier confirmed",
+            "answered from the local replica")])
 
     def test_the_primary_learns_that_a_key_is_read(self):
         for node in self.cluster.up:

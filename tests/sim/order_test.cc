@@ -15,7 +15,9 @@ SimOptions three_nodes_with(const std::string& scenarios, const std::string& fau
 }
 
 TEST_CASE("order: pipelines stay within their limits of round trips", "[sim]") {
-  const SimReport report = run_simulation(options_of({"--scenario", "round-trips"}), 1);
+  const std::string nodes = GENERATE("3", "5");
+  const SimReport report =
+      run_simulation(options_of({"--scenario", "round-trips", "--nodes", nodes}), 1);
   INFO(complaints_of(report));
   CHECK(report.passed());
   CHECK(report.measurements.size() == 13);
@@ -40,6 +42,8 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
       {"hang-ups", "order: a hang-up drops the commands that wait"},
       {"slot-order", "order: a request overtakes a held write in its slot"},
       {"slot-order", "order: a transaction overtakes the requests that join it"},
+      {"snapshot-reads", "reads: a split read ignores changes that are newer than its barrier"},
+      {"snapshot-reads", "reads: a split read ignores its validation"},
       {"strict-order", "order: a strict request overtakes another partition's"},
       {"transaction-groups", "order: MSET and DEL are split"},
       {"transaction-groups", "order: a strict connection's commands are split"},

@@ -293,6 +293,12 @@ class Session final : public StreamHandler, public Caller {
   // Call it when the session starts work whose effects its later reads must see in any partition.
   void drop_read_barriers();
 
+  // The buffered commands that server/routing/interleaved_reads.h has examined.
+  struct {
+    uint64_t examined_end = 0;
+    uint64_t sequenced_end = 0;  // the split reads before this command go to the sequencer
+  } interleaving;
+
   // Parses what was left until it was known whether the client's AUTH succeeds.
   void parse_on() { parse(0); }
 

@@ -37,6 +37,8 @@ Work work_of_exec(const Transaction& transaction) {
   return work;
 }
 
+}  // namespace
+
 Sequencing sequencing_of(const Session& session, const command::Command& command,
                          std::span<const std::string_view> arguments) {
   const auto is_quorum = [](Level level) {
@@ -62,8 +64,6 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
              ? Sequencing::always
              : Sequencing::if_replicated;
 }
-
-}  // namespace
 
 Work work_of(Session& session, const command::Command* command) {
   // The REPLICAOF link's stamps keep its order. Waiting would make it fall behind its source.

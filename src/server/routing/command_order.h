@@ -36,6 +36,11 @@ struct Transaction;
 // Returns the lowest rank among the writes of a transaction, or `none` if it only reads.
 [[nodiscard]] WriteRank lowest_rank_of(const Session& session, const Transaction& transaction);
 
+// Says whether a command for one partition may run at the sequencer instead.
+[[nodiscard]] member::Sequencing sequencing_of(const Session& session,
+                                               const command::Command& command,
+                                               std::span<const std::string_view> arguments);
+
 // Describes a command that is one request to one partition.
 [[nodiscard]] member::Order order_of(const Session& session, const command::Command& command,
                                      std::span<const std::string_view> arguments, PlannedKey key);

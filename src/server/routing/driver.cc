@@ -207,25 +207,6 @@ void Driver::forward(Session& session, Request&& request) {
   submit(session, std::move(request), fill, now_ns);
 }
 
-void Driver::forward_and_wait(Session& session, Request&& request) {
-  class OneRequest final : public Plan {
-   public:
-    explicit OneRequest(Request&& request) : request_(std::move(request)) {}
-
-    Step start(const PlanContext& /*context*/) override { return send_one(std::move(request_)); }
-
-    Step next(const PlanContext& /*context*/, Responses responses) override {
-      return step::Reply{responses.front().reply};
-    }
-
-   private:
-    Request request_;
-  };
-
-  const WriteRank rank = request.command.order.rank;
-  run(session, std::make_unique<OneRequest>(std::move(request)), {}, rank);
-}
-
 void Driver::settle(Session& session, Request&& request, const member::LocalRun& run,
                     ByteChain&& reply, uint64_t began_ns) {
   const SlotId slot = connections_.replies().open_slot(session);
@@ -392,15 +373,29 @@ void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSpli
     run->ticket = requests().open(raw(session.id()), {.kind = kind}, on_turn);
   }
   send_all(session, std::move(read.requests),
-           [this, run, round = ++run->round](std::vector<Response>&& responses) {
+           [this, run, round = ++run->round,
+            validation = std::move(read.validation)](std::vector<Response>&& responses) {
              if (run->plan == nullptr || run->round != round) return;
              for (const Response& response : responses) {
                if (const auto batch = newer_batch_in(response.reply))
                  requests().note_committed(*batch);
              }
              run->responses = std::move(responses);
-             requests().note_answered(run->ticket);
+             Session* const client = connections_.clients().find(run->slot.session);
+             if (client == nullptr || !validation) return requests().note_answered(run->ticket);
+             validate_split_read(run, *client, validation(run->responses));
            });
+}
+
+// Pipelined reads validate side by side. Only their ends are ordered.
+void Driver::validate_split_read(const RunPtr& run, Session& session, std::vector<Request> checks) {
+  if (checks.empty()) return requests().note_answered(run->ticket);
+  send_all(session, std::move(checks), [this, run, round = run->round](Responses verdicts) {
+    if (run->plan == nullptr || run->round != round) return;
+    shared_.tracer().note(run->trace, "validation of the snapshot answered");
+    run->responses.insert(run->responses.end(), verdicts.begin(), verdicts.end());
+    requests().note_answered(run->ticket);
+  });
 }
 
 void Driver::await_writes(const RunPtr& run, Session& session) {

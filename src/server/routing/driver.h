@@ -43,9 +43,6 @@ class Driver {
   // Sends one request and uses its response as the reply. Most commands need no more than this.
   void forward(Session& session, Request&& request);
 
-  // The same, but the connection's next command waits for the reply.
-  void forward_and_wait(Session& session, Request&& request);
-
   // Holds back the reply of a command that ran on this node until its consistency level is met.
   // `request` is sent to the new primary if a failover happens first.
   void settle(Session& session, Request&& request, const member::LocalRun& run, ByteChain&& reply,
@@ -94,6 +91,7 @@ class Driver {
   [[nodiscard]] PlanContext context_of(const Run& run, const Session& session) const;
   void take_step(const RunPtr& run, Session& session, Step next);
   void send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read);
+  void validate_split_read(const RunPtr& run, Session& session, std::vector<Request> checks);
   void await_writes(const RunPtr& run, Session& session);
   void send_pop(const RunPtr& run, Session& session, Request&& request);
   void cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t waited_us);

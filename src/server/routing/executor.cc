@@ -9,6 +9,7 @@
 #include "base/large_bytes.h"
 #include "base/planted.h"
 #include "base/units.h"
+#include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
 #include "server/exec/debug_object.h"
@@ -149,6 +150,40 @@ bool Executor::reports_newer_batch(const RemoteRequestReader& request,
   return true;
 }
 
+ReadStamp Executor::primary_stamp() const {
+  const member::Member& cluster = *runtime_.cluster();
+  return {.source = (uint64_t{raw(cluster.boot())} << kNodeNumberBits) | raw(cluster.number()),
+          .moment = runtime_.replication()->requests().mark_changes()};
+}
+
+bool Executor::validates(RemoteRequestReader& request, std::span<const DbIndex> databases,
+                         std::string& reply) {
+  const ReadStamp stamp = request.stamp().value_or(ReadStamp());
+  if (stamp.source == 0) [[likely]]
+    return false;
+  if (stamp.source != primary_stamp().source &&
+      !QUORIS_PLANTED("reads: another primary validates a stamp")) {
+    return true;
+  }
+  request.words(arguments_);
+  const command::Command* const command = find_command();
+  if (command == nullptr || command->spec->split != command::Split::by_key) return true;
+  const auto keys = split_words(*command, arguments_);
+  if (runtime_.replication()->requests().has_changed(keys, stamp.moment)) return true;
+  // The read has removed the keys that had expired by then. A later expiry is a change too.
+  for (size_t i = 0; i < keys.size(); ++i) {
+    store::Keyspace& keyspace = storage_.store().db(databases[std::min(i, databases.size() - 1)]);
+    const store::Entry* const entry =
+        keyspace.has_times() ? keyspace.find(keyspace.hashed(keys[i])) : nullptr;
+    if (entry != nullptr && has_expired_data(*entry, runtime_.data_time_ms()) &&
+        !QUORIS_PLANTED("reads: validation ignores expiry")) {
+      return true;
+    }
+  }
+  reply = kUnchangedReply;
+  return true;
+}
+
 void Executor::select(RemoteRequestReader& request, DbIndex number, Caller& caller) {
   const store::PartitionLayout layout = runtime_.layout();
   caller.db = layout.sibling(caller.db, request.checked(number, layout.databases()));
@@ -203,6 +238,7 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   for (const PartitionIndex one : partitions) databases_.push_back(layout.keyspace(one, number));
   if (request.kind() == RemoteRequestKind::versions)
     return tell_versions(request, databases_, reply);
+  if (validates(request, databases_, reply)) return;
   caller.databases = databases_;
   request.words(arguments_);
   const command::Command* const command = find_command();
@@ -215,6 +251,7 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
     exec_.dispatcher().run_for(caller, *command, arguments_, writer);
   }
   bytes.copy_to(reply);
+  if (request.stamp()) append_stamp(reply, primary_stamp());
 }
 
 // Guesses a request's key for prefetching. In nearly every command the key is the first argument.
@@ -298,7 +335,8 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
   ForwardedCaller caller(request.address(), request.name());
   caller.is_source = is_from_link;
   begin(request, partition, caller);
-  if (request.kind() == RemoteRequestKind::empty) return;
+  if (request.kind() == RemoteRequestKind::empty || validates(request, {&caller.db, 1}, reply))
+    return;
   if (request.kind() == RemoteRequestKind::versions)
     return tell_versions(request, {&caller.db, 1}, reply);
   if (request.kind() == RemoteRequestKind::writes) return take_writes(request, partition, reply);
@@ -334,6 +372,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     return;
   }
   bytes.copy_to(reply);
+  if (request.stamp()) append_stamp(reply, primary_stamp());
 }
 
 bool Executor::read(PartitionIndex partition, std::string_view content, std::string& reply) {
@@ -342,10 +381,19 @@ bool Executor::read(PartitionIndex partition, std::string_view content, std::str
   ForwardedCaller caller(request.address(), request.name());
   begin(request, partition, caller);
   caller.keeps_expired = true;
-  ByteChain bytes;
-  resp::ReplyWriter writer(bytes, caller.protocol);
-  run_command(request, caller, writer, command::readonly);
-  bytes.copy_to(reply);
+  // Any replica may have to validate the stamp, and they share only their positions.
+  const member::Position position = runtime_.replication()->position(partition);
+  const ReadStamp own{.source = ~uint64_t{raw(position.synced)}, .moment = position.count};
+  if (const ReadStamp given = request.stamp().value_or(ReadStamp()); given.source != 0) {
+    request.words(arguments_);
+    if (given == own) reply = kUnchangedReply;
+  } else {
+    ByteChain bytes;
+    resp::ReplyWriter writer(bytes, caller.protocol);
+    run_command(request, caller, writer, command::readonly);
+    bytes.copy_to(reply);
+    if (request.stamp()) append_stamp(reply, own);
+  }
   const command::Command* const command = find_command();
   if (command == nullptr) return true;
   if (!meets_expired(storage_.store().db(caller.db), *command, arguments_,

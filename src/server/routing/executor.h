@@ -76,6 +76,11 @@ class Executor final : public member::Executor {
   [[nodiscard]] bool reports_newer_batch(const RemoteRequestReader& request,
                                          std::span<const PartitionIndex> partitions,
                                          std::string& reply) const;
+  [[nodiscard]] ReadStamp primary_stamp() const;
+  // Returns true, and writes the reply, if the request validates a part of a snapshot read.
+  // `databases` has the keyspace of each key, or one for all.
+  [[nodiscard]] bool validates(RemoteRequestReader& request, std::span<const DbIndex> databases,
+                               std::string& reply);
   void select(RemoteRequestReader& request, DbIndex number, Caller& caller);
   // Returns the data command in arguments_, or null if it is unknown or its arity is wrong.
   [[nodiscard]] const command::Command* find_command(bool may_publish = false) const;

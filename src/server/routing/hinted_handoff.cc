@@ -71,12 +71,8 @@ struct Removing {
 
 bool HintedHandoff::run(Session& session, const command::Command& command, Arguments arguments,
                         resp::ReplyWriter& reply) {
-  const bool is_write = command.may_change_data();
-  const Level level = is_write ? session.consistency.write : session.consistency.read;
-  if (level > Level::one || session.strict_order) [[likely]]
-    return false;
-  return is_write ? write(session, command, arguments, reply)
-                  : read(session, command, arguments, reply);
+  return command.may_change_data() ? write(session, command, arguments, reply)
+                                   : read(session, command, arguments, reply);
 }
 
 PartitionIndex HintedHandoff::partition_of(std::string_view key) const {

@@ -42,7 +42,7 @@ class HintedHandoff {
         replication_(replication) {}
 
   // Serves a data command without its primary, replying now or later. Returns false, having done
-  // nothing, if the command needs the primary.
+  // nothing, if the command needs the primary. REQUIRES: its route is Route::hint.
   [[nodiscard]] bool run(Session& session, const command::Command& command, Arguments arguments,
                          resp::ReplyWriter& reply);
 

@@ -80,6 +80,9 @@ struct Send {
 struct SendSplitRead {
   std::vector<Request> requests;
   bool is_batched = false;  // there is one request per primary
+  // If set, gets the responses at once, and returns the requests that validate them. The plan then
+  // gets the responses of both rounds.
+  std::function<std::vector<Request>(std::span<Response>)> validation = {};
 };
 
 // Like Send, for one request that may take an element for the client. The request is cancelled if

@@ -1,6 +1,7 @@
 #include "server/routing/remote_request.h"
 
 #include <array>
+#include <bit>
 #include <cstring>
 
 #include "access/user.h"
@@ -133,6 +134,11 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
   may_redirect_ = (flags & kMayRedirect) != 0;
   if ((flags & kTraced) != 0) trace_ = read_trailer();
   if ((flags & kKnownBatch) != 0) known_batch_ = member::BatchId{read_trailer()};
+  if (kind_ == RemoteRequestKind::stamped_read) {
+    kind_ = RemoteRequestKind::command;
+    const uint64_t moment = read_trailer();
+    stamp_ = ReadStamp{.source = read_trailer(), .moment = moment};
+  }
   address_ = word();
   name_ = word();
   if ((flags & kNumbered) != 0) client_ = number();
@@ -188,6 +194,24 @@ std::optional<member::Position> take_position(std::string& reply) {
   if (!FieldReader(std::string_view(reply).substr(1)).get(position)) return std::nullopt;
   reply.erase(0, 1 + encode_fields(position).size());
   return position;
+}
+
+void stamp_request(std::string& request, ReadStamp stamp) {
+  request[0] = static_cast<char>(RemoteRequestKind::stamped_read);
+  append_stamp(request, stamp);
+}
+
+void append_stamp(std::string& reply, ReadStamp stamp) {
+  const auto bytes = std::bit_cast<std::array<char, sizeof(stamp)>>(stamp);
+  reply.append(bytes.data(), bytes.size());
+}
+
+ReadStamp take_stamp(std::string& reply) {
+  std::array<char, sizeof(ReadStamp)> bytes{};
+  if (reply.size() < bytes.size()) return {};
+  reply.copy(bytes.data(), bytes.size(), reply.size() - bytes.size());
+  reply.resize(reply.size() - bytes.size());
+  return std::bit_cast<ReadStamp>(bytes);
 }
 
 void add_known_batch(std::string& request, member::BatchId known) {

@@ -3,8 +3,8 @@
 //
 // The writer and reader use string views, so a request is copied once. Layout: kind and
 // ScriptOptions in one byte, flags, the client's address and name; its id, user and database if the
-// flags say so; then numbers (varints) and words (a varint length and the bytes). A batch id and a
-// trace number of eight bytes each may end the request. The reader checks every length against the
+// flags say so; then numbers (varints) and words (a varint length and the bytes). A batch id or a
+// ReadStamp, and a trace number, may end the request. The reader checks every length against the
 // size of the input.
 #pragma once
 
@@ -49,7 +49,19 @@ enum class RemoteRequestKind : uint8_t {
   export_step = 12,
   // An epoch and a change count. The reply is kInSyncReply if the partition's history has them.
   has_position = 16,
+  // A `command` that ends with a ReadStamp. RemoteRequestReader::kind() reports it as `command`.
+  stamped_read = 17,
 };
+
+// Says where and when one part of a snapshot read has run. docs/protocol.md, "Snapshot reads".
+struct ReadStamp {
+  uint64_t source = 0;  // a primary's process or a replica's epoch; 0: the part has not run
+  uint64_t moment = 0;  // that process's mark of changes, or that replica's change count
+
+  bool operator==(const ReadStamp&) const = default;
+};
+
+inline constexpr std::string_view kUnchangedReply = "1";
 
 inline constexpr std::string_view kInSyncReply = "1";
 
@@ -162,6 +174,8 @@ class RemoteRequestReader {
   // The batch from add_known_batch(), if there is one.
   [[nodiscard]] std::optional<member::BatchId> known_batch() const { return known_batch_; }
 
+  [[nodiscard]] const std::optional<ReadStamp>& stamp() const { return stamp_; }
+
   // The next byte to be read.
   [[nodiscard]] const char* position() const { return at_; }
 
@@ -196,6 +210,7 @@ class RemoteRequestReader {
   bool asks_for_position_ = false;
   ScriptOptions script_options_;
   std::optional<member::BatchId> known_batch_;
+  std::optional<ReadStamp> stamp_;
 };
 
 // Lets the primary undo the request and answer member::kRedirectReply if one of its scripts needs
@@ -213,7 +228,14 @@ void add_position(std::string& reply, const member::Position& position);
 // Removes the position from the reply and returns it, if there is one.
 [[nodiscard]] std::optional<member::Position> take_position(std::string& reply);
 
-// Marks a complete request as one part of a split read. If its partition has applied a batch of
+// Marks a complete command as one part of a snapshot read. With an empty stamp it runs, and a stamp
+// follows its reply. With that stamp it doesn't run, and gets kUnchangedReply if the reply is valid.
+void stamp_request(std::string& request, ReadStamp stamp);
+void append_stamp(std::string& reply, ReadStamp stamp);
+// Removes the stamp from the end of a reply, and returns it.
+[[nodiscard]] ReadStamp take_stamp(std::string& reply);
+
+// The same for releases before 0.4.0, which notice only transactions. If its partition has applied a batch of
 // transactions that is newer than `known`, the reply is newer_batch_reply().
 void add_known_batch(std::string& request, member::BatchId known);
 [[nodiscard]] std::string newer_batch_reply(member::BatchId applied);

@@ -16,6 +16,7 @@
 #include "server/routing/blocking_plan.h"
 #include "server/routing/client_address.h"
 #include "server/routing/command_order.h"
+#include "server/routing/interleaved_reads.h"
 #include "server/routing/message_plan.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
@@ -64,6 +65,29 @@ bool are_in_one_slot(std::span<const command::FoundKey> keys, Router::Arguments 
   });
 }
 
+// Returns the spread and the first slot of a command that may have several keys or none.
+KeyPlacement locate_keys(const command::Command& command, Router::Arguments arguments) {
+  if (command.spec->split == command::Split::by_key) {
+    const Router::Arguments words = split_words(command, arguments);
+    const auto step = static_cast<size_t>(command.key_step);
+    if (words.size() % step != 0) return {.spread = KeySpread::malformed};
+    const Slot slot = topology::slot_of(words.front());
+    for (size_t i = step; i < words.size(); i += step) {
+      if (topology::slot_of(words[i]) != slot)
+        return {.spread = KeySpread::several_slots, .slot = slot};
+    }
+    return {.spread = words.size() == step ? KeySpread::one_key : KeySpread::one_slot,
+            .slot = slot};
+  }
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys) return {.spread = KeySpread::malformed};
+  if (keys->empty()) return {.spread = KeySpread::no_keys};
+  const Slot slot = topology::slot_of(arguments[keys->front().position]);
+  if (!are_in_one_slot(*keys, arguments)) return {.spread = KeySpread::several_slots, .slot = slot};
+  const bool stays = patterns_stay_in(slot, command, arguments);
+  return {.spread = stays ? KeySpread::one_slot : KeySpread::patterns, .slot = slot};
+}
+
 }  // namespace
 
 Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
@@ -84,9 +108,13 @@ bool Router::holds_back(Session& session, const command::Command* command) {
   if (driver_.may_start(session, work)) [[likely]]
     return false;
   // Split reads may follow each other.
-  if (work == Work::command && !session.in_multi() && !is_kept_whole(session, *command)) {
-    if (may_batch(session, *command)) return false;
-    if (is_isolated_read(session, *command)) work = Work::split_read;
+  if (work == Work::command && !session.in_multi()) {
+    const bool has_keys = command->spec->split == command::Split::by_key;
+    const Route widest =
+        choose_route(*command, policy_of(session, *command),
+                     {.spread = has_keys ? KeySpread::several_slots : KeySpread::no_keys});
+    if (widest != Route::sequencer && may_batch(session, *command)) return false;
+    if (widest == Route::snapshot) work = Work::split_read;
   }
   return driver_.pause_until(session, work);
 }
@@ -145,17 +173,10 @@ Routed Router::route(Session& session, const command::Command& command, Argument
     reply.error(errors::kReadOnlyReplica);
     return Routed::away;
   }
-  if (!driver_.routes_itself(session) && !Scripts::is_debugged(session, command) &&
-      !(is_kept_whole(session, command) &&
-        arguments.size() > 1 + static_cast<size_t>(command.key_step)) &&
-      hinted_handoff_.run(session, command, arguments, reply)) {
-    driver_.count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
-                  runtime_.env().clock.monotonic_ns() - exec_.dispatcher().clock_ns());
-    if (exec_.tracking().is_on()) exec_.tracking().note_unfollowed(session, command, arguments);
-  } else if (route_data(session, command, arguments, key, reply) && exec_.tracking().is_on()) {
-    exec_.tracking().note_sent(session, command, arguments);
-  }
-  return session.awaits_barrier ? Routed::later : Routed::away;
+  const Route route = route_data(session, command, arguments, key, reply);
+  if (session.awaits_barrier) return Routed::later;
+  note_route(route, session, command, arguments);
+  return Routed::away;
 }
 
 Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
@@ -176,6 +197,9 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
     if (session.is_source && partition && is_exec_sequenced_for_link(session)) partition.reset();
     const bool may_redirect = may_span && partition && !session.is_source;
     if (partition || may_span) {
+      if (shared_.tracer().is_between()) [[unlikely]] {
+        shared_.tracer().note_route(route_name(partition ? Route::primary : Route::sequencer));
+      }
       const WriteRank rank = rank_of_queue(session);
       driver_.run(session,
                   plan_exec(runtime_, storage_, exec_, session, partition.value_or(sequencer()),
@@ -190,61 +214,93 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
   return Routed::away;
 }
 
-bool Router::route_data(Session& session, const command::Command& command, Arguments arguments,
-                        PlannedKey key, resp::ReplyWriter& reply) {
-  if (refuse_if_cut_off(session, command.may_change_data(), reply)) return false;
-  if (session.is_source && is_sequenced_for_link(session, command, arguments)) [[unlikely]] {
-    forward(session, {.partition = sequencer()}, command, arguments);
-    return true;
+Route Router::route_data(Session& session, const command::Command& command, Arguments arguments,
+                         PlannedKey key, resp::ReplyWriter& reply) {
+  const ConnectionPolicy policy = policy_of(session, command);
+  KeyPlacement placement = placement_of(session, policy, command, arguments, key);
+  for (;;) {
+    switch (const Route route = choose_route(command, policy, placement)) {
+      case Route::hint:
+        if (hinted_handoff_.run(session, command, arguments, reply)) return route;
+        placement.may_hint = false;
+        break;
+      case Route::local_replica:
+        if (reader_.read(session, command, arguments, key, reply)) return route;
+        placement.has_replica = false;
+        break;
+      case Route::in_place:
+      case Route::primary:
+        return send_whole(route, placement.partition, session, command, arguments, key, reply);
+      case Route::sequencer:
+        return send_whole(route, sequencer(), session, command, arguments, key, reply);
+      case Route::blocking:
+        if (needs_sequencer(policy, placement.spread)) placement.partition = sequencer();
+        driver_.run(session,
+                    std::make_unique<BlockingPlan>(waits_, session, placement.partition, command,
+                                                   arguments),
+                    {}, rank_of(session, command));
+        return route;
+      case Route::split:
+      case Route::snapshot:
+        scatter(route, session, command, arguments, reply);
+        return route;
+      case Route::cut_off:
+      case Route::cross_slot:
+      case Route::moved:
+        refuse(route, placement, session, command, reply);
+        return route;
+    }
   }
-  const command::Split split = command.spec->split;
-  const bool routes_itself = driver_.routes_itself(session);
-  if (split != command::Split::none && partitions() > 1 &&
-      !is_atomic(session, command, arguments) &&
-      !(routes_itself && split == command::Split::by_key)) {
-    if (read_locally(session, command, arguments, key, reply)) return false;
-    scatter(session, command, arguments, reply);
-    return true;
-  }
-  // The dispatcher has usually found the partition already, to prefetch the key.
-  const bool is_planned =
-      has_one_key(command) && command.first_key == static_cast<int>(key.argument) &&
-      (!routes_itself || replication_.requests().is_primary(PartitionIndex{raw(key.db)}));
-  const std::optional<PartitionIndex> partition =
-      is_planned ? PartitionIndex{raw(key.db)} : partition_of(session, command, arguments, reply);
-  if (!partition) return false;
-  if (*partition != sequencer() && read_locally(session, command, arguments, key, reply))
-    return false;
-  if (command.spec->has(command::blocking)) {
-    driver_.run(session,
-                std::make_unique<BlockingPlan>(waits_, session, *partition, command, arguments), {},
-                rank_of(session, command));
-    return true;
-  }
-  const member::OrderedWork work = request_work(session, *partition, command, arguments, key);
+}
+
+Route Router::send_whole(Route route, PartitionIndex partition, Session& session,
+                         const command::Command& command, Arguments arguments, PlannedKey key,
+                         resp::ReplyWriter& reply) {
+  const member::OrderedWork work = request_work(session, partition, command, arguments, key);
   // These are transactions, or may become some.
-  if (*partition == sequencer() || work.kind == Work::script || session.strict_order) {
+  if (route == Route::sequencer || work.kind == Work::script || session.strict_order) {
     session.drop_read_barriers();
   }
-  if (*partition != sequencer() && run_in_place(session, work, command, arguments, key, reply))
-    return false;
+  if (route == Route::in_place && run_in_place(session, work, command, arguments, key, reply))
+    return route;
   if (Scripts::is_debugged(session, command)) {
-    const auto address = remote_primary(session, *partition);
+    const auto address = remote_primary(session, partition);
     Debugging::refuse(
         session, reply,
         address ? errors::debug_elsewhere(*address) : std::string(errors::kNoDebugNow));
-    return false;
+    return Route::moved;
   }
   forward(session, work, command, arguments);
-  return true;
+  return route == Route::in_place ? Route::primary : route;
 }
 
-bool Router::read_locally(Session& session, const command::Command& command, Arguments arguments,
-                          PlannedKey key, resp::ReplyWriter& reply) {
-  if (!command.has(command::readonly)) return false;
-  if (reader_.read(session, command, arguments, key, reply)) return true;
-  ++primary_reads_;
-  return false;
+void Router::refuse(Route route, const KeyPlacement& placement, const Session& session,
+                    const command::Command& command, resp::ReplyWriter& reply) {
+  if (route == Route::cut_off) {
+    static_cast<void>(refuse_if_cut_off(session, command.may_change_data(), reply));
+  } else if (route == Route::moved) {
+    reply.error(errors::moved(raw(placement.slot),
+                              remote_primary(session, placement.partition).value_or("")));
+  } else {
+    reply.error(placement.spread == KeySpread::patterns ? errors::kPatternElsewhere
+                                                        : errors::kCrossSlot);
+  }
+}
+
+void Router::note_route(Route route, Session& session, const command::Command& command,
+                        Arguments arguments) {
+  if (shared_.tracer().is_between()) [[unlikely]]
+    shared_.tracer().note_route(route_name(route));
+  if (route == Route::local_replica || route >= Route::cut_off) return;
+  Tracking& tracking = exec_.tracking();
+  if (route == Route::hint) {
+    driver_.count(asked_at(session.consistency, command.may_change_data()), member::Outcome::done,
+                  runtime_.env().clock.monotonic_ns() - exec_.dispatcher().clock_ns());
+    if (tracking.is_on()) tracking.note_unfollowed(session, command, arguments);
+    return;
+  }
+  if (route != Route::sequencer && command.has(command::readonly)) ++primary_reads_;
+  if (route != Route::in_place && tracking.is_on()) tracking.note_sent(session, command, arguments);
 }
 
 bool Router::may_batch(const Session& session, const command::Command& command) {
@@ -257,42 +313,37 @@ bool Router::may_batch(const Session& session, const command::Command& command) 
          replication_.requests().may_batch_reads();
 }
 
-bool Router::is_isolated_read(const Session& session, const command::Command& command) const {
-  return command.spec->split == command::Split::by_key && command.has(command::readonly) &&
-         session.consistency.read >= Level::quorum && has_transactions(session);
+ConnectionPolicy Router::policy_of(const Session& session, const command::Command& command) const {
+  ConnectionPolicy policy{.levels = session.consistency,
+                          .is_strict = session.strict_order,
+                          .routes_itself = driver_.routes_itself(session),
+                          .is_source = session.is_source};
+  if (has_one_key(command)) [[likely]]
+    return policy;
+  const AtomicCommands atomic = runtime_.values().atomic_multi_key_commands;
+  policy.is_debugged = Scripts::is_debugged(session, command);
+  policy.has_transactions = has_transactions(session);
+  policy.has_atomic_writes = atomic != AtomicCommands::no && supports_sequenced_commands();
+  policy.has_atomic_commands = atomic == AtomicCommands::yes;
+  return policy;
 }
 
-bool Router::is_kept_whole(const Session& session, const command::Command& command) const {
-  const command::Split split = command.spec->split;
-  if (split == command::Split::none || split == command::Split::scan) return false;
-  const bool is_strict =
-      session.strict_order && !QUORIS_PLANTED("order: a strict connection's commands are split");
-  const bool is_configured = runtime_.values().atomic_multi_key_commands == AtomicCommands::yes &&
-                             split != command::Split::random_key &&
-                             !command.has(command::swaps_databases);
-  if (!(is_strict || is_configured) || session.is_source || !has_transactions(session))
-    return false;
-  // While a member's release is unknown, a command without keys would reach only partition 0.
-  return split == command::Split::by_key || runtime_.cluster_databases().is_available();
-}
-
-bool Router::is_atomic(const Session& session, const command::Command& command,
-                       Arguments arguments) const {
-  if (is_kept_whole(session, command)) return true;
-  if (command.spec->split != command::Split::by_key || session.is_source) return false;
-  const auto step = static_cast<size_t>(command.key_step);
-  // A split read of one key may have to follow the connection's other split reads.
-  if (!command.may_change_data() || (arguments.size() - 1) % step != 0) return false;
-  if (arguments.size() == 1 + step) return true;
-  const SettingValues& values = runtime_.values();
-  if (values.atomic_multi_key_commands == AtomicCommands::no ||
-      session.consistency.write < Level::quorum || !supports_sequenced_commands() ||
-      !has_transactions(session) || !runtime_.cluster_databases().is_available() ||
-      QUORIS_PLANTED("order: MSET and DEL are split")) {
-    return false;
+bool Router::is_interleaved(Session& session, KeySpread spread, Arguments keys) {
+  // The read must not overtake a split read that may be sent again.
+  if (storage_.outbox().is_open() || !driver_.may_start(session, Work::command)) return false;
+  const member::Requests& requests = replication_.requests();
+  const auto is_remote = [&](std::string_view key) {
+    return requests.read_role(PartitionIndex{raw(runtime_.database_of(key))}) ==
+           member::ReadRole::none;
+  };
+  const uint64_t number = session.next_command();
+  // Two keys are enough to tell a node that lacks replicas from one that reads locally.
+  if (spread == KeySpread::several_slots && session.input_end() > number + 1 &&
+      std::ranges::any_of(keys.first(2), is_remote) && supports_sequenced_commands() &&
+      !requests.is_silent(PartitionIndex{0})) {
+    find_interleaved_reads(runtime_, session);
   }
-  const size_t bytes = (arguments.size() / step) * kKeyOverheadMax + bytes_of_arguments(arguments);
-  return bytes <= values.transaction_size_limit;
+  return number < session.interleaving.sequenced_end;
 }
 
 bool Router::supports_sequenced_commands() const {
@@ -314,18 +365,16 @@ member::OrderedWork Router::request_work(const Session& session, PartitionIndex 
   return work;
 }
 
-void Router::scatter(Session& session, const command::Command& command, Arguments arguments,
-                     resp::ReplyWriter& reply) {
-  if (command.spec->split == command::Split::scan && has_transactions(session) &&
-      command::is_transaction_cursor(parse_uint64(arguments[1]).value_or(0))) {
-    return forward(session, request_work(session, sequencer(), command, arguments, {}), command,
-                   arguments);
-  }
+void Router::scatter(Route route, Session& session, const command::Command& command,
+                     Arguments arguments, resp::ReplyWriter& reply) {
   const bool is_strict = session.strict_order;
   ScatterOptions options{
-      .is_isolated = !is_strict && is_isolated_read(session, command),
       .follows_reads = command.has(command::readonly) && !driver_.may_start(session, Work::command),
       .is_strict = is_strict};
+  if (route == Route::snapshot && !is_strict) {
+    const bool can_validate = replication_.supports(topology::Feature::snapshot_reads);
+    options.isolation = can_validate ? ReadIsolation::snapshot : ReadIsolation::transactions;
+  }
   if (allows_replicas(session, command)) {
     options.filter = [this, db = session.db](std::string_view name) {
       return !replication_.requests().has_hint(db, name);
@@ -415,41 +464,44 @@ uint64_t Router::redirectable_script(const Session& session, const command::Comm
              : 0;
 }
 
-std::optional<PartitionIndex> Router::partition_of(const Session& session,
-                                                   const command::Command& command,
-                                                   Arguments arguments,
-                                                   resp::ReplyWriter& reply) const {
-  Slot slot{0};
-  if (has_one_key(command)) {
-    slot = topology::slot_of(arguments[static_cast<size_t>(command.first_key)]);
-  } else if (partitions() > 1) {
-    const auto keys = command::find_keys(command, arguments);
-    // If no key is found (a bad key count, say), any partition will do: the handler reports errors.
-    if (!keys) return PartitionIndex{0};
-    const auto may_span = [&] {
-      return has_transactions(session) && !Scripts::is_debugged(session, command);
-    };
-    // While a member's release is unknown, a script without keys runs as it does in release 0.1.0.
-    if (keys->empty()) {
-      const bool is_confirmed = session.is_source || runtime_.cluster_databases().is_available();
-      return is_confirmed && may_span() ? sequencer() : PartitionIndex{0};
-    }
-    slot = topology::slot_of(arguments[keys->front().position]);
-    const bool is_one_slot = are_in_one_slot(*keys, arguments);
-    if (!is_one_slot || !patterns_stay_in(slot, command, arguments)) {
-      if (may_span()) return sequencer();
-      reply.error(is_one_slot ? errors::kPatternElsewhere : errors::kCrossSlot);
-      return std::nullopt;
-    }
+KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& policy,
+                                  const command::Command& command, Arguments arguments,
+                                  PlannedKey key) {
+  KeyPlacement placement;
+  // The dispatcher has usually found the partition already, to prefetch the key.
+  if (has_one_key(command) && command.first_key == static_cast<int>(key.argument)) [[likely]] {
+    placement.partition = PartitionIndex{raw(key.db)};
+  } else if (partitions() == 1) {
+    placement.spread = KeySpread::unsharded;
+  } else {
+    placement = locate_keys(command, arguments);
+    placement.partition = topology::partition_of(placement.slot, partitions());
   }
-  const PartitionIndex partition = topology::partition_of(slot, partitions());
-  if (!driver_.routes_itself(session) || is_replica_read(session, command, partition)) {
-    return partition;
+  const member::Requests& requests = replication_.requests();
+  placement.has_replica = command.has(command::readonly) &&
+                          requests.read_role(placement.partition) != member::ReadRole::none;
+  placement.is_primary = requests.is_primary(placement.partition);
+  placement.is_cut_off = replication_.is_cut_off();
+  if (policy.routes_itself && !placement.is_primary && placement.spread <= KeySpread::one_slot) {
+    placement.is_moved = !is_replica_read(session, command, placement.partition) &&
+                         remote_primary(session, placement.partition);
+    if (has_one_key(command))
+      placement.slot = topology::slot_of(arguments[static_cast<size_t>(command.first_key)]);
   }
-  const auto address = remote_primary(session, partition);
-  if (!address) return partition;
-  reply.error(errors::moved(raw(slot), *address));
-  return std::nullopt;
+  const command::Split split = policy.has_transactions ? command.spec->split : command::Split::none;
+  if (split == command::Split::scan) {
+    placement.is_sequenced = command::is_transaction_cursor(parse_uint64(arguments[1]).value_or(0));
+  } else if (policy.is_source) {
+    placement.is_sequenced =
+        !placement.is_cut_off && is_sequenced_for_link(session, command, arguments);
+  } else if (split == command::Split::by_key && command.may_change_data()) {
+    const size_t keys = arguments.size() / static_cast<size_t>(command.key_step);
+    placement.is_oversized = keys * kKeyOverheadMax + bytes_of_arguments(arguments) >
+                             runtime_.values().transaction_size_limit;
+  } else if (split == command::Split::by_key) {
+    placement.is_interleaved = is_interleaved(session, placement.spread, arguments.subspan(1));
+  }
+  return placement;
 }
 
 bool Router::is_replica_read(const Session& session, const command::Command& command,
@@ -573,12 +625,6 @@ void Router::forward(Session& session, const member::OrderedWork& work,
       offer(*keys);
     }
   }
-  // While a member's release is unknown, a script without keys starts in partition 0. It will most
-  // likely be redirected, and later commands must not overtake it.
-  if (request.command.script != 0 && partition == PartitionIndex{0} &&
-      !runtime_.cluster_databases().is_available()) [[unlikely]] {
-    return driver_.forward_and_wait(session, std::move(request));
-  }
   driver_.forward(session, std::move(request));
 }
 
@@ -609,11 +655,10 @@ Request Router::request_of(const Session& session, const member::OrderedWork& wo
   return request;
 }
 
-// When cut off, refuse even writes at ONE: they would be lost once another primary takes over.
 bool Router::refuse_if_cut_off(const Session& session, bool is_write, resp::ReplyWriter& reply) {
   if (!replication_.is_cut_off()) [[likely]]
     return false;
-  if (!is_write && session.consistency.read < Level::quorum) return false;
+  if (!needs_majority(session.consistency, is_write)) return false;
   driver_.count(asked_at(session.consistency, is_write), member::Outcome::refused, 0);
   reply.error(cut_off_error(session));
   return true;

@@ -1,9 +1,8 @@
-// Router: decides from a command's entry in the command table how the command reaches its data.
+// Router: takes a client's command to its data.
 //
-// A command becomes a hint, reads the local replica, runs in place if this node is its primary, is
-// forwarded as one request, or gets a Plan. Later commands of the connection go on meanwhile, as
-// far as the coordinator's order table allows. A command with keys in several slots is split if it
-// can be, and otherwise goes to the sequencer, which runs transactions across partitions.
+// It gathers the facts about a data command, lets choose_route() (route.h) decide, and takes that
+// route. Later commands of the connection go on meanwhile, as far as the coordinator's order table
+// allows.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +20,7 @@
 #include "server/routing/hinted_handoff.h"
 #include "server/routing/remote_waits.h"
 #include "server/routing/replica_reader.h"
+#include "server/routing/route.h"
 #include "server/routing/scatter_plans.h"
 
 namespace quoris::server {
@@ -75,23 +75,28 @@ class Router final : public CommandRouter {
                                      Arguments arguments);
   // Returns true if a PUBLISH may wait in its reply slot, instead of pausing its connection.
   [[nodiscard]] bool may_hold_message(const Session& session) const;
-  // Routes a data command. Returns true if it was sent, false if it ran here or was refused.
-  [[nodiscard]] bool route_data(Session& session, const command::Command& command,
-                                Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
-  // Returns true if the command has read the local replica, or waits for a barrier to do so.
-  [[nodiscard]] bool read_locally(Session& session, const command::Command& command,
-                                  Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
-  void scatter(Session& session, const command::Command& command, Arguments arguments,
+  // Routes a data command, and returns the route that it has taken.
+  [[nodiscard]] Route route_data(Session& session, const command::Command& command,
+                                 Arguments arguments, PlannedKey key, resp::ReplyWriter& reply);
+  // Runs or sends the command as one request, and returns the route that it has taken.
+  [[nodiscard]] Route send_whole(Route route, PartitionIndex partition, Session& session,
+                                 const command::Command& command, Arguments arguments,
+                                 PlannedKey key, resp::ReplyWriter& reply);
+  void refuse(Route route, const KeyPlacement& placement, const Session& session,
+              const command::Command& command, resp::ReplyWriter& reply);
+  // Updates the statistics, client-side caching and the trace.
+  void note_route(Route route, Session& session, const command::Command& command,
+                  Arguments arguments);
+  [[nodiscard]] ConnectionPolicy policy_of(const Session& session,
+                                           const command::Command& command) const;
+  [[nodiscard]] KeyPlacement placement_of(Session& session, const ConnectionPolicy& policy,
+                                          const command::Command& command, Arguments arguments,
+                                          PlannedKey key);
+  // Returns true if the split read is one of many that alternate with other commands.
+  [[nodiscard]] bool is_interleaved(Session& session, KeySpread spread, Arguments keys);
+  void scatter(Route route, Session& session, const command::Command& command, Arguments arguments,
                resp::ReplyWriter& reply);
   [[nodiscard]] bool may_batch(const Session& session, const command::Command& command);
-  // Returns true for a split read that must not show half of a transaction.
-  [[nodiscard]] bool is_isolated_read(const Session& session,
-                                      const command::Command& command) const;
-  // Returns true if `strict-order` or `atomic-multi-key-commands yes` keeps the command whole.
-  [[nodiscard]] bool is_kept_whole(const Session& session, const command::Command& command) const;
-  // Returns true if the command is one request, although its entry says how to split it.
-  [[nodiscard]] bool is_atomic(const Session& session, const command::Command& command,
-                               Arguments arguments) const;
   [[nodiscard]] member::OrderedWork request_work(const Session& session, PartitionIndex partition,
                                                  const command::Command& command,
                                                  Arguments arguments, PlannedKey key) const;
@@ -120,12 +125,6 @@ class Router final : public CommandRouter {
   // Writes an error and returns true for a SWAPDB that would reach only some of the partitions.
   [[nodiscard]] bool refuse_swap(const Session& session, const command::CommandSpec& spec,
                                  resp::ReplyWriter& reply) const;
-  // Returns the partition of the command's keys or the sequencer, or writes an error (CROSSSLOT,
-  // MOVED).
-  [[nodiscard]] std::optional<PartitionIndex> partition_of(const Session& session,
-                                                           const command::Command& command,
-                                                           Arguments arguments,
-                                                           resp::ReplyWriter& reply) const;
   // Returns true if this node serves the read of a READONLY connection instead of redirecting it.
   [[nodiscard]] bool is_replica_read(const Session& session, const command::Command& command,
                                      PartitionIndex partition) const;

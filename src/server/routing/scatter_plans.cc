@@ -9,6 +9,7 @@
 
 #include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "base/planted.h"
 #include "cluster/topology/slot.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
@@ -65,6 +66,8 @@ bool saves_requests(const Batch& batch) {
          batch.partitions.end();
 }
 
+bool is_failed_part(const Response& part) { return part.outcome != member::Outcome::done; }
+
 // Splits a command by key or over all partitions, and merges the replies (CommandSpec::merge).
 class SplitPlan final : public Plan {
  public:
@@ -80,29 +83,31 @@ class SplitPlan final : public Plan {
     }
     if (command_.spec->split != command::Split::by_key && context.scope().empty()) return merge({});
     step::Send send = ask_partitions(context);
-    const bool may_repeat =
-        options_.follows_reads || (options_.is_isolated && send.requests.size() > 1);
+    const bool may_repeat = options_.follows_reads ||
+                            (options_.isolation != ReadIsolation::none && send.requests.size() > 1);
     if (!may_repeat) return send;
     return send_read(context, Stage::partitions, std::move(send));
   }
 
   Step next(const PlanContext& context, Responses responses) override {
-    const auto has_failed = [](const Response& part) {
-      return part.outcome != member::Outcome::done;
-    };
     const auto is_newer = [](const Response& part) {
       return newer_batch_in(part.reply).has_value();
     };
     if (stage_ == Stage::sequencer && !responses.empty()) return step::Reply{responses[0].reply};
-    if (stage_ == Stage::sequencer || std::ranges::any_of(responses, is_newer)) {
+    if (whole_.empty()) return merge(responses);  // it is never sent again
+    const auto failed = std::ranges::find_if(responses, is_failed_part);
+    const bool has_failed = failed != responses.end();
+    const bool is_outdated = responses.empty() || (!has_failed && !is_valid(responses));
+    if (is_outdated && options_.isolation == ReadIsolation::snapshot) ++outdated_;
+    if (stage_ == Stage::sequencer || outdated_ == kAttemptsMax ||
+        std::ranges::any_of(responses, is_newer)) {
       QUORIS_REACHED("server: a split read is repeated at the sequencer");
       stage_ = Stage::sequencer;
       const PartitionIndex sequencer = member::sequencer_of(context.partition_count());
       return step::SendSplitRead{{Request::of(context.levels, sequencer, true, whole_)}};
     }
-    const bool is_repeated = responses.empty() || (stage_ == Stage::batched &&
-                                                   std::ranges::any_of(responses, has_failed));
-    if (!is_repeated) return merge(responses);
+    if (has_failed && stage_ != Stage::batched) return step::Reply{failed->reply};
+    if (!has_failed && !is_outdated) return merge(responses.first(responses.size() - validated_));
     QUORIS_REACHED("server: a batched read is repeated for each partition");
     std::vector<std::string_view> words;
     RemoteRequestReader(whole_).words(words);
@@ -115,14 +120,50 @@ class SplitPlan final : public Plan {
  private:
   enum class Stage : uint8_t { batched, partitions, sequencer };
 
+  // A snapshot read goes to the sequencer after this many outdated attempts. Those that an earlier
+  // read has caused count too, or a pipeline on a hot key would take quadratic time.
+  static constexpr unsigned kAttemptsMax = 2;
+
   // Sends the parts of a read that may have to be sent again.
   step::SendSplitRead send_read(const PlanContext& context, Stage stage, step::Send parts) {
     if (whole_.empty()) whole_ = encode_command(context.client, arguments_);
     stage_ = stage;
-    for (Request& part : parts.requests) {
-      if (options_.is_isolated) add_known_batch(part.command.content, context.newest_committed);
+    validated_ = 0;
+    step::SendSplitRead read{.requests = std::move(parts.requests),
+                             .is_batched = stage == Stage::batched};
+    if (options_.isolation == ReadIsolation::transactions) {
+      for (Request& part : read.requests)
+        add_known_batch(part.command.content, context.newest_committed);
+    } else if (options_.isolation == ReadIsolation::snapshot && read.requests.size() > 1) {
+      checks_ = read.requests;
+      read.validation = [this](std::span<Response> responses) { return validation_of(responses); };
+      for (Request& part : read.requests) {
+        stamp_request(part.command.content, {});
+        // This saves a map check. The one of the validation covers both rounds, whatever the clocks do.
+        if (part.command.read == Level::quorum) part.command.read = Level::strong;
+      }
     }
-    return {.requests = std::move(parts.requests), .is_batched = stage == Stage::batched};
+    return read;
+  }
+
+  // Takes the stamps off the responses, and returns the requests that check them.
+  std::vector<Request> validation_of(std::span<Response> responses) {
+    if (std::ranges::any_of(responses, is_failed_part)) return {};
+    for (size_t i = 0; i < responses.size(); ++i) {
+      member::Command& check = checks_[i].command;
+      stamp_request(check.content, take_stamp(responses[i].reply));
+      if (check.read == Level::all) check.read = Level::quorum;
+      checks_[i].counted.reset();
+    }
+    validated_ = responses.size();
+    return std::exchange(checks_, {});
+  }
+
+  [[nodiscard]] bool is_valid(Responses responses) const {
+    const auto is_unchanged = [](const Response& check) { return check.reply == kUnchangedReply; };
+    if (std::ranges::all_of(responses.last(validated_), is_unchanged)) return true;
+    QUORIS_REACHED("server: a snapshot read fails its validation");
+    return QUORIS_PLANTED("reads: a split read ignores its validation");
   }
 
   [[nodiscard]] step::Reply merge(Responses responses) const {
@@ -156,9 +197,9 @@ class SplitPlan final : public Plan {
   step::Send split_keys(const PlanContext& context) {
     const auto stride = static_cast<size_t>(command_.key_step);
     // Arguments behind the last key, such as the path of JSON.MGET, go to every partition.
-    const Words shared = arguments_.last(static_cast<size_t>(std::max(0, -1 - command_.last_key)));
-    KeyGroups split = KeyGroups::of(arguments_.subspan(1, arguments_.size() - 1 - shared.size()),
-                                    stride, context.partition_count());
+    const Words keys = split_words(command_, arguments_);
+    const Words shared = arguments_.subspan(1 + keys.size());
+    KeyGroups split = KeyGroups::of(keys, stride, context.partition_count());
     step::Send send;
     send.requests.reserve(split.groups.size());
     std::vector<std::string_view> words;
@@ -187,6 +228,9 @@ class SplitPlan final : public Plan {
   Stage stage_ = Stage::partitions;
   std::string whole_;  // the whole command, encoded, to send it again
   std::vector<uint32_t> positions_;
+  std::vector<Request> checks_;  // the validation of the parts that are open
+  size_t validated_ = 0;         // this many responses, at the end, are those of the validation
+  unsigned outdated_ = 0;
 };
 
 // The plan of SCAN. The client's cursor has the partition in its high bits and that partition's
@@ -335,6 +379,11 @@ class RandomKeyPlan final : public Plan {
 };
 
 }  // namespace
+
+Words split_words(const command::Command& command, Words arguments) {
+  const auto shared = static_cast<size_t>(std::max(0, -1 - command.last_key));
+  return arguments.subspan(1, arguments.size() - 1 - shared);
+}
 
 KeyGroups KeyGroups::of(Words words, size_t stride, uint32_t partition_count) {
   std::vector<std::pair<PartitionIndex, uint32_t>> sorted(words.size() / stride);

@@ -1,6 +1,6 @@
 // The plans of commands that concern several partitions, chosen by CommandSpec::split. Pure.
 //
-// Each partition runs its part as one command: a part is atomic, the whole is not. If a part fails,
+// Each partition runs its part as one command: a part is atomic, the whole only if it is a snapshot read. If a part fails,
 // the reply is an error, never a result with keys missing.
 #pragma once
 
@@ -33,6 +33,10 @@ struct KeyGroups {
                                     uint32_t partition_count);
 };
 
+// Returns the keys of a command with Split::by_key, each followed by its own arguments.
+[[nodiscard]] std::span<const std::string_view> split_words(
+    const command::Command& command, std::span<const std::string_view> arguments);
+
 // Returns true if replicas may answer a read of the key.
 using ReplicaFilter = std::function<bool(std::string_view key)>;
 
@@ -52,10 +56,17 @@ using KeyCounter = std::function<std::optional<size_t>(PartitionIndex partition)
 // Whether a read such as MGET is sent as one request per primary instead of one per partition.
 enum class Batching : uint8_t { never, if_cheaper, always };
 
+// What a split read must not show in part.
+enum class ReadIsolation : uint8_t {
+  none,
+  transactions,  // all that releases before 0.4.0 can check
+  snapshot,
+};
+
 struct ScatterOptions {
   ReplicaFilter filter = {};  // without a filter, only primaries answer
   Batching batching = Batching::never;
-  bool is_isolated = false;    // the read must not show half of a transaction
+  ReadIsolation isolation = ReadIsolation::none;
   bool follows_reads = false;  // the connection has open split reads
   bool is_strict = false;      // the connection's next command waits for the reply
   KeyCounter count_keys = {};  // lets SCAN ask only the partitions that it needs

@@ -54,6 +54,7 @@ extern const ScenarioRow kSecondFounderScenario;
 extern const ScenarioRow kShortLivedKeysScenario;
 extern const ScenarioRow kSlotOrderScenario;
 extern const ScenarioRow kSlowReadersScenario;
+extern const ScenarioRow kSnapshotReadsScenario;
 extern const ScenarioRow kSplitCommandsScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
@@ -125,6 +126,7 @@ std::span<const ScenarioRow* const> scenario_rows() {
       &kShortLivedKeysScenario,        //
       &kSlotOrderScenario,             //
       &kSlowReadersScenario,           //
+      &kSnapshotReadsScenario,         //
       &kSplitCommandsScenario,         //
       &kStrangerScenario,              //
       &kStreamsScenario,               //

@@ -48,6 +48,9 @@ void ReleaseChecker::check_request(std::string_view content) {
   const server::RemoteRequestReader reader(content);
   if (!reader.is_good()) return;
   check_received(WireFamily::request, raw(reader.kind()));
+  if (reader.stamp()) {
+    check_received(WireFamily::request, raw(server::RemoteRequestKind::stamped_read));
+  }
   if (reader.asks_for_position()) check_received(WireFamily::request_flag, kPositionFlag);
 }
 

@@ -38,6 +38,7 @@ constexpr auto kWireRanges = std::to_array<WireRange>({
     {"0.3.0", WireFamily::mutation, 17, 17, "upgrade: rename mutations begin"},
     {"0.3.0", WireFamily::data_format, 6, 6},
     {"0.3.0", WireFamily::data_format, 7, 7, "upgrade: module types begin"},
+    {"0.4.0", WireFamily::request, 17, 17},
     {"0.4.0", WireFamily::notification, 36, 36, "upgrade: link reports begin"},
     {"0.4.0", WireFamily::map_change, 17, 18},
     {"0.4.0", WireFamily::item, 48, 48},

@@ -172,9 +172,10 @@ TEST_CASE("locks: the sequencer does not use a replica that lacks the granted ve
 
 // --- split reads --------------------------------------------------------------------------------
 
-// Returns the reply of an MGET that reaches y before the writes, and x after them.
+// Returns the reply of an MGET that reaches y before the writes, and x after them. An older
+// member turns validation off, which would hide these bugs.
 std::string read_around(void (*write)(Connection&)) {
-  ScriptedCluster cluster;
+  ScriptedCluster cluster({.older_release = "0.3.0"});
   Connection& reader = cluster.connect();
   Connection& writer = cluster.connect(kSequencer);
   writer.expect("SET x 1", "OK");

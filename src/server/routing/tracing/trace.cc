@@ -141,9 +141,13 @@ std::vector<std::string> lines_of(const std::vector<TraceStep>& steps) {
 
 std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
                                   const NameOfNode& name_of, uint64_t ended_us,
-                                  std::optional<uint64_t> barrier_us) {
+                                  std::optional<uint64_t> barrier_us,
+                                  const std::vector<TraceNote>& notes) {
   const std::string here = name_of(self);
   std::vector<TraceLine> lines = {{.at_us = 0, .node = here, .what = "request received"}};
+  for (const TraceNote& note : notes) {
+    lines.push_back({.at_us = note.at_us, .node = here, .what = note.what});
+  }
   if (barrier_us) {
     lines.push_back({.at_us = *barrier_us, .node = here, .what = "read barrier confirmed"});
     lines.push_back({.at_us = ended_us, .node = here, .what = "answered from the local replica"});

@@ -72,6 +72,12 @@ struct TracePart {
   [[nodiscard]] bool is_redirected() const;
 };
 
+// A step on the client's node.
+struct TraceNote {
+  uint64_t at_us = 0;
+  std::string what;
+};
+
 // Formats the trace of a request that ran on a standalone node.
 [[nodiscard]] std::vector<std::string> lines_of(const std::vector<TraceStep>& steps);
 
@@ -80,6 +86,7 @@ struct TracePart {
 // has read the local replica, `barrier_us` is the end of its wait.
 [[nodiscard]] std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
                                                 const NameOfNode& name_of, uint64_t ended_us,
-                                                std::optional<uint64_t> barrier_us = {});
+                                                std::optional<uint64_t> barrier_us = {},
+                                                const std::vector<TraceNote>& notes = {});
 
 }  // namespace quoris::server

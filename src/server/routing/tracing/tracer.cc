@@ -74,6 +74,16 @@ void Tracer::note_local_read(uint64_t began_ns) {
   trace.barrier_us = since(trace);
 }
 
+void Tracer::note_route(std::string_view name) {
+  traces_.at(current_).notes.push_back({.what = "route: " + std::string(name)});
+}
+
+void Tracer::note(uint64_t number, std::string_view what) {
+  if (number == 0) return;
+  Trace& trace = traces_.at(number);
+  trace.notes.push_back({.at_us = since(trace), .what = std::string(what)});
+}
+
 void Tracer::note_back(uint64_t number, size_t part) {
   const auto found = traces_.find(number);
   if (found == traces_.end()) return;
@@ -153,7 +163,7 @@ void Tracer::answer_if_complete(uint64_t number) {
     return member == nullptr ? std::to_string(raw(node)) : member->name;
   };
   answer(trace, lines_of(trace.parts, runtime_.cluster()->number(), name_of, trace.ended_us,
-                         trace.barrier_us));
+                         trace.barrier_us, trace.notes));
   traces_.erase(number);
 }
 

@@ -54,6 +54,11 @@ class Tracer {
   // Records that the request reads the local replica, after a barrier that began at `began_ns`.
   void note_local_read(uint64_t began_ns);
 
+  // Records the route that the request has taken.
+  void note_route(std::string_view name);
+  // Records a step of a held trace. Does nothing if `number` is 0.
+  void note(uint64_t number, std::string_view what);
+
   // Keeps the current trace open until release(), for a plan that sends requests in later turns.
   // Returns the trace's number, or 0 if there is none.
   [[nodiscard]] uint64_t hold();
@@ -85,6 +90,7 @@ class Tracer {
     bool is_late = false;  // the wait for reports has timed out
     size_t open = 0;       // parts without a reply, and holds
     std::vector<TracePart> parts;
+    std::vector<TraceNote> notes;
   };
 
   [[nodiscard]] uint64_t since(const Trace& trace) const;

@@ -31,7 +31,8 @@ class RoundTripsScenario final : public FaultFreeScenario {
     if (!options.fault_kinds.empty()) return;
     for (const Row& row : rows_) {
       if (row.samples == 0) return fail(fmt::format("'{}' was never measured", row.label));
-      if (options.nodes != kNodesWithLimits || row.mean() <= row.limit) continue;
+      const bool has_limit = options.nodes == kNodesWithLimits || row.is_for_any_size;
+      if (!has_limit || row.mean() <= row.limit) continue;
       complain(
           fmt::format("{} takes {:.1f} round trips, above {}", row.label, row.mean(), row.limit));
     }
@@ -62,6 +63,7 @@ class RoundTripsScenario final : public FaultFreeScenario {
     // In a word, # stands for a random key's number, % for a random list's number, and = for the
     // number that the last # stood for.
     std::vector<Words> commands;
+    bool is_for_any_size = false;  // the limit applies to any number of nodes
     uint64_t total_us = 0;
     uint64_t samples = 0;
 
@@ -75,7 +77,7 @@ class RoundTripsScenario final : public FaultFreeScenario {
     const Words mget = {"MGET", set[1], set[1], set[1], set[1], set[1]};
     return {{"GET", 1.2, 1, {{"GET", set[1]}}},
             {"MGET of five keys", 1.2, 1, {mget}},
-            {"50 x (MGET of two keys, SET)", 12, 50, {{"MGET", set[1], set[1]}, set}},
+            {"50 x (MGET of two keys, SET)", 15, 50, {{"MGET", set[1], set[1]}, set}, true},
             {"100 SET", 3, 100, {set}},
             {"MULTI of two keys", 4.5, 1, {{"MULTI"}, set, set, {"EXEC"}}},
             {"a script that finds a key", 4.5, 1, {{"EVAL", kFindsKey, "1", "pointer:#"}}},

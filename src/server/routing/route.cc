@@ -1,0 +1,93 @@
+#include "server/routing/route.h"
+
+#include <array>
+
+#include "base/planted.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Returns true if `strict-order` or `atomic-multi-key-commands yes` forbids splitting the command.
+bool is_kept_whole(const command::Command& command, const ConnectionPolicy& policy) {
+  const command::Split split = command.spec->split;
+  if (split == command::Split::none || split == command::Split::scan || policy.is_source ||
+      !policy.has_transactions) {
+    return false;
+  }
+  if (policy.is_strict && !QUORIS_PLANTED("order: a strict connection's commands are split")) {
+    return true;
+  }
+  return policy.has_atomic_commands && split != command::Split::random_key &&
+         !command.has(command::swaps_databases);
+}
+
+bool is_split_up(const command::Command& command, const ConnectionPolicy& policy,
+                 const KeyPlacement& placement) {
+  const command::Split split = command.spec->split;
+  if (split == command::Split::none || placement.spread == KeySpread::unsharded ||
+      is_kept_whole(command, policy)) {
+    return false;
+  }
+  if (split != command::Split::by_key) return true;
+  if (policy.routes_itself) return false;
+  if (policy.is_source || placement.spread == KeySpread::malformed) return true;
+  // Even a read of one key may have to follow the connection's other split reads.
+  if (!command.may_change_data()) return !placement.is_interleaved;
+  if (placement.spread == KeySpread::one_key) return false;
+  return !policy.has_transactions || !policy.has_atomic_writes ||
+         policy.levels.write < Level::quorum || placement.is_oversized ||
+         QUORIS_PLANTED("order: MSET and DEL are split");
+}
+
+bool may_skip_primary(const command::Command& command, const ConnectionPolicy& policy,
+                      const KeyPlacement& placement) {
+  const Level level = command.may_change_data() ? policy.levels.write : policy.levels.read;
+  return level <= Level::one && placement.may_hint && !policy.is_strict && !policy.routes_itself &&
+         !policy.is_debugged &&
+         (placement.spread == KeySpread::one_key || !is_kept_whole(command, policy));
+}
+
+}  // namespace
+
+bool needs_sequencer(const ConnectionPolicy& policy, KeySpread spread) {
+  return policy.has_transactions && !policy.is_debugged &&
+         (spread == KeySpread::several_slots || spread == KeySpread::patterns ||
+          spread == KeySpread::no_keys);
+}
+
+Route choose_route(const command::Command& command, const ConnectionPolicy& policy,
+                   const KeyPlacement& placement) {
+  if (may_skip_primary(command, policy, placement)) return Route::hint;
+  if (placement.is_cut_off && needs_majority(policy.levels, command.may_change_data())) {
+    return Route::cut_off;
+  }
+  if (placement.is_sequenced) return Route::sequencer;
+  const KeySpread spread = placement.spread;
+  const bool is_read = command.has(command::readonly);
+  const bool is_local = is_read && placement.has_replica && spread != KeySpread::no_keys &&
+                        policy.levels.read != Level::all && !policy.is_source;
+  if (is_split_up(command, policy, placement)) {
+    if (is_local) return Route::local_replica;
+    const bool is_snapshot = is_read && spread == KeySpread::several_slots &&
+                             policy.levels.read >= Level::quorum && policy.has_transactions;
+    return is_snapshot ? Route::snapshot : Route::split;
+  }
+  const bool blocks = command.spec->has(command::blocking);
+  if (needs_sequencer(policy, spread)) return blocks ? Route::blocking : Route::sequencer;
+  if (spread == KeySpread::several_slots || spread == KeySpread::patterns) return Route::cross_slot;
+  if (placement.is_moved) return Route::moved;
+  if (blocks) return Route::blocking;
+  if (is_local) return Route::local_replica;
+  return placement.is_primary ? Route::in_place : Route::primary;
+}
+
+std::string_view route_name(Route route) {
+  static constexpr auto kNames = std::to_array<std::string_view>(
+      {"hint", "local replica", "in place", "primary", "sequencer", "blocking", "split", "snapshot",
+       "cut off", "cross slot", "moved"});
+  static_assert(kNames.size() == raw(Route::moved) + 1);
+  return kNames[raw(route)];
+}
+
+}  // namespace quoris::server

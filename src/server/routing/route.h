@@ -1,0 +1,85 @@
+// Route: the way in which a data command reaches its keys, and the function that chooses it. Pure.
+//
+// Three routes depend on the state of the data path, and may decline a command: `hint`,
+// `local_replica` and `in_place`. The Router then clears that route's flag in the KeyPlacement, and
+// asks again. docs/protocol.md, "Routes".
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/consistency.h"
+#include "base/ids.h"
+#include "command/table.h"
+
+namespace quoris::server {
+
+enum class Route : uint8_t {
+  hint,           // this node stores a hint, or reads its hints and possibly stale replicas
+  local_replica,  // a read of this node's replicas, behind a barrier
+  in_place,       // this node is the primary, and runs the command at once
+  primary,        // one request to the primary, which may be this node
+  sequencer,      // a transaction across partitions
+  blocking,       // attempts at the primary or the sequencer, while the client waits here
+  split,          // independent parts in several partitions
+  snapshot,       // a read whose parts are validated
+  // --- errors
+  cut_off,
+  cross_slot,
+  moved,
+};
+
+// What a connection and the settings ask for.
+struct ConnectionPolicy {
+  Consistency levels = {};
+  bool is_strict = false;
+  bool routes_itself = false;  // client mode `slots`
+  bool is_source = false;      // the REPLICAOF link
+  bool is_debugged = false;    // the command is a script under SCRIPT DEBUG
+  // These matter only for a command that may have several keys or none.
+  bool has_transactions = false;
+  bool has_atomic_writes = false;    // `atomic-multi-key-commands` is `writes` or `yes`
+  bool has_atomic_commands = false;  // it is `yes`
+};
+
+enum class KeySpread : uint8_t {
+  unsharded,  // the cluster has one partition
+  one_key,
+  one_slot,
+  several_slots,
+  patterns,  // the keys share a slot, but the patterns of SORT may leave it
+  no_keys,
+  malformed,  // the handler will report an error
+};
+
+// Where a command's keys are, and what this node can do for them.
+struct KeyPlacement {
+  KeySpread spread = KeySpread::one_key;
+  Slot slot{0};  // of the first key
+  PartitionIndex partition{0};
+  bool may_hint = true;
+  bool has_replica = false;  // this node may read its replica of `partition`
+  bool is_primary = false;
+  bool is_cut_off = false;
+  bool is_moved = false;        // a client that routes itself must ask another node
+  bool is_oversized = false;    // the command may exceed `transaction-size-limit`
+  bool is_interleaved = false;  // see interleaved_reads.h
+  // It continues work of the sequencer: a transaction's SCAN cursor, or the link's transactions.
+  bool is_sequenced = false;
+};
+
+[[nodiscard]] Route choose_route(const command::Command& command, const ConnectionPolicy& policy,
+                                 const KeyPlacement& placement);
+
+// Returns true if the command needs the sequencer, unless it is split.
+[[nodiscard]] bool needs_sequencer(const ConnectionPolicy& policy, KeySpread spread);
+
+// A node that is cut off refuses even writes at ONE: they would be lost at the next failover.
+[[nodiscard]] inline bool needs_majority(const Consistency& levels, bool is_write) {
+  return is_write || levels.read >= Level::quorum;
+}
+
+// Returns the name that TRACE shows.
+[[nodiscard]] std::string_view route_name(Route route);
+
+}  // namespace quoris::server

@@ -1,0 +1,128 @@
+// The route of each kind of command, connection and placement.
+#include "server/routing/route.h"
+
+#include <catch2/catch.hpp>
+#include <string_view>
+#include <vector>
+
+#include "server/admin/rows/rows.h"
+
+namespace quoris::server::route_test {
+namespace {
+
+using enum KeySpread;
+
+constexpr ConnectionPolicy at_level(Level level) {
+  return {.levels = {.read = level, .write = level},
+          .has_transactions = true,
+          .has_atomic_writes = true};
+}
+
+constexpr ConnectionPolicy toggled(ConnectionPolicy policy, bool ConnectionPolicy::*flag) {
+  policy.*flag = !(policy.*flag);
+  return policy;
+}
+
+constexpr auto kDefault = at_level(Level::quorum);
+constexpr auto kOne = at_level(Level::one);
+constexpr auto kAll = at_level(Level::all);
+constexpr auto kStrict = toggled(kDefault, &ConnectionPolicy::is_strict);
+constexpr auto kStrictOne = toggled(kOne, &ConnectionPolicy::is_strict);
+constexpr auto kAtomic = toggled(kDefault, &ConnectionPolicy::has_atomic_commands);
+constexpr auto kAtomicOne = toggled(kOne, &ConnectionPolicy::has_atomic_commands);
+constexpr auto kNotAtomic = toggled(kDefault, &ConnectionPolicy::has_atomic_writes);
+constexpr auto kLink = toggled(kDefault, &ConnectionPolicy::is_source);
+constexpr auto kDebugged = toggled(kDefault, &ConnectionPolicy::is_debugged);
+constexpr ConnectionPolicy kSlots{.levels = kOne.levels, .routes_itself = true};
+
+struct Row {
+  std::string_view command;
+  ConnectionPolicy policy;
+  KeyPlacement placement;
+  std::string_view route;
+};
+
+void check_rows(const std::vector<Row>& rows) {
+  static const command::CommandTable table(command_families());
+  for (const Row& row : rows) {
+    INFO("row " << &row - rows.data() << ": " << row.command);
+    CHECK(route_name(choose_route(*table.find(row.command), row.policy, row.placement)) ==
+          row.route);
+  }
+}
+
+TEST_CASE("route: commands with one key", "[server]") {
+  check_rows({
+      {"GET", kDefault, {}, "primary"},
+      {"GET", kDefault, {.has_replica = true}, "local replica"},
+      {"GET", kDefault, {.has_replica = true, .is_primary = true}, "local replica"},
+      {"GET", kDefault, {.is_primary = true}, "in place"},
+      {"GET", kAll, {.has_replica = true}, "primary"},
+      {"GET", kDefault, {.has_replica = true, .is_cut_off = true}, "cut off"},
+      {"GET", kOne, {}, "hint"},
+      {"GET", kOne, {.may_hint = false, .is_cut_off = true}, "primary"},
+      {"GET", kSlots, {.has_replica = true, .is_moved = true}, "moved"},
+      {"SET", kDefault, {.has_replica = true}, "primary"},
+      {"SET", kDefault, {.is_primary = true}, "in place"},
+      {"SET", kOne, {.is_cut_off = true}, "hint"},
+      {"SET", kOne, {.may_hint = false, .is_cut_off = true}, "cut off"},
+      {"SET", kStrictOne, {}, "primary"},
+      {"SET", kSlots, {.is_primary = true}, "in place"},
+      {"SET", kLink, {.is_sequenced = true}, "sequencer"},
+  });
+}
+
+TEST_CASE("route: commands that can be split by key", "[server]") {
+  check_rows({
+      {"MGET", kDefault, {.spread = unsharded, .is_primary = true}, "in place"},
+      {"MGET", kDefault, {.spread = one_slot}, "split"},
+      {"MGET", kDefault, {.spread = several_slots}, "snapshot"},
+      {"MGET", kDefault, {.spread = several_slots, .has_replica = true}, "local replica"},
+      {"MGET", kDefault, {.spread = several_slots, .is_interleaved = true}, "sequencer"},
+      {"MGET", kAll, {.spread = several_slots, .has_replica = true}, "snapshot"},
+      {"MGET", kOne, {.spread = several_slots, .may_hint = false}, "split"},
+      {"MGET", kStrict, {.spread = several_slots, .has_replica = true}, "sequencer"},
+      {"MGET", kAtomic, {.spread = several_slots}, "sequencer"},
+      {"MGET", kSlots, {.spread = several_slots}, "cross slot"},
+      {"EXISTS", kDefault, {.spread = several_slots}, "snapshot"},
+      {"TOUCH", kDefault, {.spread = several_slots}, "snapshot"},
+      {"JSON.MGET", kDefault, {.spread = several_slots}, "snapshot"},
+      {"MSET", kDefault, {.spread = one_slot}, "primary"},
+      {"MSET", kDefault, {.spread = several_slots}, "sequencer"},
+      {"MSET", kDefault, {.spread = several_slots, .is_oversized = true}, "split"},
+      {"MSET", kDefault, {.spread = malformed}, "split"},
+      {"MSET", kNotAtomic, {.spread = several_slots}, "split"},
+      {"MSET", kLink, {.spread = several_slots}, "split"},
+      {"MSET", kOne, {.spread = several_slots}, "hint"},
+      {"MSET", kOne, {.spread = several_slots, .may_hint = false}, "split"},
+      {"MSET", kAtomicOne, {.spread = several_slots}, "sequencer"},
+      {"DEL", kAtomicOne, {}, "hint"},
+      {"DEL", kNotAtomic, {}, "primary"},
+  });
+}
+
+TEST_CASE("route: other commands with several keys or none", "[server]") {
+  check_rows({
+      {"RENAME", kDefault, {.spread = one_slot}, "primary"},
+      {"RENAME", kDefault, {.spread = several_slots}, "sequencer"},
+      {"RENAME", kSlots, {.spread = several_slots}, "cross slot"},
+      {"SORT", kDefault, {.spread = patterns}, "sequencer"},
+      {"SORT", kSlots, {.spread = patterns}, "cross slot"},
+      {"BLPOP", kDefault, {.spread = several_slots}, "blocking"},
+      {"BLPOP", kSlots, {.spread = one_slot, .is_moved = true}, "moved"},
+      {"EVAL", kDefault, {.spread = no_keys}, "sequencer"},
+      {"EVAL", kDefault, {.spread = malformed}, "primary"},
+      {"EVAL", kDebugged, {.spread = no_keys, .is_primary = true}, "in place"},
+      {"EVAL", kDebugged, {.spread = several_slots}, "cross slot"},
+      {"DBSIZE", kDefault, {.spread = no_keys, .has_replica = true}, "split"},
+      {"DBSIZE", kAtomic, {.spread = no_keys}, "sequencer"},
+      {"FLUSHALL", kDefault, {.spread = unsharded}, "primary"},
+      {"SWAPDB", kAtomic, {.spread = no_keys}, "split"},
+      {"SWAPDB", kStrict, {.spread = no_keys}, "sequencer"},
+      {"SCAN", kStrict, {.spread = no_keys}, "split"},
+      {"SCAN", kDefault, {.spread = no_keys, .is_sequenced = true}, "sequencer"},
+  });
+}
+
+}  // namespace
+}  // namespace quoris::server::route_test

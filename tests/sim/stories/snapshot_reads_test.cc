@@ -1,0 +1,105 @@
+// Reads of several partitions at a node without replicas: docs/protocol.md, "Snapshot reads".
+#include <catch2/catch.hpp>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "tests/sim/stories/scripted_cluster.h"
+
+namespace quoris::sim::stories::snapshot_reads_test {
+namespace {
+
+struct Fixture {
+  Fixture() {
+    writer.expect("SET x old", "OK");
+    writer.expect("SET y old", "OK");
+  }
+
+  // The read reaches y first. Then `change_y` runs, x becomes "new", and the read reaches x.
+  std::string read_around(const std::function<void()>& change_y,
+                          const std::string& read = "MGET x y") {
+    const Hold& part = cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+    reader.send(read);
+    change_y();
+    writer.expect("SET x new", "OK");
+    cluster.release(part);
+    return reader.replies();
+  }
+
+  ScriptedCluster cluster{{.settings = {{"enable-debug-command", "yes"}}}};
+  Connection& writer = cluster.connect(kSequencer);
+  Connection& reader = cluster.connect();
+};
+
+TEST_CASE("snapshot reads: a write between two parts repeats the read", "[sim][stories]") {
+  const auto [read, reply] = GENERATE(table<std::string, std::string>({
+      {"MGET x y", "new nil"},
+      {"MGET x z y", "new nil nil"},  // batched
+      {"CONSISTENCY ALL MGET x y", "new nil"},
+      {"EXISTS x y", "1"},
+  }));
+  tell("reads: a split read ignores its validation", [read = read, reply = reply] {
+    Fixture f;
+    f.writer.expect("DEL x", "1");
+    f.cluster.hold<data::Request>(kCoordinator, {kSequencer});
+    return f.read_around([&] { f.writer.expect("DEL y", "1"); }, read) == reply;
+  });
+}
+
+TEST_CASE("snapshot reads: a flush changes every key", "[sim][stories]") {
+  tell("reads: a flush changes no key", [] {
+    Fixture f;
+    return f.read_around([&] { f.writer.expect("FLUSHALL", "OK"); }) == "new nil";
+  });
+}
+
+TEST_CASE("snapshot reads: a key that expires has changed", "[sim][stories]") {
+  tell("reads: validation ignores expiry", [] {
+    Fixture f;
+    f.cluster.connect(kPrimaryY).expect("DEBUG SET-ACTIVE-EXPIRE 0", "OK");
+    f.writer.expect("PEXPIRE y " + std::to_string(kSettleMs * 3 / 2), "1");
+    return f.read_around([&] { f.cluster.run(); }) == "new nil";
+  });
+}
+
+TEST_CASE("snapshot reads: a stamp means nothing to the next primary", "[sim][stories]") {
+  tell("reads: another primary validates a stamp", [] {
+    Fixture f;
+    // The first primary's marks get ahead of the second one's.
+    f.reader.expect("MGET x y", "old old");
+    f.writer.send_pipeline(std::vector<std::string>(200, "SET y old"));
+    f.writer.replies();
+    f.cluster.hold<data::ReplicaReadRequest>(kCoordinator, {kReplica1});
+    const auto write_and_move = [&] {
+      f.writer.expect("SET y new", "OK");
+      f.cluster.set_primary("y", kReplica2);
+    };
+    return f.read_around(write_and_move) == "new new";
+  });
+}
+
+TEST_CASE("snapshot reads: replicas answer for a silent primary", "[sim][stories]") {
+  Fixture f;
+  f.cluster.hold<data::Request>(kCoordinator, {kPrimaryX, kSequencer});
+  CHECK(f.reader.ask("MGET x z y") == "old nil old");
+}
+
+TEST_CASE("snapshot reads: the third attempt runs at the sequencer", "[sim][stories]") {
+  Fixture f;
+  const Hold& first = f.cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+  f.reader.send("TRACE MGET x y");
+  f.writer.expect("SET y 1", "OK");
+  const Hold& validation = f.cluster.hold<data::Answer>(kPrimaryY, {kCoordinator});
+  f.cluster.release(first);
+  const Hold& second = f.cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
+  f.cluster.release(validation);
+  f.writer.expect("SET y 2", "OK");
+  f.cluster.release(second);
+  CHECK_THAT(
+      f.reader.replies(),
+      Catch::Matchers::Matches(
+          "old 2 .*route: snapshot.*validation.*validation.*the sequencer.*nothing to commit.*"));
+}
+
+}  // namespace
+}  // namespace quoris::sim::stories::snapshot_reads_test
