@@ -47,7 +47,7 @@ struct TraceReport {
   uint64_t trace = 0;  // the trace number on the requesting node
   PartitionIndex partition{0};
   std::vector<TraceStep> steps;
-  // Only in a report of the sequencer. Encoded after the fields, which release 0.1.0 has too.
+  // Only in a report of the sequencer. Encoded after the fields.
   std::vector<SequencerStep> sequenced = {};
 
   static constexpr FieldList<&TraceReport::trace, &TraceReport::partition, &TraceReport::steps>
@@ -72,6 +72,12 @@ struct TracePart {
   [[nodiscard]] bool is_redirected() const;
 };
 
+// A step on the client's node.
+struct TraceNote {
+  uint64_t at_us = 0;
+  std::string what;
+};
+
 // Formats the trace of a request that ran on a standalone node.
 [[nodiscard]] std::vector<std::string> lines_of(const std::vector<TraceStep>& steps);
 
@@ -80,6 +86,7 @@ struct TracePart {
 // has read the local replica, `barrier_us` is the end of its wait.
 [[nodiscard]] std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
                                                 const NameOfNode& name_of, uint64_t ended_us,
-                                                std::optional<uint64_t> barrier_us = {});
+                                                std::optional<uint64_t> barrier_us = {},
+                                                const std::vector<TraceNote>& notes = {});
 
 }  // namespace quoris::server
