@@ -96,25 +96,46 @@ std::optional<LocalRun> Replicator::begin_run(PartitionIndex partition, uint64_t
       coordinator_.order_of(partition, connection, at(partition).entry().epoch);
   if (order == Coordinator::Order::blocked) return std::nullopt;
   if (context_.is_blocked(partition, is_read ? read : write)) return std::nullopt;
-  context_.scheduler().note_command();
   access_sync_.note_used(partition);
-  if (!is_read) at(partition).replica().before_write(write);
-  return LocalRun{.before = at(partition).replica().state().position.count,
+  LocalRun run = continue_run(partition, read, write, is_read);
+  run.is_first = order == Coordinator::Order::first;
+  return run;
+}
+
+LocalRun Replicator::continue_run(PartitionIndex partition, Level read, Level write, bool is_read) {
+  Partition& led = at(partition);
+  context_.scheduler().note_command();
+  if (!is_read) led.replica().before_write(write);
+  return LocalRun{.before = led.replica().state().position.count,
                   .read = read,
                   .write = write,
                   .is_read = is_read,
-                  .is_first = order == Coordinator::Order::first};
+                  .is_first = false};
+}
+
+bool Replicator::is_behind_request(PartitionIndex partition, uint64_t connection) {
+  return is_led_here(partition) && at(partition).leadership().queue().can_run(Level::one) &&
+         coordinator_.order_of(partition, connection, at(partition).entry().epoch) ==
+             Coordinator::Order::blocked;
 }
 
 void Replicator::settle_later(Command&& command, const LocalRun& run, Ended&& ended) {
   Partition& partition = at(command.partition);
-  const uint64_t after = partition.replica().state().position.count;
-  const InPlaceRun in_place{.epoch = partition.entry().epoch,
-                            .first = run.before + 1,
-                            .last = std::max(after, run.before + 1)};
+  RequestRunner& runner = partition.leadership().runner();
+  const member::RunResult result = runner.result_of(run);
+  const InPlaceRun in_place = in_place_run(partition.entry().epoch, run.before, result.count);
   order_.add_started(command);
-  partition.leadership().runner().await(
-      run, coordinator_.adopt(std::move(command), in_place, after > run.before, std::move(ended)));
+  runner.await(result, coordinator_.adopt(std::move(command), in_place, result.count > run.before,
+                                          std::move(ended)));
+}
+
+void Replicator::settle_segment(Command&& summary, member::Segment& segment,
+                                const member::RunResult& result, Ended&& ended) {
+  Partition& partition = at(summary.partition);
+  order_.add_started(summary);
+  const uint64_t id = coordinator_.adopt_segment(std::move(summary), segment,
+                                                 partition.entry().epoch, std::move(ended));
+  partition.leadership().runner().await(result, id);
 }
 
 // Returns true if reads may be batched. A pending hint forbids it: a batch could overtake it.

@@ -84,6 +84,17 @@ class Replicator final : public store::BatchListener {
 
   void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
 
+  [[nodiscard]] bool is_behind_request(PartitionIndex partition, uint64_t connection);
+  [[nodiscard]] LocalRun continue_run(PartitionIndex partition, Level read, Level write,
+                                      bool is_read);
+
+  [[nodiscard]] member::RunResult result_of(PartitionIndex partition, const LocalRun& run) {
+    return at(partition).leadership().runner().result_of(run);
+  }
+
+  void settle_segment(Command&& summary, member::Segment& segment, const member::RunResult& result,
+                      Ended&& ended);
+
   [[nodiscard]] bool may_batch_reads() const;
 
   [[nodiscard]] bool is_primary(PartitionIndex partition) const {

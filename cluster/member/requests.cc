@@ -87,6 +87,25 @@ void Requests::settle_later(Command&& command, const LocalRun& run, Ended&& ende
   replicator_.settle_later(std::move(command), run, std::move(ended));
 }
 
+bool Requests::is_behind_request(PartitionIndex partition, uint64_t connection) {
+  return replicator_.is_behind_request(partition, connection);
+}
+
+// --- segments ------------------------------------------------------------------------------------
+
+LocalRun Requests::continue_run(PartitionIndex partition, Level read, Level write, bool is_read) {
+  return replicator_.continue_run(partition, read, write, is_read);
+}
+
+RunResult Requests::result_of(PartitionIndex partition, const LocalRun& run) {
+  return replicator_.result_of(partition, run);
+}
+
+void Requests::settle_segment(Command&& summary, Segment& segment, const RunResult& result,
+                              Ended&& ended) {
+  replicator_.settle_segment(std::move(summary), segment, result, std::move(ended));
+}
+
 // --- reads from this node's replicas -------------------------------------------------------------
 
 ReadRole Requests::read_role(PartitionIndex partition) const {

@@ -25,6 +25,9 @@ class Replicator;
 
 namespace quoris::member {
 
+class Segment;
+struct RunResult;
+
 class Requests {
  public:
   // `replicator` must outlive this object.
@@ -86,6 +89,20 @@ class Requests {
   // if the original reply is still valid, or the new reply if the command ran again after a
   // failover. A command without `content` is never run again.
   void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
+  // Returns true if this node serves the partition, but the connection's commands can't run in place
+  // before its open requests have ended.
+  [[nodiscard]] bool is_behind_request(PartitionIndex partition, uint64_t connection);
+
+  // --- segments (contract/segment.h) -------------------------------------------------------------
+  // Like begin_run(), for a further command of a segment. REQUIRES: begin_run() has admitted one of
+  // the same rank and levels, and only that connection has run since.
+  [[nodiscard]] LocalRun continue_run(PartitionIndex partition, Level read, Level write,
+                                      bool is_read);
+  // REQUIRES: the command has just run.
+  [[nodiscard]] RunResult result_of(PartitionIndex partition, const LocalRun& run);
+  // Replaces settle_later() for all commands of the segment. Either `ended` gets `done`, or the
+  // segment expands. It must stay alive until then.
+  void settle_segment(Command&& summary, Segment& segment, const RunResult& result, Ended&& ended);
 
   // --- reads from this node's replicas -----------------------------------------------------------
   [[nodiscard]] ReadRole read_role(PartitionIndex partition) const;

@@ -123,11 +123,8 @@ uint64_t Coordinator::adopt(Command&& command, const InPlaceRun& run, bool has_c
                             Ended&& ended) {
   set_timeout(command);
   OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
-  request.in_place = run;
-  if (has_changed && !request.command.is_read) request.effect_if_lost = Effect::in_doubt;
-  request.attempt = 1;
-  request.epoch = run.epoch;
-  request.set_state(Attempt::in_place);
+  request.note_run(run, has_changed);
+  request.wait_in_place(run.epoch);
   return request.id;
 }
 
@@ -213,7 +210,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
     RetryInfo& info = message.retry.emplace();
     info.connection = command.connection;
     info.floor = lanes_.floor(command.partition);
-    info.previous = request.previous == nullptr ? 0 : request.previous->id;
+    info.previous = request.previous == nullptr ? 0 : request.previous->last_id();
     info.first = request.lane->first->id;
     if (needs_lookup(request)) {
       // A lost write may rerun unless a later request has completed at QUORUM or above.
@@ -246,6 +243,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, b
 }
 
 void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply) {
+  if (outcome != Outcome::done && request.segment != nullptr) return fail_segment(request);
   const Command& command = request.command;
   // If an earlier attempt may have written, a failure is uncertain. The exception: the primary
   // found no such attempt, and no later request (such as a read at ONE) can have seen its change.
@@ -278,6 +276,7 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   if (request.agreement != nullptr && request.agreement->has_seen_difference()) [[unlikely]] {
     delegate_.report_difference(command.partition, command.content);
   }
+  if (request.shares_ticket()) request.command.ticket = 0;
   delegate_.on_ended(command, outcome);
   const Ended ended = std::move(request.ended);
   if (Lane* const lane = lanes_.remove(request)) pump(*lane);
@@ -332,6 +331,7 @@ void Coordinator::on_refused(OpenRequest& request) {
 void Coordinator::on_uncertain(OpenRequest& request) {
   const topology::Partition* entry = delegate_.entry(request.command.partition);
   if (entry == nullptr || entry->epoch == request.epoch) return end(request, Outcome::uncertain);
+  if (request.segment != nullptr) return retry_segment(request);
   if (request.waits_in_place()) {
     request.sent_us = request.replicas_asked_us = delegate_.now_us();
     request.held_us = delegate_.busy_us();

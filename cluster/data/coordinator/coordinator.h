@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/table_sizes.h"
@@ -107,6 +108,9 @@ class Coordinator {
   // answer confirms the original reply. A command without content is never retried.
   [[nodiscard]] uint64_t adopt(Command&& command, const InPlaceRun& run, bool has_changed,
                                Ended&& ended);
+  // The same for the commands of a segment. member::Requests::settle_segment() describes it.
+  [[nodiscard]] uint64_t adopt_segment(Command&& summary, member::Segment& segment, Epoch epoch,
+                                       Ended&& ended);
 
   // --- events -----------------------------------------------------------------------------------
   void on_answer(Answer&& answer);
@@ -193,6 +197,10 @@ class Coordinator {
   // Returns true if the primary must look for earlier attempts of this request or of a later write.
   [[nodiscard]] bool needs_lookup(const OpenRequest& request) const;
   void on_uncertain(OpenRequest& request);
+  // Turns a segment into one request for each command, as adopt() would have made them.
+  [[nodiscard]] std::vector<OpenRequest*> expand(OpenRequest& shared);
+  void retry_segment(OpenRequest& shared);
+  void fail_segment(OpenRequest& shared);
   // Handles a request whose executor can no longer report the outcome of the last attempt.
   void lose(OpenRequest& request);
   // Queues a retry of a request whose last attempt may have run, or ends it if no retry is allowed.

@@ -71,13 +71,24 @@ void OpenRequest::set_effect(Effect effect) {
   effect_ = effect;
 }
 
+void OpenRequest::wait_in_place(Epoch current) {
+  attempt = 1;
+  epoch = current;
+  set_state(Attempt::in_place);
+}
+
+void OpenRequest::note_run(const InPlaceRun& run, bool has_changed) {
+  in_place = run;
+  if (has_changed && !command.is_read) effect_if_lost = Effect::in_doubt;
+}
+
 Lanes::~Lanes() {
   for (const OpenRequests& requests : by_partition_) {
     while (requests.oldest != nullptr) remove(*requests.oldest);
   }
 }
 
-OpenRequest& Lanes::add(member::Command&& command, member::Ended&& ended) {
+OpenRequest& Lanes::add(member::Command&& command, member::Ended&& ended, uint32_t id_count) {
   if (raw(command.partition) >= by_partition_.size())
     by_partition_.resize(raw(command.partition) + 1U);
   Lane* lane = find(command.partition, command.connection);
@@ -89,7 +100,9 @@ OpenRequest& Lanes::add(member::Command&& command, member::Ended&& ended) {
   }
   OpenRequests& requests = by_partition_[raw(command.partition)];
   OpenRequest& request =
-      allocate_node<OpenRequest>(++last_id_, std::move(command), std::move(ended));
+      allocate_node<OpenRequest>(last_id_ + 1, std::move(command), std::move(ended));
+  last_id_ += id_count;
+  request.id_count = id_count;
   request.lane = lane;
   request.previous = std::exchange(lane->last, &request);
   (request.previous != nullptr ? request.previous->next : lane->first) = &request;
@@ -98,6 +111,23 @@ OpenRequest& Lanes::add(member::Command&& command, member::Ended&& ended) {
   ++lane->unsent;
   by_id_.insert(request);
   return request;
+}
+
+OpenRequest& Lanes::split(OpenRequest& request) {
+  QUORIS_ASSERT(request.id_count > 1);
+  Lane& lane = *request.lane;
+  OpenRequest& rest =
+      allocate_node<OpenRequest>(request.id + 1, member::Command(), member::Ended());
+  rest.id_count = std::exchange(request.id_count, 1) - 1;
+  rest.lane = &lane;
+  rest.previous = rest.older = &request;
+  rest.next = std::exchange(request.next, &rest);
+  (rest.next != nullptr ? rest.next->previous : lane.last) = &rest;
+  rest.newer = std::exchange(request.newer, &rest);
+  (rest.newer != nullptr ? rest.newer->older : by_partition_[raw(lane.partition)].newest) = &rest;
+  ++lane.unsent;
+  by_id_.insert(rest);
+  return rest;
 }
 
 Lane* Lanes::remove(OpenRequest& request) {

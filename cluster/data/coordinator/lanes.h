@@ -16,6 +16,7 @@
 #include "cluster/data/coordinator/agreement.h"
 #include "cluster/data/transport/messages.h"
 #include "cluster/member/contract/request.h"
+#include "cluster/member/contract/segment.h"
 #include "store/keyspace/prefetch.h"
 
 namespace quoris::data {
@@ -47,6 +48,12 @@ enum class Demand : uint8_t {
   given_up,   // it is not sent again, and the next tick ends it
 };
 
+// Returns the changes that must survive for the reply of a command that ran in place to stay valid.
+// `before` and `after` are the partition's change counts around the command.
+[[nodiscard]] inline InPlaceRun in_place_run(Epoch epoch, uint64_t before, uint64_t after) {
+  return {.epoch = epoch, .first = before + 1, .last = std::max(after, before + 1)};
+}
+
 class OpenRequest {
  public:
   OpenRequest(uint64_t number, member::Command&& submitted, member::Ended&& callback)
@@ -55,6 +62,10 @@ class OpenRequest {
   uint64_t id = 0;
   member::Command command;
   member::Ended ended;
+
+  // --- a segment, until it expands. It reserves one id for each of its commands, from `id` on.
+  member::Segment* segment = nullptr;
+  uint32_t id_count = 1;
 
   // --- all attempts
   uint32_t attempt = 0;
@@ -93,6 +104,14 @@ class OpenRequest {
 
   [[nodiscard]] uint64_t table_hash() const { return id; }
 
+  [[nodiscard]] uint64_t last_id() const { return id + id_count - 1; }
+
+  // Returns true if another command of the same expanded segment is still open.
+  [[nodiscard]] bool shares_ticket() const {
+    return (previous != nullptr && previous->command.ticket == command.ticket) ||
+           (next != nullptr && next->command.ticket == command.ticket);
+  }
+
   // --- states. Each setter asserts that the transition is legal.
   [[nodiscard]] Attempt state() const { return state_; }
 
@@ -102,6 +121,9 @@ class OpenRequest {
 
   void set_state(Attempt state);
   void set_effect(Effect effect);
+  // These record a first attempt that has run directly on this node.
+  void wait_in_place(Epoch current);
+  void note_run(const InPlaceRun& run, bool has_changed);
 
   void raise(Effect effect) { set_effect(std::max(effect_, effect)); }
 
@@ -154,7 +176,9 @@ class Lanes {
   ~Lanes();
 
   // Appends an unsent request to its lane.
-  OpenRequest& add(member::Command&& command, member::Ended&& ended);
+  OpenRequest& add(member::Command&& command, member::Ended&& ended, uint32_t id_count = 1);
+  // Inserts an empty, unsent request behind this one, which passes on all its ids but the first.
+  OpenRequest& split(OpenRequest& request);
   // Removes the request. Returns its lane, or null if the lane has no requests left.
   Lane* remove(OpenRequest& request);
 

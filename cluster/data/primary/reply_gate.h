@@ -27,7 +27,7 @@ class ReplyGate {
   struct Condition {
     Level level = Level::quorum;
     uint64_t count = 0;    // the change that the replicas must have
-    bool is_read = false;  // the request changed nothing
+    bool is_read = false;  // the request, or one command of a segment, changed nothing
     uint64_t watched = 0;  // from Watcher::on_read(), for the simulator
   };
 

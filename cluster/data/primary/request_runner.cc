@@ -42,6 +42,14 @@ std::vector<Bytes> pieces_of_change(PartitionEpoch where, uint64_t count, const 
   return pieces;
 }
 
+void set_awaited(ReplyGate::Reply& reply, const member::RunResult& result) {
+  reply.condition = {.level = result.level,
+                     .count = result.count,
+                     .is_read = result.needs_confirmation,
+                     .watched = result.watched};
+  reply.change_bytes = result.change_bytes;
+}
+
 Verdict verdict_of(const ReplicaState& state, const InPlaceRun& run) {
   const bool has_survived = state.passed({.synced = run.epoch, .count = run.last});
   if (has_survived || QUORIS_PLANTED("data: a command that ran in place always survives")) {
@@ -88,7 +96,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
   if (watcher != nullptr && request.retry) [[unlikely]] {
     watcher->on_run(origin, request, count() == run.before ? 0 : count());
   }
-  describe(reply, run);
+  set_awaited(reply, result_of(run));
   reply.is_retryable = request.retry.has_value();
   reply.traced = context_.executor().take_traced();
   if (request.is_read && request.read == Level::all) [[unlikely]] {
@@ -119,19 +127,23 @@ bool RequestRunner::is_settled(const LocalRun& run, uint64_t now_us) {
   return run.is_first && gate_.passes(condition_of(run), now_us);
 }
 
-void RequestRunner::await(const LocalRun& run, uint64_t id) {
+void RequestRunner::await(const member::RunResult& result, uint64_t id) {
   ReplyGate::Reply reply;
   reply.to = context_.self();
   reply.answer.id = id;
   reply.answer.attempt = 1;
-  describe(reply, run);
+  set_awaited(reply, result);
   reply.is_retryable = true;
   gate_.add(std::move(reply));
 }
 
-void RequestRunner::describe(ReplyGate::Reply& reply, const LocalRun& run) const {
-  reply.condition = condition_of(run);
-  reply.change_bytes = count() == run.before ? 0 : last_change_bytes_;
+member::RunResult RequestRunner::result_of(const LocalRun& run) const {
+  const ReplyGate::Condition condition = condition_of(run);
+  return {.count = condition.count,
+          .level = condition.level,
+          .needs_confirmation = condition.is_read,
+          .change_bytes = condition.is_read ? 0 : last_change_bytes_,
+          .watched = condition.watched};
 }
 
 ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {

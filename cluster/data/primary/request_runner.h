@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "cluster/data/primary/reply_gate.h"
+#include "cluster/member/contract/segment.h"
 
 namespace quoris::data {
 
@@ -37,8 +38,10 @@ class RequestRunner {
 
   // Returns true if the reply of a command that ran in place may leave. `now_us` is after the run.
   [[nodiscard]] bool is_settled(const LocalRun& run, uint64_t now_us);
+  // REQUIRES: the command has just run.
+  [[nodiscard]] member::RunResult result_of(const LocalRun& run) const;
   // Sends the coordinator an empty answer to `id` once the run has met its consistency level.
-  void await(const LocalRun& run, uint64_t id);
+  void await(const member::RunResult& result, uint64_t id);
 
   [[nodiscard]] bool has_redirects() const { return !redirected_.empty(); }
 
@@ -60,8 +63,6 @@ class RequestRunner {
  private:
   [[nodiscard]] uint64_t count() const { return replica_.state().position.count; }
 
-  // Sets the condition and the weight of the reply of the command that has just run.
-  void describe(ReplyGate::Reply& reply, const LocalRun& run) const;
   [[nodiscard]] ReplyGate::Condition condition_of(const LocalRun& run) const;
   [[nodiscard]] ResultTable::Found look_up(const Origin& origin, const Request& request,
                                            const Lookup& lookup);

@@ -189,6 +189,11 @@ bool Pipe::next(Frame& frame) {
   if (lost_at_ > frame.first && QUORIS_LIMIT(kStalledSendPoint, false, true)) {
     end = first + static_cast<ptrdiff_t>(lost_at_ - frame.first);
   }
+  // A failover can then keep any prefix of a turn's changes.
+  if (QUORIS_LIMIT("data: each change has its own frame", false, true)) {
+    const auto change = std::find_if(first, end, [](const Part& one) { return one.is_change; });
+    if (change != end) end = change + 1;
+  }
   frame.parts.clear();
   std::string_view run;  // parts that follow each other in a block, and are not copied yet
   for (auto part = first; part != end; ++part, ++sent_) {

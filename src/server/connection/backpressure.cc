@@ -21,6 +21,10 @@ constexpr size_t kTransactionCostMin = kWindowBytes / 1024;
 // What a client may use of a full window, so that its replies still share a write to the socket.
 constexpr size_t kWindowShareMin = 16 * kCommandCostMin;
 
+size_t request_window_bytes() {
+  return QUORIS_LIMIT("overload: a tiny window", kWindowBytes, kWindowShareMin);
+}
+
 }  // namespace
 
 void Backpressure::set_memory_limit(size_t bytes) {
@@ -41,12 +45,30 @@ size_t Backpressure::open_request(const member::Command& command) {
   return cost;
 }
 
+size_t Backpressure::open_segment(Session& session, size_t commands, size_t bytes) {
+  if (bytes >= ReplyQueue::kChargedMin) replies_.charge(session, bytes);
+  const size_t cost = std::max(commands * kCommandCostMin, bytes * cost_per_byte_);
+  open_requests_ += commands;
+  window_used_ += cost;
+  command_cost_ = cost / commands;
+  enforce_window(session);
+  return cost;
+}
+
+// In enforce_window(), a command counts twice: in the window, and in its client's use.
+size_t Backpressure::room_for(const Session& session) const {
+  const auto left = [](size_t limit, size_t used) { return limit - std::min(limit, used); };
+  const size_t used = session.open_slots() * kCommandCostMin;
+  const size_t bytes =
+      std::max(left(kWindowShareMin, used), left(request_window_bytes(), window_used_ + used) / 2);
+  return std::min(bytes / kCommandCostMin, left(ReplyQueue::kOpenSlotsMax, session.open_slots()));
+}
+
 void Backpressure::enforce_window(Session& session) {
   // An estimate, which takes the client's earlier commands to be like its last one.
   const size_t used =
       std::min(window_used_, session.open_slots() * std::exchange(command_cost_, 0));
-  const size_t window = QUORIS_LIMIT("overload: a tiny window", kWindowBytes, kWindowShareMin);
-  if (used < kWindowShareMin || window_used_ + used < window) [[likely]]
+  if (used < kWindowShareMin || window_used_ + used < request_window_bytes()) [[likely]]
     return;
   // The REPLICAOF link can't slow its source down, and would only fall behind.
   if (session.is_waiting() || session.is_source) return;

@@ -46,8 +46,15 @@ class Backpressure {
   // Counts a request as open. Returns its cost, which must be passed to close_request() at its end.
   [[nodiscard]] size_t open_request(const member::Command& command);
 
-  void close_request(size_t cost) {
-    --open_requests_;
+  // The same for the commands of a segment, which has the session's last slot. It may pause the
+  // session.
+  [[nodiscard]] size_t open_segment(Session& session, size_t commands, size_t bytes);
+
+  // Returns how many more small commands the session may open before a limit pauses it.
+  [[nodiscard]] size_t room_for(const Session& session) const;
+
+  void close_request(size_t cost, size_t commands = 1) {
+    open_requests_ -= commands;
     window_used_ -= cost;
   }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/planted.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
@@ -28,6 +29,7 @@ ReplyQueue& Replies::queue_of(Session& session) {
 }
 
 SlotId Replies::open_slot(Session& session) {
+  if (session.id() == growing_session_) close_growing_slot();
   // A client that has only hung up still gets slots, because they order its remaining commands.
   if (session.closes_now()) [[unlikely]]
     return {};
@@ -81,10 +83,28 @@ void Replies::put(SlotId slot, ByteChain&& bytes) {
   note_room(*session);
 }
 
-void Replies::retract(SlotId slot) {
+ByteChain Replies::retract(SlotId slot) {
   Session* session = connections_.clients().find(slot.session);
-  if (session == nullptr || !session->output().queue) return;
-  session->output().queue->retract(slot.number);
+  if (session == nullptr || !session->output().queue) return {};
+  return session->output().queue->retract(slot.number);
+}
+
+SlotId Replies::open_growing_slot(Session& session, GrowingSlot& owner) {
+  QUORIS_ASSERT(growing_ == nullptr);
+  const SlotId slot = open_slot(session);
+  growing_ = &owner;
+  growing_session_ = session.id();
+  return slot;
+}
+
+void Replies::put_output(Session& session, SlotId slot, uint32_t commands) {
+  if (session.closes_now()) [[unlikely]]
+    return;
+  SessionOutput& output = session.output();
+  output.queue->put(slot.number, std::move(output.bytes));
+  output.bytes.clear();
+  output.queue->set_commands(slot.number, commands);
+  note_room(session);
 }
 
 void Replies::fill(SlotId slot, std::string_view bytes) {

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "base/byte_chain.h"
@@ -62,7 +63,7 @@ class Replies {
   // The reply is here, but may not leave before fill(), which can be empty then. retract() takes it
   // back. REQUIRES: the slot is open.
   void put(SlotId slot, ByteChain&& bytes);
-  void retract(SlotId slot);
+  ByteChain retract(SlotId slot);
 
   // The session's last command takes so many bytes in buffers until its slot, if it has one, is
   // filled.
@@ -75,6 +76,27 @@ class Replies {
   void withhold(Session& session, bool pauses_commands);
   // REQUIRES: no command runs.
   void resume(Session& session);
+
+  // --- a slot for several commands --------------------------------------------------------------
+  // The owner of a slot whose replies are still being written to its session's output.
+  class GrowingSlot {
+   public:
+    virtual ~GrowingSlot() = default;
+    // Must call put_output().
+    virtual void on_close() = 0;
+  };
+
+  // Like open_slot(), but what the session writes until close_growing_slot() belongs to the slot.
+  // REQUIRES: no other slot is growing.
+  [[nodiscard]] SlotId open_growing_slot(Session& session, GrowingSlot& owner);
+
+  // Must be called before another session's command runs, and before output is sent.
+  void close_growing_slot() {
+    if (growing_ != nullptr) std::exchange(growing_, nullptr)->on_close();
+  }
+
+  // Like put() with the session's output. The slot then counts as one for each of its commands.
+  void put_output(Session& session, SlotId slot, uint32_t commands);
 
   // --- the turn ---------------------------------------------------------------------------------
   // The session has something to send, or wants to read or to close: flush() sees to it.
@@ -125,6 +147,8 @@ class Replies {
   Runtime& runtime_;
   Storage& storage_;
   Connections& connections_;
+  GrowingSlot* growing_ = nullptr;
+  SessionId growing_session_{0};
   std::vector<Session*> marked_;
   std::vector<SessionId> held_;  // those whose next reply waits for the log
   uint64_t next_part_ = 1;       // above the numbers of all queues that are gone

@@ -107,7 +107,7 @@ ReplyQueue::Part& ReplyQueue::close(uint64_t slot) {
   Part& part = at(slot);
   QUORIS_ASSERT(part.is_open);
   part.is_open = false;
-  --open_slots_;
+  open_slots_ -= part.commands;
   charged_ -= std::exchange(part.charged, 0);
   return part;
 }
@@ -136,13 +136,24 @@ void ReplyQueue::put(uint64_t slot, ByteChain&& bytes) {
   if (!part.is_muted) append(part, std::move(bytes));
 }
 
-void ReplyQueue::retract(uint64_t slot) {
+ByteChain ReplyQueue::retract(uint64_t slot) {
   Part& part = at(slot);
   QUORIS_ASSERT(part.is_open);
   memory_ -= part.memory();
+  ByteChain bytes = part.chain ? std::move(*part.chain) : ByteChain();
+  if (!part.bytes.empty()) bytes.append(part.bytes);
   part.bytes.clear();
   part.chain.reset();
   memory_ += part.memory();
+  return bytes;
+}
+
+void ReplyQueue::set_commands(uint64_t slot, uint32_t commands) {
+  Part& part = at(slot);
+  QUORIS_ASSERT(part.is_open);
+  QUORIS_ASSERT(commands <= kOpenSlotsMax);
+  open_slots_ = open_slots_ - part.commands + commands;
+  part.commands = static_cast<uint16_t>(commands);
 }
 
 bool ReplyQueue::cut(uint64_t slot) {
@@ -184,6 +195,8 @@ void ReplyQueue::take_ready(Position acknowledged, ByteChain& out) {
     memory_ -= part.memory();
     take(part, out);
   }
+  if (is_cut()) [[unlikely]]
+    out.splice(retract(first_ + head_));
   forget_left();
 }
 

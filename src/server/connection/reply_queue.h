@@ -73,10 +73,14 @@ class ReplyQueue {
 
   // The same, but the slot stays open; retract() takes back what was put. REQUIRES: it is open.
   void put(uint64_t slot, ByteChain&& bytes);
-  void retract(uint64_t slot);
+  ByteChain retract(uint64_t slot);
 
-  // The connection is to end in the place of this reply: the slot stays open, and nothing behind it
-  // leaves. False: the slot is muted, so the client would notice nothing. REQUIRES: it is open.
+  // Makes the slot count as this many, because it has the replies of so many commands.
+  // REQUIRES: it is open.
+  void set_commands(uint64_t slot, uint32_t commands);
+
+  // The connection is to end behind what was put into the slot, which stays open. Returns false if
+  // the slot is muted, so that the client would notice nothing. REQUIRES: it is open.
   [[nodiscard]] bool cut(uint64_t slot);
 
   // The part leaves no earlier than the log has acknowledged `position`. REQUIRES: it is here.
@@ -134,10 +138,11 @@ class ReplyQueue {
     std::unique_ptr<ByteChain> chain;           // all of them otherwise
     std::unique_ptr<AwaitingReplies> awaiting;  // null: none, or the one of a slot
     uint32_t charged = 0;
-    bool is_slot = false;
-    bool is_open = false;  // a slot that was not filled
-    bool is_muted = false;
-    bool is_cut = false;  // a slot that will not be filled
+    uint16_t commands = 1;
+    bool is_slot : 1 = false;
+    bool is_open : 1 = false;  // a slot that was not filled
+    bool is_muted : 1 = false;
+    bool is_cut : 1 = false;  // a slot that will not be filled
 
     void append(ByteChain&& more);
     [[nodiscard]] size_t memory() const;

@@ -238,6 +238,9 @@ class Session final : public StreamHandler, public Caller {
   bool awaits_barrier = false;   // its next command is a read that waits for a barrier
   bool strict_order = false;     // CONSISTENCY ORDER STRICT
 
+  // In a cluster: its latest commands that could not run in place because they followed a request.
+  uint16_t detours = 0;
+
   Progress progress;
 
   // --- output ---------------------------------------------------------------------------------

@@ -34,6 +34,8 @@ struct QueuedCommand {
 };
 
 struct Transaction {
+  static constexpr size_t kUsualArguments = 8;
+
   bool open = true;           // between MULTI and EXEC; not while EXEC runs it
   bool broken = false;        // a command could not be queued: EXEC answers EXECABORT
   bool outdated = false;      // a watched key had changed at MULTI: EXEC will run nothing
@@ -63,6 +65,7 @@ struct Transaction {
     }
     if (!borrowed.empty()) return;
     std::vector<std::string_view> arguments;
+    arguments.reserve(kUsualArguments);
     for (const QueuedCommand& queued : queue) {
       arguments.clear();
       queued.arguments(arguments);

@@ -118,6 +118,7 @@ void CommandBatches::execute() {
     }
     session.last_active_ms = runtime_.now_ms();
     const uint64_t began_ns = dispatcher.clock_ns();
+    if (running_ != &session) replies.close_growing_slot();
     running_ = &session;
     // The arguments lie in the session's query buffer, in order.
     const std::string_view last = planned.arguments.back();
@@ -136,6 +137,7 @@ void CommandBatches::execute() {
     if (!session.out().empty()) replies.mark(session);
   }
   running_ = nullptr;
+  replies.close_growing_slot();
   replies.flush_early();
 }
 

@@ -90,15 +90,12 @@ member::Ended Driver::track(Session& session, const Request& request, uint64_t b
                             Callback callback) {
   const std::optional<AskedAt> counted = request.counted;
   const size_t cost = shared_.backpressure().open_request(request.command);
-  if (counted && counted->is_write) {
-    ++session.open_writes;
-    ++open_writes_;
-  }
+  if (counted && counted->is_write) begin_writes(session, 1);
   return [this, id = session.id(), counted, cost, began_ns, callback = std::move(callback)](
              Outcome outcome, std::string&& reply) {
     shared_.backpressure().close_request(cost);
     if (counted) count(*counted, outcome, elapsed_ns(began_ns));
-    if (counted) end_request(id, counted->is_write, outcome);
+    if (counted) end_request(id, counted->is_write ? 1 : 0, outcome);
     if (outcome != Outcome::done) reply = error_reply(outcome, id);
     callback(outcome, std::move(reply));
   };
@@ -114,15 +111,21 @@ uint64_t Driver::elapsed_ns(uint64_t began_ns) {
   return ended_ns_ - began_ns;
 }
 
-void Driver::end_request(SessionId id, bool is_write, Outcome outcome) {
-  if (is_write) --open_writes_;
+void Driver::begin_writes(Session& session, uint32_t writes) {
+  session.open_writes += writes;
+  open_writes_ += writes;
+}
+
+void Driver::end_request(SessionId id, uint32_t writes, Outcome outcome) {
+  const bool is_write = writes > 0;
+  open_writes_ -= writes;
   if (!is_write && outcome == Outcome::done) return;
   Session* const session = connections_.clients().find(id);
   if (session == nullptr) {
     if (is_write && outcome != Outcome::done) requests().fail_held(raw(id), member::Held::all);
     return;
   }
-  if (is_write) --session->open_writes;
+  session->open_writes -= writes;
   if (!session->drops_output()) return;
   connections_.clients().note_closed(*session);
   if (outcome == Outcome::done) return;

@@ -85,6 +85,14 @@ class Driver {
 
   void report_tables(TableSizes& tables) const;
 
+  // --- the bookkeeping of a request, which Segments does for several commands at once
+  void begin_writes(Session& session, uint32_t writes);
+  void end_request(SessionId id, uint32_t writes, member::Outcome outcome);
+  [[nodiscard]] uint64_t elapsed_ns(uint64_t began_ns);
+  [[nodiscard]] std::string_view error_reply(member::Outcome outcome, SessionId id) const;
+
+  [[nodiscard]] ReplyGroups& reply_groups() { return *reply_groups_; }
+
  private:
   struct Run;
   // A running plan, shared by the callbacks for its responses, its timeout and node isolation.
@@ -109,11 +117,8 @@ class Driver {
   template <class Callback>
   [[nodiscard]] member::Ended track(Session& session, const Request& request, uint64_t began_ns,
                                     Callback callback);
-  [[nodiscard]] uint64_t elapsed_ns(uint64_t began_ns);
-  void end_request(SessionId id, bool is_write, member::Outcome outcome);
   // Sets the ScriptOptions of a request that runs a script, and wraps `ended` as they require.
   void prepare_script(const Session& session, member::Command& command, member::Ended& ended);
-  [[nodiscard]] std::string_view error_reply(member::Outcome outcome, SessionId id) const;
 
   Runtime& runtime_;
   Connections& connections_;

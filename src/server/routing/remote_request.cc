@@ -76,6 +76,11 @@ RemoteRequestWriter::RemoteRequestWriter(RemoteRequestKind kind, const Caller& c
   append_header(bytes_, kind, caller, user);
 }
 
+void RemoteRequestWriter::restart(RemoteRequestKind kind, const Caller& caller) {
+  bytes_.clear();
+  append_header(bytes_, kind, caller, nullptr);
+}
+
 void RemoteRequestWriter::number(uint64_t value) { append_fields(bytes_, value); }
 
 void RemoteRequestWriter::word(std::string_view bytes) {
@@ -156,6 +161,10 @@ bool is_traced(std::string_view request) {
 }
 
 void allow_redirect(std::string& request) { set_flag(request, kMayRedirect); }
+
+void set_request_kind(std::string& request, RemoteRequestKind kind) {
+  request[0] = static_cast<char>(kind);
+}
 
 void set_script_options(std::string& request, ScriptOptions options) {
   const int bits =

@@ -96,6 +96,12 @@ class RemoteRequestWriter {
   RemoteRequestWriter(RemoteRequestKind kind, const Caller& caller,
                       const access::User* user = nullptr);
 
+  // A writer whose buffer is reused. restart() discards what was written, and begins a request.
+  RemoteRequestWriter() = default;
+  void restart(RemoteRequestKind kind, const Caller& caller);
+
+  [[nodiscard]] const std::string& bytes() const { return bytes_; }
+
   // Makes room for this many more bytes, so that a large request is not copied while it grows.
   void reserve(size_t bytes) { bytes_.reserve(bytes_.size() + bytes); }
 
@@ -201,6 +207,9 @@ class RemoteRequestReader {
 // Lets the primary undo the request and answer member::kRedirectReply if one of its scripts needs
 // another partition.
 void allow_redirect(std::string& request);
+
+// REQUIRES: the request has no ScriptOptions, and does not ask for a position.
+void set_request_kind(std::string& request, RemoteRequestKind kind);
 
 void set_script_options(std::string& request, ScriptOptions options);
 [[nodiscard]] std::string tracked_reply(const TrackedAnswer& answer);

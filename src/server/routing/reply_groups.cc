@@ -37,12 +37,13 @@ bool may_delay_reply(const ByteChain& reply) {
 }  // namespace
 
 ReplyGroups::Handle ReplyGroups::join(Session& session, SlotId slot, size_t open_requests,
-                                      uint64_t now_ns, const ByteChain* known_reply) {
+                                      uint64_t now_ns, const ByteChain* known_reply,
+                                      std::optional<uint64_t> last_command) {
   if (last_joined_ == none() || last_joined_->session != session.id()) {
     const auto found = newest_.find(session.id());
     last_joined_ = found == newest_.end() ? none() : found->second;
   }
-  const uint64_t command = session.next_command();
+  const uint64_t command = last_command.value_or(session.next_command());
   if (last_joined_ == none() || last_joined_->end <= command) {
     const bool is_busy =
         QUORIS_LIMIT("server: an idle node groups replies",

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <list>
+#include <optional>
 #include <string>
 #include <unordered_map>
 
@@ -38,9 +39,11 @@ class ReplyGroups {
 
   // Adds the slot of the session's running command to a group, if that is worthwhile. The result
   // must be passed to fill(). `open_requests` counts those of the whole node. A command that has
-  // run on this node passes its reply as `known_reply`, because fill() will not see it.
+  // run on this node passes its reply as `known_reply`, because fill() will not see it. A
+  // segment, which joins after its commands have run, passes the number of the last one.
   [[nodiscard]] Handle join(Session& session, SlotId slot, size_t open_requests, uint64_t now_ns,
-                            const ByteChain* known_reply = nullptr);
+                            const ByteChain* known_reply = nullptr,
+                            std::optional<uint64_t> last_command = {});
 
   // Replies::fill(), now or when the group is complete.
   void fill(Handle group, SlotId slot, std::string&& reply);

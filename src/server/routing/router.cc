@@ -4,14 +4,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/large_bytes.h"
 #include "base/planted.h"
 #include "base/text.h"
-#include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/errors.h"
 #include "command/scan_options.h"
+#include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/routing/blocking_plan.h"
 #include "server/routing/client_address.h"
@@ -23,7 +22,6 @@
 #include "server/routing/sort_patterns.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/routing/transaction_plans.h"
-#include "server/routing/unconfirmed_writes.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -76,9 +74,14 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
       driver_(runtime, connections, exec, shared),
       waits_(runtime, connections, exec, shared, *this),
       hinted_handoff_(runtime, storage, driver_, exec, replication),
-      reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer()}) {}
+      reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer()}),
+      in_place_({runtime, storage, connections.replies(), exec, replication, driver_, shared},
+                [this](const InPlaceRunner::Call& call, const member::OrderedWork& work) {
+                  return request_of(call.session, work, call.command, call.arguments);
+                }) {}
 
 bool Router::holds_back(Session& session, const command::Command* command) {
+  if (in_place_.continues_segment(session, command)) return false;
   Work work = work_of(session, command);
   if (work == Work::publish && may_hold_message(session)) work = Work::command;
   if (driver_.may_start(session, work)) [[likely]]
@@ -113,6 +116,7 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   ClientFailover& failover = shared_.isolation().client_failover();
   if (failover.is_active() && failover.disconnect(session, command, arguments, reply)) [[unlikely]]
     return Routed::away;
+  if (in_place_.append({session, command, arguments, key})) return Routed::away;
   if (spec.has(command::runs_queue)) return route_exec(session, reply);
   if (spec.has(command::watches) && !session.in_multi()) {
     // WATCH always needs the primary, so a node that is cut off refuses it like a write.
@@ -174,6 +178,7 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
     const bool may_span = has_transactions(session);
     std::optional<PartitionIndex> partition = transaction_partition(session, partitions());
     if (session.is_source && partition && is_exec_sequenced_for_link(session)) partition.reset();
+    if (partition && in_place_.run_exec(session, *partition)) return Routed::away;
     const bool may_redirect = may_span && partition && !session.is_source;
     if (partition || may_span) {
       const WriteRank rank = rank_of_queue(session);
@@ -506,52 +511,8 @@ bool Router::lacks_memory_for(const Session& session, const command::Command& co
 bool Router::run_in_place(Session& session, const member::OrderedWork& work,
                           const command::Command& command, Arguments arguments, PlannedKey key,
                           resp::ReplyWriter& reply) {
-  // Don't run in place inside another command's batch (CONSISTENCY ALL SET k v), whose changes
-  // would mix with these. Nor for the REPLICAOF link, whose requests must carry a LinkStamp.
-  if (storage_.outbox().is_open() || session.is_source) return false;
-  // As a request, a large command runs after its query buffer was freed, and can wait for room.
-  if (bytes_of_arguments(arguments) > kLargeItemBytes && !Scripts::is_debugged(session, command))
-    return false;
-  const PartitionIndex partition = work.partition;
-  const Consistency levels = session.consistency;
-  const bool is_write = command.may_change_data();
-  member::Requests& requests = replication_.requests();
-  const uint64_t script = redirectable_script(session, command, arguments);
-  if (script != 0 && requests.is_redirected(script)) return false;
-  const auto run =
-      requests.begin_run(work, raw(session.id()), levels.read, write_level(levels), !is_write);
-  if (!run) return false;
-  LocalCaller caller(session, replication_.keyspace(partition, session.db));
-  caller.may_redirect = script != 0;
-  // A reply that will most likely leave at once is written straight to the output.
-  ByteChain apart;
-  const bool is_apart = script != 0 || !command.has(command::readonly) ||
-                        levels.read == Level::quorum || levels.read == Level::all;
-  const size_t begin = reply.out().size();
-  const uint64_t began_ns = exec_.dispatcher().clock_ns();
-  resp::ReplyWriter writer(is_apart ? apart : reply.out(), session.protocol);
-  exec_.dispatcher().run_for(caller, command, arguments, writer, key);
-  if (caller.is_redirected) [[unlikely]] {
-    requests.note_redirected(script);
-    return false;
-  }
-  record_local_write(runtime_, session, partition, *run);
-  const uint64_t ended_ns = exec_.dispatcher().clock_ns();
-  if (requests.is_settled(partition, *run, ended_ns / kNsPerUs)) {
-    driver_.count(asked_at(levels, is_write), member::Outcome::done, ended_ns - began_ns);
-    if (is_apart) reply.out().splice(std::move(apart));
-    return true;
-  }
-  if (!is_apart) apart = reply.out().take_behind(begin);
-  // Don't retry a script that ran past busy-reply-threshold: it would block the next primary too.
-  const auto threshold_ms = static_cast<uint64_t>(runtime_.values().busy_reply_threshold_ms);
-  const bool has_blocked = threshold_ms > 0 && (ended_ns - began_ns) / kNsPerMs >= threshold_ms;
-  const bool may_retry = !has_blocked && !Scripts::is_debugged(caller, command);
-  Request retry = may_retry ? request_of(session, work, command, arguments)
-                            : Request::of(levels, partition, !is_write, "");
-  retry.command.order = work.order;
-  driver_.settle(session, std::move(retry), *run, std::move(apart), began_ns);
-  return true;
+  return in_place_.run({session, command, arguments, key}, work,
+                       redirectable_script(session, command, arguments), reply);
 }
 
 void Router::forward(Session& session, const member::OrderedWork& work,

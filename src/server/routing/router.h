@@ -19,6 +19,7 @@
 #include "server/exec/command_router.h"
 #include "server/routing/driver.h"
 #include "server/routing/hinted_handoff.h"
+#include "server/routing/in_place/runner.h"
 #include "server/routing/remote_waits.h"
 #include "server/routing/replica_reader.h"
 #include "server/routing/scatter_plans.h"
@@ -67,7 +68,11 @@ class Router final : public CommandRouter {
   [[nodiscard]] ReplicaReader& reader() { return reader_; }
 
   // Counts the reads of this node's clients that went to their primaries as requests.
-  [[nodiscard]] uint64_t primary_reads() const { return primary_reads_; }
+  [[nodiscard]] uint64_t primary_reads() const {
+    return primary_reads_ + in_place_.appended_reads();
+  }
+
+  [[nodiscard]] const Segments& segments() const { return in_place_.segments(); }
 
  private:
   [[nodiscard]] Routed route_exec(Session& session, resp::ReplyWriter& reply);
@@ -153,6 +158,7 @@ class Router final : public CommandRouter {
   RemoteWaits waits_;
   HintedHandoff hinted_handoff_;
   ReplicaReader reader_;
+  InPlaceRunner in_place_;
   uint64_t primary_reads_ = 0;
 };
 

@@ -88,6 +88,7 @@ void SharedData::report_tables(TableSizes& tables) {
   router_.waits().report_tables(tables);
   router_.driver().report_tables(tables);
   router_.reader().report_tables(tables);
+  router_.segments().report_tables(tables);
   node_queries_.report_tables(tables);
   isolation_.report_tables(tables);
   replication_.report_tables(tables);

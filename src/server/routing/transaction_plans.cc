@@ -144,10 +144,7 @@ class ExecPlan final : public Plan {
     request.command.runs_script = script_ != 0;
     request.command.order.lower_rank = lowest_rank_of(session_, transaction_);
     if (may_redirect_) request.allow_redirect(script_);
-    // A transaction that both reads and writes must satisfy the stricter of the two levels.
-    if (!is_read && (transaction_.flags_of_all & command::readonly) != 0) {
-      request.command.write = stricter(request.command.read, request.command.write);
-    }
+    if (!is_read) request.command.write = exec_write_level(context.levels, transaction_);
     return send_one(std::move(request));
   }
 
@@ -299,6 +296,11 @@ bool has_data_command(const Transaction& transaction, bool writes_only) {
   return std::ranges::any_of(transaction.queue, [writes_only](const QueuedCommand& queued) {
     return is_about_data(*queued.command) && (!writes_only || queued.command->may_change_data());
   });
+}
+
+Level exec_write_level(const Consistency& levels, const Transaction& transaction) {
+  const bool reads = (transaction.flags_of_all & command::readonly) != 0;
+  return reads ? stricter(levels.read, write_level(levels)) : write_level(levels);
 }
 
 std::optional<PartitionIndex> transaction_partition(Session& session, uint32_t partition_count) {

@@ -24,6 +24,9 @@ struct Transaction;
 // Returns true if the queue has a data command; with `writes_only`, one that may write.
 [[nodiscard]] bool has_data_command(const Transaction& transaction, bool writes_only = false);
 
+// Returns the level of a transaction that writes. If it also reads, it must satisfy both levels.
+[[nodiscard]] Level exec_write_level(const Consistency& levels, const Transaction& transaction);
+
 // Returns the partition of the session's queued and watched keys, or nothing if they span slots.
 [[nodiscard]] std::optional<PartitionIndex> transaction_partition(Session& session,
                                                                   uint32_t partition_count);

@@ -192,6 +192,10 @@ void write_replica_info(Modules& node, InfoWriter& out) {
   out.add("request_retries", shown.retries);
   out.add("open_requests", node.shared_data->backpressure().open_requests());
   out.add("overload_pauses", node.shared_data->backpressure().pauses());
+  const Segments::Stats& segments = node.shared_data->router().segments().stats();
+  out.add("request_segments", segments.segments);
+  out.add("request_segment_commands", segments.commands);
+  out.add("request_segments_expanded", segments.expanded);
 }
 
 void write_raft_section(Modules& node, InfoWriter& out) {
