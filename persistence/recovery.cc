@@ -11,6 +11,7 @@
 #include "persistence/paths.h"
 #include "persistence/restore_files.h"
 #include "persistence/time_marks.h"
+#include "store/flush_cause.h"
 
 namespace quoris::persistence {
 
@@ -234,10 +235,10 @@ bool Recovery::is_imposed(std::span<const store::Mutation> batch) const {
          });
 }
 
-// A replica's flushes have versions from several clocks, so a later one may have a lower version.
+// A replica's flushes and swaps have versions from several clocks, so a later one may be lower.
 bool Recovery::is_flush_of_replica(const store::Mutation& mutation) const {
-  return mutation.kind == store::MutationKind::flush && options_.imposing &&
-         !QUORIS_PLANTED("data: recovery skips a flush with a lower version");
+  return (mutation.kind == store::MutationKind::flush || store::is_partition_swap(mutation)) &&
+         options_.imposing && !QUORIS_PLANTED("data: recovery skips a flush with a lower version");
 }
 
 Status Recovery::note_outcome(Outcome outcome, const LogChunk& chunk,

@@ -12,6 +12,7 @@ constexpr size_t kKeysMax = 3;
 constexpr size_t kBytesMax = 64;
 
 std::string format_key(const store::Mutation& mutation) {
+  if (mutation.kind == store::MutationKind::swap) return "all keys of two databases";
   if (mutation.kind == store::MutationKind::flush) return "all keys";
   const bool is_cut = mutation.key.size() > kBytesMax;
   return quote_for_display(mutation.key.substr(0, kBytesMax)) + (is_cut ? "..." : "");

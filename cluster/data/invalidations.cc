@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/flush_cause.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::data {
@@ -65,7 +66,9 @@ void Invalidations::note(std::span<const store::Mutation> batch) {
   if (subscribers_.empty() || changed_.is_all) return;
   const Requester by = context_.executor().requester();
   for (const store::Mutation& mutation : batch) {
-    if (mutation.kind == store::MutationKind::flush || bytes_ > kBytesMax) return note_all();
+    if (mutation.kind == store::MutationKind::flush || store::is_partition_swap(mutation) ||
+        bytes_ > kBytesMax)
+      return note_all();
     if (!changes_key(mutation) || mutation.key == store::kLinkMarkerKey) continue;
     if (context_.replica_store().layout().is_records(mutation.db)) continue;
     const bool is_by_client = mutation.kind != store::MutationKind::expire;

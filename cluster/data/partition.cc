@@ -430,7 +430,11 @@ void Partition::on(NodeNumber from, ReplicaReadRequest& message) {
   // The primary may be silent only because it is copying this value. Replicas would copy it too.
   const store::Entry* const entry = context_.replica_store().find(index_, database, message.key);
   if (entry != nullptr && entry->own_memory() > kCopySliceBytes) return;
-  const store::Version version = context_.replica_store().version_of(index_, database, message.key);
+  store::Version version = context_.replica_store().version_of(index_, database, message.key);
+  // Two swaps bring a key back with its version, so replicas must then agree by their position.
+  const DbIndex db = context_.replica_store().layout().keyspace(index_, database);
+  if (entry != nullptr && version < context_.parts().store.db_version(db))
+    version = store::kNoVersion;
   ReplicaReadReply answer{.where = message.where,
                           .id = message.id,
                           .position = replica_.state().position,

@@ -80,6 +80,12 @@ class Store {
 
   [[nodiscard]] bool allows_renames(DbIndex db) const { return rename_gate_ && rename_gate_(db); }
 
+  // Sets the check that two databases of a partition, which hold `bytes` together, may be swapped by
+  // a record. Without one, writers rewrite the keys.
+  void set_swap_gate(std::function<bool(DbIndex, size_t bytes)> gate) {
+    swap_gate_ = std::move(gate);
+  }
+
   AccessPolicy& access() { return access_; }
 
   CollectionLimits& limits() { return limits_; }
@@ -174,6 +180,7 @@ class Store {
   KeyObserver* observer_ = nullptr;
   ChangeObserver* change_observer_ = nullptr;
   std::function<bool(DbIndex)> rename_gate_;
+  std::function<bool(DbIndex, size_t)> swap_gate_;
   size_t lazily_freed_ = 0;
   DataFormat format_ = DataFormat::first;
   unsigned needed_ = 0;  // a bit for each DataFormat

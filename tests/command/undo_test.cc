@@ -239,7 +239,7 @@ TEST_CASE("undo: SWAPDB within a partition is reverted with the version of every
   values.undo.begin(kNoLimit);
   bench("SET fresh value");
   store::Writer(bench.store, bench.db, bench.stats, bench.rng, bench.now_ms, {})
-      .swap_by_rewriting(DbIndex{1});
+      .swap_in_partition(DbIndex{1});
   CHECK(bench("APPEND moved !") == ":5");
   values.undo.roll_back(UndoLog::kStart);
   REQUIRE((state_of(bench.store) == before));

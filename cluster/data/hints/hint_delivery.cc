@@ -248,6 +248,10 @@ bool HintDelivery::take(PartitionIndex partition, std::string_view batch) {
     note_lost(write, side_of(nullptr, removed));
     return false;
   }
+  if (write.version <= tombstones_.swapped_at(partition, layout_.number_of(db))) {
+    note_lost(write, side_of(present, removed));
+    return was_there;
+  }
   const bool is_ignored = present == nullptr && write.kind == store::MutationKind::remove &&
                           QUORIS_PLANTED("data: an owed removal of nothing is no change");
   if (is_ignored) return false;

@@ -6,6 +6,7 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/data/replica/replica_store.h"
+#include "store/flush_cause.h"
 
 namespace quoris::data {
 
@@ -17,6 +18,9 @@ using store::MutationKind;
 // A tombstone record is logged as the delete of a key with this prefix in the replica state
 // database, whose real keys are numbers. So it reaches the log, but leaves nothing in the store.
 constexpr char kNoteMark = '!';
+
+// A swap is stored as the tombstone of this hash, so it is logged, copied and purged like others.
+constexpr uint64_t kSwapHash = 0;
 
 // Returns true if the batch installs resync data; such a batch also deletes a note.
 // Keys that a resync discards get no tombstones: no client deleted them, and a tombstone would
@@ -41,6 +45,8 @@ Tombstones::Memory& Tombstones::memory_of(DbIndex keyspace) {
 void Tombstones::on_batch(std::span<const Mutation> batch) {
   std::optional<bool> is_slice;
   for (const Mutation& mutation : batch) {
+    if (store::is_partition_swap(mutation)) [[unlikely]]
+      remember_swap(mutation);
     const bool is_removal =
         mutation.kind == MutationKind::remove || mutation.kind == MutationKind::expire;
     if (!is_removal && mutation.kind != MutationKind::flush) [[likely]]
@@ -62,10 +68,27 @@ void Tombstones::on_batch(std::span<const Mutation> batch) {
 
 store::Version Tombstones::of(PartitionIndex partition, uint64_t hash, DbIndex number) const {
   if (QUORIS_PLANTED("data: removals are not remembered")) return store::kNoVersion;
+  const Memory* const memory = find_memory(partition, number);
+  return store::Version{memory == nullptr ? 0 : std::max(memory->all, memory->keys.find(hash))};
+}
+
+store::Version Tombstones::swapped_at(PartitionIndex partition, DbIndex number) const {
+  if (QUORIS_PLANTED("data: an older hint overwrites a swapped key")) return store::kNoVersion;
+  const Memory* const memory = find_memory(partition, number);
+  return store::Version{memory == nullptr ? 0 : memory->keys.find(kSwapHash)};
+}
+
+const Tombstones::Memory* Tombstones::find_memory(PartitionIndex partition, DbIndex number) const {
+  if (number == DbIndex{0}) return &partitions_[raw(partition)];
   const auto numbered = numbered_.find({partition, number});
-  if (number != DbIndex{0} && numbered == numbered_.end()) return store::kNoVersion;
-  const Memory& memory = number == DbIndex{0} ? partitions_[raw(partition)] : numbered->second;
-  return store::Version{std::max(memory.all, memory.keys.find(hash))};
+  return numbered == numbered_.end() ? nullptr : &numbered->second;
+}
+
+void Tombstones::remember_swap(const Mutation& swap) {
+  for (const DbIndex db : {swap.db, swap.other_db}) {
+    remember_all(memory_of(db), raw(swap.version));
+    remember(memory_of(db), kSwapHash, raw(swap.version));
+  }
 }
 
 void Tombstones::remember(Memory& memory, uint64_t hash, uint64_t version) {
@@ -75,7 +98,9 @@ void Tombstones::remember(Memory& memory, uint64_t hash, uint64_t version) {
 }
 
 void Tombstones::remember_all(Memory& memory, uint64_t version) {
+  const uint64_t swapped = memory.keys.find(kSwapHash);
   drop_until(memory, version);
+  if (memory.keys.raise(kSwapHash, swapped)) ++keys_;
   memory.all = std::max(memory.all, version);
   newest_of_all_ = std::max(newest_of_all_, version);
 }
@@ -88,7 +113,9 @@ void Tombstones::drop_until(Memory& memory, uint64_t version) {
 void Tombstones::enforce_limit(Memory& memory) {
   const size_t keyspaces = partitions_.size() + numbered_.size();
   while (keys_ > keys_max_ && memory.keys.size() > keys_max_ / keyspaces) {
+    const size_t before = keys_;
     remember_all(memory, memory.keys.median_version());
+    if (keys_ == before) break;  // the tombstone of a swap is never merged
   }
   const size_t size = memory.keys.size();
   if (has_seen_hint_ || keys_ <= budgeted_keys_ ||

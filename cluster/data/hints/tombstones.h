@@ -49,6 +49,10 @@ class Tombstones {
   [[nodiscard]] store::Version of(PartitionIndex partition, uint64_t hash,
                                   DbIndex number = DbIndex{0}) const;
 
+  // Returns the version of the database's last swap record, or kNoVersion. Swapped keys keep their
+  // versions, so they would not stop an older hint.
+  [[nodiscard]] store::Version swapped_at(PartitionIndex partition, DbIndex number) const;
+
   [[nodiscard]] bool is_empty() const { return keys_ == 0 && newest_of_all_ == 0; }
 
   [[nodiscard]] size_t size() const { return keys_; }
@@ -117,6 +121,8 @@ class Tombstones {
   void load(const KeptNumbered& kept);
   void load(const Told& told);
   [[nodiscard]] Memory& memory_of(DbIndex keyspace);
+  [[nodiscard]] const Memory* find_memory(PartitionIndex partition, DbIndex number) const;
+  void remember_swap(const store::Mutation& swap);
   void remember(Memory& memory, uint64_t hash, uint64_t version);
   void remember_all(Memory& memory, uint64_t version);
   void drop_until(Memory& memory, uint64_t version);

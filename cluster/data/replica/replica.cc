@@ -344,7 +344,7 @@ void Replica::change_in_resync(const Change& change, NodeNumber primary) {
   if (change.count != resync_->count + 1) return report_position(primary);
   const auto all = context_.replica_store().read(index_, change.batch);
   if (!all) return fail(primary);
-  if (!survives_flushes(*all)) return report_position(primary);
+  if (restarts_resync(*all) || !survives_flushes(*all)) return report_position(primary);
   resync_->count = change.count;
   std::vector<store::Mutation> applicable;
   for (const store::Mutation& mutation : *all) {

@@ -9,6 +9,7 @@
 #include "base/planted.h"
 #include "cluster/data/hints/whole_writes.h"
 #include "persistence/mutation_codec.h"
+#include "store/flush_cause.h"
 #include "store/snapshot/content_hash.h"
 #include "store/snapshot/value_parts.h"
 
@@ -204,9 +205,14 @@ std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex parti
   outbox_.breath().copied(batch.size());  // by the caller, out of a message or a record
   mutations_.clear();
   if (!persistence::decode_batches(batch, mutations_)) return std::nullopt;
-  const auto is_odd = [this, partition](const Mutation& mutation) {
+  const auto is_valid_swap = [this, partition](const Mutation& swap) {
+    return store::is_partition_swap(swap) && layout_.holds_keys(swap.db) &&
+           swap.other_db < swap.db && layout_.partition_of(swap.other_db) == partition;
+  };
+  const auto is_odd = [&](const Mutation& mutation) {
     return layout_.partition_of(mutation.db) != partition ||
-           raw(mutation.db) >= store_.databases() || mutation.kind == MutationKind::swap ||
+           raw(mutation.db) >= store_.databases() ||
+           (mutation.kind == MutationKind::swap && !is_valid_swap(mutation)) ||
            mutation.version > kVersionMax;
   };
   if (std::ranges::any_of(mutations_, is_odd)) return std::nullopt;

@@ -10,6 +10,7 @@
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/features.h"
+#include "store/flush_cause.h"
 
 namespace quoris::data {
 
@@ -49,6 +50,11 @@ constexpr size_t kPartedValueBytesMin = 64;
 
 }  // namespace
 
+bool restarts_resync(std::span<const store::Mutation> change) {
+  return std::ranges::any_of(change, store::is_partition_swap) &&
+         !QUORIS_PLANTED("data: a resync continues after a swap");
+}
+
 void ResyncSender::begin_epoch(Epoch epoch) {
   epoch_ = epoch;
   tails_.clear();
@@ -78,6 +84,7 @@ void ResyncSender::forget_changes() {
 void ResyncSender::note_change(std::string_view batch) {
   const auto mutations = context_.replica_store().read(index_, batch);
   if (!mutations) return;
+  if (restarts_resync(*mutations)) return resyncs_.clear();
   // The receiver stages the changes too. So that they stay in proportion to the data, each one
   // lets the resync do half as much work as sending it would take.
   const size_t credit = (mutations->size() * kLookupsPerValue + batch.size() / kBytesPerLookup) / 2;

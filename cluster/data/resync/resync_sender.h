@@ -22,6 +22,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "cluster/data/context.h"
@@ -188,5 +189,9 @@ class ResyncSender {
   std::map<NodeNumber, uint64_t> installing_;
   bool is_urgent_ = false;
 };
+
+// Returns true if a Merkle resync must start again after this change. A swap record moves the keys
+// that both sides have compared, or are sending.
+[[nodiscard]] bool restarts_resync(std::span<const store::Mutation> change);
 
 }  // namespace quoris::data

@@ -214,7 +214,7 @@ void handle_swapdb(DataContext& context) {
     context.writer().count_change();
   } else if (databases.cluster()) {
     announce_swap(context, databases.keyspace(*a), databases.keyspace(*b));
-    context.writer().in(databases.keyspace(*a)).swap_by_rewriting(databases.keyspace(*b));
+    context.writer().in(databases.keyspace(*a)).swap_in_partition(databases.keyspace(*b));
   } else {
     context.writer().in(*a).swap_with(*b);
   }

@@ -166,8 +166,8 @@ void Saving::begin_walk() {
     const Error& error = opened.error();
     return conclude(&error);
   }
-  // A rename mutation from earlier in this turn must lie before the snapshot's part of the log.
-  if (storage_.store().has_needed(store::DataFormat::renames)) durability_.log()->finish_turn();
+  // A rename or swap from earlier in this turn must lie before the snapshot's part of the log.
+  durability_.log()->finish_turn();
   const persistence::LogPosition from = durability_.log()->appended();
   std::string name = persistence::snapshot_name(from);
   const auto is_taken = [&](const ManifestSnapshot& each) { return each.name == name; };

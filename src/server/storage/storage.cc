@@ -39,8 +39,25 @@ store::Store first_store(Runtime& runtime, const persistence::DataDirectory* dir
   return {static_cast<size_t>(runtime.values().databases), secret, NodeNumber{0}};
 }
 
+// A swap record restarts the partition's resyncs, and rewritten keys don't. So small databases are
+// rewritten, and during a resync all that fit into one change of moderate size.
+bool allows_swap_record(Runtime& runtime, DbIndex db, size_t bytes) {
+  constexpr size_t kRecordedBytesMin = size_t{1} << 20;
+  constexpr size_t kRecordedBytesMinInResync = size_t{8} << 20;
+  const member::Replication* const replication = runtime.replication();
+  if (replication == nullptr || !runtime.layout().holds_keys(db) ||
+      !replication->supports(topology::Feature::swap_records)) {
+    return false;
+  }
+  const bool is_resyncing = replication->status().resyncs.outgoing > 0;
+  const size_t bytes_min = is_resyncing ? kRecordedBytesMinInResync : kRecordedBytesMin;
+  return bytes * runtime.partitions() >= bytes_min;
+}
+
 void connect_store(store::Store& store, Runtime& runtime) {
   store.breath() = Breath(&runtime.edge());
+  store.set_swap_gate(
+      [&runtime](DbIndex db, size_t bytes) { return allows_swap_record(runtime, db, bytes); });
   store.set_rename_gate([&runtime](DbIndex db) {
     if (runtime.cluster() == nullptr) return true;
     // The sequencer's workspace is excluded, because its keys belong to different partitions.

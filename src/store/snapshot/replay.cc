@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "store/collections/elements.h"
+#include "store/flush_cause.h"
 #include "store/write/apply_parts.h"
 
 namespace quoris::store {
@@ -84,7 +85,9 @@ Outcome Replay::impose(const Mutation& mutation) {
   if (follows_put(mutation) || is_more_of_value(store_, mutation)) {
     return outcome_of(apply(store_, mutation));
   }
-  if (mutation.kind == MutationKind::swap || is_delta(mutation.kind)) return replay(mutation);
+  const bool is_standalone_swap =
+      mutation.kind == MutationKind::swap && !is_partition_swap(mutation);
+  if (is_standalone_swap || is_delta(mutation.kind)) return replay(mutation);
   if (!apply(store_, mutation)) return Outcome::damage;
   if (mutation.kind == MutationKind::put_collection) put_ = mutation.version;
   return Outcome::applied;

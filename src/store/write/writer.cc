@@ -272,7 +272,9 @@ void Writer::flush_all(bool lazily, const std::function<void()>& step) {
   }
 }
 
-void Writer::swap_with(DbIndex other_db) {
+void Writer::swap_with(DbIndex other_db) { swap_by_record(other_db, raw(FlushCause::unknown)); }
+
+void Writer::swap_by_record(DbIndex other_db, int64_t cause) {
   store_.before_replace(db_);
   store_.before_replace(other_db);
   const Version version = stamp();
@@ -283,6 +285,7 @@ void Writer::swap_with(DbIndex other_db) {
   emit({.kind = MutationKind::swap,
         .other_db = other_db,
         .version = version,
+        .expire_at_ms = cause,
         .key = {},
         .value = {}});
   if (waiters_ != nullptr) wake_databases(other_db);

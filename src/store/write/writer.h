@@ -296,9 +296,9 @@ class Writer {
   void swap_with(DbIndex other_db);
   // FLUSHDB of another database, which is not created for it.
   void flush_other(DbIndex db, bool lazily, const std::function<void()>& step = {});
-  // SWAPDB within a partition. It is emitted as a flush of both databases and a new write of each
-  // key, so tombstones, hints and resyncs need no rule for it. Takes time linear in the data.
-  void swap_by_rewriting(DbIndex other_db);
+  // SWAPDB within a partition. It is emitted as a swap record if the store's gate allows that, and
+  // otherwise as a flush of both databases and a new write of each key.
+  void swap_in_partition(DbIndex other_db);
 
   // The version that WATCH remembers: the entry's, or kNoVersion for a key that is not there (one
   // whose time has come counts as not there).
@@ -374,6 +374,8 @@ class Writer {
   void emit_whole(Entry& entry, Version base);
   // Emits a flush, then stamps and emits every entry.
   void rewrite_all();
+  // `cause` is a FlushCause.
+  void swap_by_record(DbIndex other_db, int64_t cause);
   // Does the work of move(), and emits the whole value.
   void move_value(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to);
   void notify_replaced(const HashedKey& key);

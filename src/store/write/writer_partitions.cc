@@ -1,4 +1,5 @@
 // The changes of whole databases that only a partition of a cluster needs.
+#include <algorithm>
 #include <utility>
 
 #include "store/flush_cause.h"
@@ -15,14 +16,27 @@ void Writer::flush_other(DbIndex db, bool lazily, const std::function<void()>& s
   sink_->emit(flush_mutation(db, stamp(), FlushCause::command));
 }
 
-void Writer::swap_by_rewriting(DbIndex other_db) {
+void Writer::swap_in_partition(DbIndex other_db) {
   Writer other = in(other_db);
+  const bool is_recorded =
+      store_.swap_gate_ && store_.swap_gate_(db_, keyspace_.memory() + other.keyspace_.memory());
   store_.before_replace(db_);
   store_.before_replace(other_db);
   // The REPLICAOF link writes its marker again, in database 0.
   for (Writer* const writer : {this, &other}) {
     const HashedKey key = writer->keyspace_.hashed(kLinkMarkerKey);
-    if (Entry* const marker = writer->keyspace_.find(key)) writer->erase(key, *marker);
+    Entry* const marker = writer->keyspace_.find(key);
+    if (marker == nullptr) continue;
+    if (is_recorded) {
+      writer->emit(
+          {.kind = MutationKind::remove, .version = stamp(), .key = key.bytes, .value = {}});
+    }
+    writer->erase(key, *marker);
+  }
+  if (is_recorded) {
+    // The record names the higher database first, so that it counts as a change outside database 0.
+    return in(std::max(db_, other_db))
+        .swap_by_record(std::min(db_, other_db), raw(FlushCause::swap));
   }
   if (undo_log() != nullptr) undo_log()->save_swap(UndoLog::Kind::exchanged, db_, other_db);
   // Not Store::swap_dbs(): a running snapshot must not follow the keys, as the log has no swap.

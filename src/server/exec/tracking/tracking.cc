@@ -11,6 +11,7 @@
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/flush_cause.h"
 
 namespace quoris::server {
 
@@ -184,7 +185,9 @@ void Tracking::look(std::span<const store::Mutation> batch, bool is_by_script) {
   for (; looked_at_ < batch.size(); ++looked_at_) {
     const store::Mutation& mutation = batch[looked_at_];
     // Of a copy its primary tells.
-    if (!storage_.owns(mutation.db) || mutation.kind == MutationKind::swap) continue;
+    if (!storage_.owns(mutation.db)) continue;
+    if (store::is_partition_swap(mutation)) drop_all();
+    if (mutation.kind == MutationKind::swap) continue;
     if (mutation.kind == MutationKind::flush) {
       // FLUSHALL is one message, whatever it has emptied.
       const bool goes_on = flushed_ && mutation.db > *flushed_;
