@@ -7,6 +7,7 @@
 #include "base/fault_point.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
@@ -58,6 +59,7 @@ void PrimaryTransfers::check(data::Replicator& replicator, uint64_t now_us) {
     } else {
       choose_for_balance(now_us);
     }
+    if (wanted_.empty()) choose_requested(replicator, now_us);
     choose_outvoted(replicator);
     if (wanted_.empty() && QUORIS_FAULT_POINT("member: a primary hands over without need")) {
       choose_of_all(replicator);
@@ -95,6 +97,27 @@ void PrimaryTransfers::choose_for_balance(uint64_t now_us) {
   std::erase_if(wanted_, [this](const topology::PrimaryStep& step) {
     return !member_.is_well(step.primary);
   });
+}
+
+// Chooses the next healthy replica after this node, so that repeated drills visit every replica.
+void PrimaryTransfers::choose_requested(const data::Replicator& replicator, uint64_t now_us) {
+  const topology::ClusterMap& map = member_.map();
+  const std::string_view request = topology::handover_request(map);
+  if (request.empty()) return;
+  if (std::exchange(request_, request) != request) requested_us_ = now_us;
+  // A request lapses, so that it can't take effect long after its client was told that it failed.
+  if (now_us > requested_us_ + timing().transfer_pause_us) return;
+  const PartitionIndex partition{0};
+  std::vector<NodeNumber> fit = replicator.successors(partition);
+  std::erase_if(fit, [&](NodeNumber node) {
+    return !topology::can_be_primary(map, node) || map.find(node)->departs ||
+           topology::is_degraded(map, node) || !member_.is_well(node);
+  });
+  if (fit.empty()) return;
+  const auto rank = [this](NodeNumber node) { return std::pair(node <= member_.number(), node); };
+  wanted_.push_back({.partition = partition,
+                     .epoch = map.partitions.front().epoch,
+                     .primary = std::ranges::min(fit, {}, rank)});
 }
 
 void PrimaryTransfers::choose_outvoted(const data::Replicator& replicator) {

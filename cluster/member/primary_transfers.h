@@ -1,6 +1,6 @@
 // PrimaryTransfers: decides which partitions this node transfers to other primaries, and when.
 //
-// Some are transferred for balance, as the planner says, or because most replicas hold a different
+// Some are transferred for balance, as the planner says, on request, or because most replicas hold a different
 // value than this node. All are transferred while the node shuts down, is degraded or its disk
 // fails: each goes to an in-sync replica on a healthy node, and stays if there is none. The primary
 // first drains the partition (it queues new requests and answers the others), so no request is
@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "cluster/data/replicator.h"
@@ -46,11 +47,14 @@ class PrimaryTransfers {
   void note_map(uint64_t now_us);
   void choose_of_all(const data::Replicator& replicator);
   void choose_for_balance(uint64_t now_us);
+  void choose_requested(const data::Replicator& replicator, uint64_t now_us);
   void choose_outvoted(const data::Replicator& replicator);
 
   Member& member_;
   bool gives_all_ = false;
   uint64_t checked_us_ = 0;
+  std::string request_;  // from topology::handover_request()
+  uint64_t requested_us_ = 0;
   LogIndex seen_{0};                            // the map version at the last check
   size_t led_ = 0;                              // partitions led by this node in that map
   uint64_t rests_until_us_ = 0;                 // balancing is paused until this time

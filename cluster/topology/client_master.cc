@@ -12,6 +12,12 @@ namespace quoris::topology {
 namespace {
 
 constexpr std::string_view kClientMasterSetting = "client-master";
+// The value is "<epoch> <map version>".
+constexpr std::string_view kHandoverSetting = "handover-request";
+
+std::string handover_prefix(const ClusterMap& map) {
+  return std::to_string(raw(map.partitions.front().epoch)) + ' ';
+}
 
 NodeNumber recorded_client_master(const ClusterMap& map) {
   const std::string* const value = map.find_setting(kClientMasterSetting);
@@ -42,6 +48,17 @@ std::optional<ReplaceSetting> record_client_master(const ClusterMap& map, NodeNu
   return ReplaceSetting{.name = std::string(kClientMasterSetting),
                         .seen = seen == nullptr ? std::nullopt : std::optional(*seen),
                         .value = std::to_string(raw(master))};
+}
+
+SetSetting request_handover(const ClusterMap& map) {
+  return {.name = std::string(kHandoverSetting),
+          .value = handover_prefix(map) + std::to_string(raw(map.version))};
+}
+
+std::string_view handover_request(const ClusterMap& map) {
+  const std::string* const value = map.find_setting(kHandoverSetting);
+  if (value == nullptr || map.partitions.size() != 1) return {};
+  return value->starts_with(handover_prefix(map)) ? *value : std::string_view();
 }
 
 }  // namespace quoris::topology

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
@@ -22,5 +23,12 @@ namespace quoris::topology {
 // recorded already, or if the cluster needs no record.
 [[nodiscard]] std::optional<ReplaceSetting> record_client_master(const ClusterMap& map,
                                                                  NodeNumber master);
+
+// Returns the change that asks the primary of the only partition to hand over to another replica.
+// REQUIRES: Feature::handover_requests.
+[[nodiscard]] SetSetting request_handover(const ClusterMap& map);
+
+// Returns a text that identifies that request, or an empty one once its epoch has ended.
+[[nodiscard]] std::string_view handover_request(const ClusterMap& map);
 
 }  // namespace quoris::topology

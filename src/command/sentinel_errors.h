@@ -12,7 +12,7 @@ inline constexpr std::string_view kNoGoodReplica = "NOGOODSLAVE No suitable repl
 inline constexpr std::string_view kEveryNodeIsMaster =
     "ERR every node reports itself as the master; a failover needs cluster-client-mode any";
 inline constexpr std::string_view kMasterIsPrimary =
-    "ERR with one partition the master is the primary; restart that node to force a failover";
+    "ERR with one partition a failover needs release 0.4.0 on all nodes; restart the master";
 
 [[nodiscard]] inline std::string no_quorum(size_t usable) {
   return "NOQUORUM " + std::to_string(usable) +

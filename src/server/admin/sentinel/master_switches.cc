@@ -72,7 +72,13 @@ void MasterSwitches::resign() {
   const topology::Member* const next = successor();
   if (next == nullptr || topology::client_master(cluster_.map()) != cluster_.number()) return;
   // If this fails, the leader records a successor once this node is down.
-  if (const auto record = topology::record_client_master(cluster_.map(), next->number)) {
+  if (cluster_.map().partitions.size() == 1) {
+    // Without a drain, the shutdown itself hands over at once.
+    if (node_.runtime.drain().is_active() &&
+        cluster_.supports(topology::Feature::handover_requests)) {
+      cluster_.propose(topology::request_handover(cluster_.map()), [](const auto& /*result*/) {});
+    }
+  } else if (const auto record = topology::record_client_master(cluster_.map(), next->number)) {
     cluster_.propose(*record, [](const auto&... /*result*/) {});
   }
 }

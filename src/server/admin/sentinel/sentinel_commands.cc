@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/degraded.h"
@@ -64,6 +65,35 @@ NodeNumber next_master(const member::Member& cluster, NodeNumber master) {
   return lowest;
 }
 
+// Waits until `former` is no longer the master, and then makes it disconnect its clients.
+void await_handover(Runtime& runtime, NodeNumber former, uint64_t waited_us,
+                    const ChangeDone& done) {
+  member::Member& cluster = *runtime.cluster();
+  if (topology::client_master(cluster.map()) != former) {
+    const topology::Member* const replaced = cluster.map().find(former);
+    if (replaced == nullptr) return done({});
+    return cluster.propose(topology::record_drill(cluster.map(), *replaced),
+                           [done](const auto& /*result*/) { done({}); });
+  }
+  if (waited_us > member::timing().transfer_retry_us) {
+    return done(std::string(command::errors::kNoGoodReplica));
+  }
+  const uint64_t tick_us = member::timing().tick_us;
+  static_cast<void>(runtime.env().timers.schedule(
+      tick_us, [=, &runtime] { await_handover(runtime, former, waited_us + tick_us, done); }));
+}
+
+// With one partition the master is the primary, which drains its requests before it hands over.
+void fail_over_primary(NodeContext& context, NodeNumber master) {
+  Runtime& runtime = context.node().runtime;
+  if (!runtime.cluster()->supports(topology::Feature::handover_requests)) {
+    return context.reply().error(command::errors::kMasterIsPrimary);
+  }
+  change_map(
+      context, {&topology::request_handover}, {},
+      [&runtime, master](const ChangeDone& done) { await_handover(runtime, master, 0, done); });
+}
+
 }  // namespace
 
 bool refuse_sentinel_as_standalone(NodeContext& context) {
@@ -113,9 +143,9 @@ void handle_sentinel_failover(NodeContext& context) {
   const member::Member& cluster = *context.node().runtime.cluster();
   const NodeNumber master = sole_master(context.node());
   if (master == topology::kNoNode) return context.reply().error(errors::kEveryNodeIsMaster);
-  if (cluster.map().partitions.size() == 1) return context.reply().error(errors::kMasterIsPrimary);
   const NodeNumber next = next_master(cluster, master);
   if (next == topology::kNoNode) return context.reply().error(errors::kNoGoodReplica);
+  if (cluster.map().partitions.size() == 1) return fail_over_primary(context, master);
   using Change = std::optional<topology::MapChange>;
   // The role moves first, so that a disconnected client finds the new master.
   change_map(context, {[next](const topology::ClusterMap& map) -> Change {
