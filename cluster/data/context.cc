@@ -58,6 +58,7 @@ bool Context::is_blocked(PartitionIndex partition, Level level) const {
 void Context::execute(NodeNumber from, const Request& request, std::string& reply) const {
   Executor& executor = parts_.executor;
   executor.note_origin(from);
+  executor.note_write_level(request.write);
   if (request.attachments.empty()) {
     executor.execute(request.where.partition, request.content, reply);
   } else {

@@ -596,6 +596,7 @@ void Replicator::on_turn_end() {
     sequencer_.on_replica_progress(index);
     local_reads_.note_changed(index);
   });
+  context_.executor().publish_committed();
   context_.peers().send_acknowledgements();
   batched_reads_.release(now_us);
   context_.scheduler().begin_queued();

@@ -17,7 +17,8 @@ std::vector<SlotId> opened_slots;
 void handle_later(NodeContext& context) {
   opened_slots.push_back(context.node().connections.replies().open_slot(context.session()));
   if (context.count() < 3) return;
-  context.node().exec.pubsub().publish(context.argument(1), context.argument(2));
+  context.node().exec.pubsub().publish(PubSub::Kind::channel, context.argument(1),
+                                       context.argument(2));
 }
 
 // BRING <index> <text>: fills a slot of another session within a turn.

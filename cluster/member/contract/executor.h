@@ -109,6 +109,13 @@ class Executor {
   // Returns null if this executor is never used for transactions across partitions.
   [[nodiscard]] virtual TransactionRunner* transactions() { return nullptr; }
 
+  // --- messages
+  // Records the write level of the next request.
+  virtual void note_write_level(Level /*level*/) {}
+
+  // Called in each turn after the acknowledgements were counted, and before any answer leaves.
+  virtual void publish_committed() {}
+
   // --- client-side caching
   // Records which node the next request comes from.
   virtual void note_origin(NodeNumber /*node*/) {}

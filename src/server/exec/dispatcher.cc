@@ -138,9 +138,11 @@ void Dispatcher::run_batch(Caller& caller, const Work& work) {
 
 template <class Work>
 void Dispatcher::run_at_primary(Caller& caller, const Work& work) {
-  if (!caller.may_redirect) [[likely]]
-    return run_batch(caller, work);
+  const uint64_t batches = storage_.outbox().batches();
+  exec_.pubsub().begin_request(caller);
   run_batch(caller, [&] {
+    if (!caller.may_redirect) [[likely]]
+      return work();
     UndoScope& undo = exec_.undo();
     const SettingValues& values = runtime_.values();
     const UndoScope::Savepoint start =
@@ -156,6 +158,7 @@ void Dispatcher::run_at_primary(Caller& caller, const Work& work) {
     redirectable_.release();
     undo.commit();
   });
+  exec_.pubsub().end_request(storage_.outbox().batches() != batches);
 }
 
 void Dispatcher::plan(Planned& planned) {

@@ -85,15 +85,34 @@ std::optional<PubSub::Kind> PubSub::published_by(const command::Command& command
 }
 
 size_t PubSub::publish(Kind kind, std::string_view channel, std::string_view message) {
+  request_.has_own_message = true;
+  return route(request_db(), kind, channel, message);
+}
+
+void PubSub::publish_event(DbIndex db, std::string_view channel, std::string_view message) {
+  route(db, Kind::channel, channel, message);
+}
+
+std::optional<DbIndex> PubSub::request_db() const {
+  return request_.caller == nullptr ? std::nullopt : std::optional(request_.caller->db);
+}
+
+size_t PubSub::route(std::optional<DbIndex> db, Kind kind, std::string_view channel,
+                     std::string_view message) {
   if (is_holding_ && !is_muted_) enqueue(kind, channel, message);
   if (is_holding_ || is_muted_) return receivers(kind, channel);
   const bool is_shard = kind == Kind::shard_channel;
   if (member::Replication* const replication = runtime_.replication()) {
+    Message copy{.kind = kind, .channel = std::string(channel), .text = std::string(message)};
+    if (db && gate_ != nullptr && gate_->hold(*db, request_.caller, copy)) {
+      request_.is_gated = request_.caller != nullptr;
+      return receivers(kind, channel);
+    }
     using Sent = member::Notification::Kind;
     const bool is_due =
         replication->publish({.kind = is_shard ? Sent::shard_message : Sent::message,
-                              .subject = std::string(channel),
-                              .text = std::string(message)});
+                              .subject = std::move(copy.channel),
+                              .text = std::move(copy.text)});
     if (!is_due) return receivers(kind, channel);
   }
   return is_shard ? deliver_to_shard(channel, message) : deliver(channel, message);
@@ -142,7 +161,8 @@ void PubSub::release() {
   const std::string_view bytes = held_bytes_;
   for (const Held& held : held_) {
     const std::string_view channel = bytes.substr(held.offset, held.channel_size);
-    publish(held.kind, channel, bytes.substr(held.offset + channel.size(), held.message_size));
+    route(request_db(), held.kind, channel,
+          bytes.substr(held.offset + channel.size(), held.message_size));
     if (++released % kReleasedPerBreath == 0) runtime_.breather().breathe();
   }
   drop_held(0);

@@ -51,10 +51,6 @@ class PubSub {
   // session whose patterns match as well gets several.
   size_t publish(Kind kind, std::string_view channel, std::string_view message);
 
-  size_t publish(std::string_view channel, std::string_view message) {
-    return publish(Kind::channel, channel, message);
-  }
-
   // Returns the kind of channel to which PUBLISH or SPUBLISH sends, or nothing for other commands.
   [[nodiscard]] static std::optional<Kind> published_by(const command::Command& command);
 
@@ -78,6 +74,30 @@ class PubSub {
     std::string channel;
     std::string text;
   };
+
+  // In a cluster, holds messages until the writes that they tell of have committed.
+  class Gate {
+   public:
+    virtual ~Gate() = default;
+    // Returns true if the message is held. `caller` is null outside a request.
+    [[nodiscard]] virtual bool hold(DbIndex db, const Caller* caller, Message& message) = 0;
+    // Called after the changes of a request that has published.
+    virtual void end_request(DbIndex db, bool needs_change) = 0;
+  };
+
+  void set_gate(Gate& gate) { gate_ = &gate; }
+
+  // Between these two calls, messages belong to the request that `caller` runs at a primary.
+  void begin_request(const Caller& caller) { request_ = {.caller = &caller}; }
+
+  void end_request(bool has_written) {
+    const Request request = std::exchange(request_, {});
+    if (request.is_gated) [[unlikely]]
+      gate_->end_request(request.caller->db, request.has_own_message && !has_written);
+  }
+
+  // Publishes a keyspace event about a key in `db`.
+  void publish_event(DbIndex db, std::string_view channel, std::string_view message);
 
   // Returns the first `count` queued messages.
   [[nodiscard]] std::vector<Message> copy_held(size_t count) const;
@@ -116,6 +136,16 @@ class PubSub {
     size_t message_size = 0;
   };
 
+  struct Request {
+    const Caller* caller = nullptr;
+    bool has_own_message = false;  // it has called PUBLISH, and not only caused keyspace events
+    bool is_gated = false;
+  };
+
+  // `db` is the keyspace that the message tells of, if it has one.
+  size_t route(std::optional<DbIndex> db, Kind kind, std::string_view channel,
+               std::string_view message);
+  [[nodiscard]] std::optional<DbIndex> request_db() const;
   void enqueue(Kind kind, std::string_view channel, std::string_view message);
   // Returns how many messages this node's subscribers would get.
   [[nodiscard]] size_t receivers(Kind kind, std::string_view channel) const;
@@ -125,6 +155,8 @@ class PubSub {
   Connections& connections_;
   std::array<Channels, 3> channels_;
   std::function<void(Kind, std::string_view)> listener_;
+  Gate* gate_ = nullptr;
+  Request request_;
   bool is_muted_ = false;
   bool is_holding_ = false;
   std::vector<Held> held_;

@@ -125,6 +125,7 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
   if (request.database() != DbIndex{0}) [[unlikely]]
     select(request, request.database(), caller);
   caller.protocol = request.protocol();
+  caller.consistency.write = write_level_;
   caller.no_touch = request.no_touch();
   caller.ignores_script_cache = request.script_options().ignores_cache;
   if (request.script_options().reports_reads) caller.script_reads = &script_reads_;
@@ -254,6 +255,8 @@ std::string Executor::inline_attachments(std::string_view content,
                                          const Attachments& attachments) const {
   return inline_scripts(content, attachments);
 }
+
+void Executor::publish_committed() { shared_.message_gate().release(); }
 
 bool Executor::has_only_read() const { return exec_.dispatcher().has_only_read(); }
 

@@ -61,6 +61,9 @@ class Executor final : public member::Executor {
 
   void note_origin(NodeNumber node) override { origin_ = node; }
 
+  void note_write_level(Level level) override { write_level_ = level; }
+
+  void publish_committed() override;
   [[nodiscard]] member::Requester requester() const override;
   void on_changed(const member::ChangedKeys& changed) override;
   [[nodiscard]] uint64_t take_traced() override;
@@ -101,6 +104,7 @@ class Executor final : public member::Executor {
   SharedData& shared_;
   TransactionRunner transactions_;
   NodeNumber origin_{0};  // the sender of the running request
+  Level write_level_ = Level::quorum;
   uint64_t breathed_ns_ = 0;
   ScriptReads script_reads_;  // of the running request, if it asks for them
   std::vector<std::string_view> arguments_;

@@ -91,9 +91,9 @@ bool Router::holds_back(Session& session, const command::Command* command) {
   return driver_.pause_until(session, work);
 }
 
-// A subscriber gets its own message before the reply. One partition keeps all order anyway.
+// A subscriber gets its own message before the reply.
 bool Router::may_hold_message(const Session& session) const {
-  return !session.in_multi() && !session.is_subscribed() && !session.is_source && partitions() > 1;
+  return !session.in_multi() && !session.is_subscribed() && !session.is_source;
 }
 
 Routed Router::route_message(Session& session, const command::Command& command,

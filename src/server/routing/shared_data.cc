@@ -32,6 +32,7 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
       backpressure_(connections.replies(), replication_),
       node_queries_(runtime, replication_),
       subscribers_(runtime, node_queries_, exec.pubsub()),
+      message_gate_(runtime, storage, exec.pubsub()),
       scripts_(runtime, node_queries_, exec.scripts()),
       key_merge_(runtime, storage, cluster, replication_) {}
 
@@ -52,6 +53,7 @@ void SharedData::share_tables() {
     replication_.set_has_subscribers(exec_.pubsub().size() > 0);
   });
   replication_.set_has_subscribers(exec_.pubsub().size() > 0);
+  exec_.pubsub().set_gate(message_gate_);
   replication_.set_audience(message_filter_);
   subscribers_.set_tick_listener([this] { message_filter_.tick(); });
   subscribers_.begin();
@@ -84,6 +86,7 @@ void SharedData::receive(ClusterObserver& observer) {
 void SharedData::report_tables(TableSizes& tables) {
   tables.add("remote_subscriptions", subscribers_.size());
   tables.add("shared_table_updates", subscribers_.pending() + scripts_.pending());
+  message_gate_.report_tables(tables);
   message_filter_.report_tables(tables);
   router_.waits().report_tables(tables);
   router_.driver().report_tables(tables);

@@ -16,6 +16,7 @@
 #include "server/routing/isolation.h"
 #include "server/routing/key_merge.h"
 #include "server/routing/message_filter.h"
+#include "server/routing/message_gate.h"
 #include "server/routing/node_queries.h"
 #include "server/routing/notifier.h"
 #include "server/routing/remote_subscribers.h"
@@ -91,6 +92,8 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] MessageFilter& message_filter() { return message_filter_; }
 
+  [[nodiscard]] MessageGate& message_gate() { return message_gate_; }
+
   [[nodiscard]] SharedScripts& scripts() { return scripts_; }
 
   // Starts the exchange of subscriptions and scripts. REQUIRES: the runtime has the replication.
@@ -126,6 +129,7 @@ class SharedData final : private member::Journal {
   NodeQueries node_queries_;
   RemoteSubscribers subscribers_;
   MessageFilter message_filter_{runtime_, connections_, subscribers_};
+  MessageGate message_gate_;
   SharedScripts scripts_;
   KeyMerge key_merge_;
   Isolation isolation_{runtime_, connections_, replication_, router_};

@@ -68,12 +68,17 @@ std::vector<Request> probe_earlier_epochs(const Session& session, const topology
   for (const auto& [where, count] : *session.unconfirmed_writes) {
     const auto& [partition, epoch] = where;
     if (map.partitions[raw(partition)].epoch == epoch) continue;
-    RemoteRequestWriter content(RemoteRequestKind::has_position, session);
-    content.number(raw(epoch));
-    content.number(count);
-    probes.push_back(Request::probe(Level::quorum, partition, content.take()));
+    probes.push_back(probe_position(session, partition, {.synced = epoch, .count = count}));
   }
   return probes;
+}
+
+Request probe_position(const Caller& caller, PartitionIndex partition,
+                       const member::Position& position) {
+  RemoteRequestWriter content(RemoteRequestKind::has_position, caller);
+  content.number(raw(position.synced));
+  content.number(position.count);
+  return Request::probe(Level::quorum, partition, content.take());
 }
 
 }  // namespace quoris::server

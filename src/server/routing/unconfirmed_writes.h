@@ -28,4 +28,8 @@ void record_local_write(Runtime& runtime, Session& session, PartitionIndex parti
 [[nodiscard]] std::vector<Request> probe_earlier_epochs(const Session& session,
                                                         const topology::ClusterMap& map);
 
+// Returns a probe whose reply is empty unless the partition's history includes the position.
+[[nodiscard]] Request probe_position(const Caller& caller, PartitionIndex partition,
+                                     const member::Position& position);
+
 }  // namespace quoris::server

@@ -118,6 +118,7 @@ class LocalCaller final : public Caller {
     protocol = client.protocol;
     no_touch = client.no_touch;
     is_source = client.is_source;
+    consistency = client.consistency;
     bound_by = client.bound_by;
     debugged_by = client.debugged_by;
   }
