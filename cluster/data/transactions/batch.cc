@@ -316,6 +316,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   fetcher_.on_grant(share, *grant);
   granted_ms_ = std::max(granted_ms_, grant->now_ms);
   refusals_.add(partition, grant->refusals);
+  watch_tokens_.insert(watch_tokens_.end(), grant->watch_tokens.begin(), grant->watch_tokens.end());
   // The first state is enough: the link changes nothing in a partition while that has locks.
   if (!grant->link_state.empty()) link_states_.try_emplace(partition, std::move(grant->link_state));
 }
@@ -349,6 +350,7 @@ void Batch::begin_run(Workspace& workspace) {
   context_.parts().outbox.begin();
   context_.transactions().begin_run(
       {.link_states = link_states_,
+       .watch_tokens = watch_tokens_,
        .earliest_ms = granted_ms_,
        .keeps_time = runs_ >= kEagerRunsMax,
        .is_speculative = [&workspace] { return workspace.is_speculative(); }});

@@ -130,6 +130,7 @@ class Batch {
   PartitionRefusals refusals_;
   std::optional<PartitionIndex> lacking_;
   member::LinkStates link_states_;
+  std::vector<uint64_t> watch_tokens_;
   int64_t granted_ms_ = 0;  // the latest time of any grant
   uint64_t began_us_;
   uint64_t busy_before_us_;  // this node's total busy time when the batch began

@@ -169,6 +169,9 @@ std::string encode_grant(const Grant& grant) {
   SlicedAppender out(bytes);
   append_fields(out, grant);
   if (grant.metadata) append_fields(bytes, *grant.metadata);
+  if (grant.watch_tokens.empty()) return bytes;
+  if (!grant.metadata) append_fields(bytes, GrantMetadata());
+  append_fields(bytes, grant.watch_tokens);
   return bytes;
 }
 
@@ -177,7 +180,10 @@ std::optional<Grant> decode_grant(std::string_view bytes) {
   Grant grant;
   if (!reader.get(grant)) return std::nullopt;
   if (reader.at_end()) return grant;
-  if (!reader.get(grant.metadata.emplace()) || !reader.at_end()) return std::nullopt;
+  if (!reader.get(grant.metadata.emplace())) return std::nullopt;
+  if (reader.at_end()) return grant;
+  if (grant.metadata->keys.empty()) grant.metadata.reset();
+  if (!reader.get(grant.watch_tokens) || !reader.at_end()) return std::nullopt;
   return grant;
 }
 

@@ -124,6 +124,7 @@ void Participant::grant(const Call& call, const LockStep& step) {
   Grant grant = make_grant(context_, index_, replica_, step);
   granted_ms_ = grant.now_ms;
   grant.refusals = std::move(refusals);
+  grant.watch_tokens = context_.transactions().watch_tokens(index_, footprint);
   grant.link_state = context_.transactions().link_state(index_);
   const bool is_early = QUORIS_PLANTED("transactions: a grant does not wait for a quorum");
   answer(call, is_early ? Level::one : Level::quorum, encode_grant(grant));

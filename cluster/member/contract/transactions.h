@@ -99,14 +99,18 @@ class TransactionRunner {
   [[nodiscard]] virtual Refusals on_locked(PartitionIndex partition, const Footprint& keys) = 0;
   // Returns the partition's entry for LinkStates, or "" if its primary knows of no link.
   [[nodiscard]] virtual std::string link_state(PartitionIndex partition) = 0;
+  // Returns the valid tokens that WATCH has got for absent keys among `keys`.
+  [[nodiscard]] virtual std::vector<uint64_t> watch_tokens(PartitionIndex partition,
+                                                           const Footprint& keys) = 0;
   // Wakes the clients that wait for the keys of a committed batch.
   virtual void on_applied(std::span<const store::Mutation> mutations) = 0;
 
   // --- at the sequencer --------------------------------------------------------------------------
   struct Run {
     LinkStates link_states;
-    int64_t earliest_ms = 0;  // the run's time is not before this
-    bool keeps_time = false;  // use the time of the previous run instead
+    std::vector<uint64_t> watch_tokens;  // of all locked keys
+    int64_t earliest_ms = 0;             // the run's time is not before this
+    bool keeps_time = false;             // use the time of the previous run instead
     // Returns true once the run has used a key without its lock. Nothing counts from then on.
     std::function<bool()> is_speculative;
   };

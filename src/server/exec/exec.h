@@ -1,6 +1,7 @@
 // Exec: the parts that run a command on this node.
 #pragma once
 
+#include "server/exec/absent_watches.h"
 #include "server/exec/command_batches.h"
 #include "server/exec/dispatcher.h"
 #include "server/exec/exports/exports.h"
@@ -32,6 +33,7 @@ class Exec {
         notifications_(pubsub_),
         undo_(runtime, storage, *this),
         waiting_(runtime, storage, connections, *this),
+        absent_watches_(runtime, storage, connections),
         tracking_(runtime, storage, connections, *this),
         rights_(runtime, connections, *this),
         scripts_(runtime, storage, connections, *this),
@@ -51,6 +53,8 @@ class Exec {
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
 
   [[nodiscard]] Waiting& waiting() { return waiting_; }
+
+  [[nodiscard]] AbsentWatches& absent_watches() { return absent_watches_; }
 
   [[nodiscard]] Tracking& tracking() { return tracking_; }
 
@@ -108,6 +112,7 @@ class Exec {
   Notifications notifications_;
   UndoScope undo_;
   Waiting waiting_;
+  AbsentWatches absent_watches_;
   Tracking tracking_;
   Rights rights_;
   Scripts scripts_;

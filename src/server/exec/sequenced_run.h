@@ -4,7 +4,9 @@
 // undone afterwards. They obey the refusals of the locked partitions, and never evict.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <vector>
 
 #include "cluster/member/contract/transactions.h"
 #include "server/exec/repeatable_clock.h"
@@ -12,8 +14,9 @@
 namespace quoris::server {
 
 struct SequencedRun {
-  member::Refusals refusals;       // of the partitions that the running request needs
-  member::LinkStates link_states;  // as of the request that is running
+  member::Refusals refusals;           // of the partitions that the running request needs
+  member::LinkStates link_states;      // as of the request that is running
+  std::vector<uint64_t> watch_tokens;  // sorted; see absent_watches.h
   // Returns true once the run serves only to find out which keys it needs.
   std::function<bool()> is_speculative;
   bool was_killed = false;  // SCRIPT KILL has ended one of its scripts

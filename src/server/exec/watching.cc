@@ -15,9 +15,18 @@ store::Version version_now(Exec& exec, DbIndex db, const store::HashedKey& key) 
   return exec.writer(db).watched_version(key);
 }
 
+store::Version begin_watch(Exec& exec, DbIndex db, const store::HashedKey& key) {
+  const store::Version version = version_now(exec, db, key);
+  if (version != store::kNoVersion || exec.sequenced() != nullptr) return version;
+  return exec.absent_watches().watch(db, key.bytes);
+}
+
 bool have_changed(Exec& exec, const WatchedKeys& watched) {
   return watched.any_of([&](const WatchedKey& key) {
-    return version_now(exec, key.db, key.hashed()) != key.version;
+    const store::Version version = version_now(exec, key.db, key.hashed());
+    if (version == key.version) return false;
+    return version != store::kNoVersion ||
+           !exec.absent_watches().has_stayed_absent(key, exec.sequenced());
   });
 }
 

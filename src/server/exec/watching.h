@@ -21,6 +21,9 @@ class Storage;
 // nothing: an expired key is seen as absent without being removed.
 [[nodiscard]] store::Version version_now(Exec& exec, DbIndex db, const store::HashedKey& key);
 
+// Returns what WATCH remembers: the key's version, or a token if it is absent (absent_watches.h).
+[[nodiscard]] store::Version begin_watch(Exec& exec, DbIndex db, const store::HashedKey& key);
+
 // True if one of the keys has another version than it had when it was watched.
 [[nodiscard]] bool have_changed(Exec& exec, const WatchedKeys& watched);
 

@@ -261,6 +261,7 @@ void Node::tick() {
     }
     storage_.durability().tick();
     exec_.rights().rates().prune(now_ns);
+    exec_.absent_watches().age();
     if (shared_data() != nullptr) shared_data_->router().waits().age_registrations();
   }
   runtime_.edge().run_unmetered([this, now_ns] { recorder_->tick(now_ns); });

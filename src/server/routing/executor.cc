@@ -204,7 +204,7 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   const DbIndex number = layout.number_of(caller.db);
   for (const PartitionIndex one : partitions) databases_.push_back(layout.keyspace(one, number));
   if (request.kind() == RemoteRequestKind::versions)
-    return tell_versions(request, databases_, reply);
+    return tell_versions(request, databases_, false, reply);
   caller.databases = databases_;
   request.words(arguments_);
   const command::Command* const command = find_command();
@@ -304,7 +304,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
   begin(request, partition, caller);
   if (request.kind() == RemoteRequestKind::empty) return;
   if (request.kind() == RemoteRequestKind::versions)
-    return tell_versions(request, {&caller.db, 1}, reply);
+    return tell_versions(request, {&caller.db, 1}, true, reply);
   if (request.kind() == RemoteRequestKind::writes) return take_writes(request, partition, reply);
   if (request.kind() == RemoteRequestKind::transaction)
     return run_transaction(request, caller, reply);
@@ -492,13 +492,15 @@ void Executor::take_writes(RemoteRequestReader& request, PartitionIndex partitio
 }
 
 void Executor::tell_versions(RemoteRequestReader& request, std::span<const DbIndex> databases,
-                             std::string& reply) {
+                             bool is_watch, std::string& reply) {
   request.words(arguments_);
   std::vector<uint64_t> versions;
   for (const std::string_view key : arguments_) {
     // A batched read has one database for each key.
     const DbIndex db = databases[std::min(versions.size(), databases.size() - 1)];
-    versions.push_back(raw(version_now(exec_, db, storage_.store().db(db).hashed(key))));
+    const store::HashedKey hashed = storage_.store().db(db).hashed(key);
+    versions.push_back(
+        raw(is_watch ? begin_watch(exec_, db, hashed) : version_now(exec_, db, hashed)));
   }
   reply = encode_fields(versions);
 }

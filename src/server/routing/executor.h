@@ -89,7 +89,7 @@ class Executor final : public member::Executor {
   void run_transaction(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
   void read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched);
   void tell_versions(RemoteRequestReader& request, std::span<const DbIndex> databases,
-                     std::string& reply);
+                     bool is_watch, std::string& reply);
   void take_writes(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
 
   void run_from_link(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);

@@ -111,6 +111,19 @@ std::string TransactionRunner::link_state(PartitionIndex partition) {
   return link_state_of(runtime_, storage_, DbIndex{raw(partition)});
 }
 
+std::vector<uint64_t> TransactionRunner::watch_tokens(PartitionIndex partition,
+                                                      const Footprint& keys) {
+  std::vector<uint64_t> tokens;
+  const AbsentWatches& watches = exec_.absent_watches();
+  if (watches.size() == 0 || !watches.is_supported()) return tokens;
+  for (const Footprint::Key& key : keys.keys) {
+    const store::Version token =
+        watches.token_of(runtime_.layout().keyspace(partition, key.database), key.name);
+    if (token != store::kNoVersion) tokens.push_back(raw(token));
+  }
+  return tokens;
+}
+
 void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {
   for (const store::Mutation& mutation : mutations) {
     store::KeyWaiters* const waiters = exec_.listeners().waiters;
@@ -147,6 +160,8 @@ void TransactionRunner::begin_run(Run run) {
   runtime_.pin_time(time_us_);
   storage_.use_rng(&*rng_);
   run_.link_states = std::move(run.link_states);
+  run_.watch_tokens = std::move(run.watch_tokens);
+  std::ranges::sort(run_.watch_tokens);
   run_.is_speculative = std::move(run.is_speculative);
   run_.was_killed = false;
   exec_.set_sequenced(&run_);

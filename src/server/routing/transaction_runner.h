@@ -35,6 +35,8 @@ class TransactionRunner final : public member::TransactionRunner {
   [[nodiscard]] member::Refusals on_locked(PartitionIndex partition,
                                            const member::Footprint& keys) override;
   [[nodiscard]] std::string link_state(PartitionIndex partition) override;
+  [[nodiscard]] std::vector<uint64_t> watch_tokens(PartitionIndex partition,
+                                                   const member::Footprint& keys) override;
   void on_applied(std::span<const store::Mutation> mutations) override;
 
   [[nodiscard]] bool is_supported() const override;

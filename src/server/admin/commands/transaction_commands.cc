@@ -104,7 +104,7 @@ void handle_watch(NodeContext& context) {
   for (size_t index = 1; index < context.count(); ++index) {
     const store::HashedKey key = keyspace.hashed(context.argument(index));
     if (watched.contains(session.db, key)) continue;
-    watched.add(session.db, key, version_now(context.node().exec, session.db, key));
+    watched.add(session.db, key, begin_watch(context.node().exec, session.db, key));
   }
   context.reply().ok();
 }
