@@ -117,6 +117,29 @@ void Replicator::settle_later(Command&& command, const LocalRun& run, Ended&& en
       run, coordinator_.adopt(std::move(command), in_place, after > run.before, std::move(ended)));
 }
 
+// The client's hints and earlier requests were ahead of its first attempt, so none can be overtaken.
+std::optional<LocalRun> Replicator::run_woken(const Command& command, std::string& reply) {
+  const PartitionIndex index = command.partition;
+  Partition& partition = at(index);
+  const Level level = command.is_read ? command.read : command.write;
+  if (!partition.is_led_here() || partition.locks() != nullptr ||
+      (command.is_read && level == Level::all) || !partition.leadership().queue().can_run(level) ||
+      coordinator_.order_of(index, command.connection, partition.entry().epoch) ==
+          Coordinator::Order::blocked) {
+    return std::nullopt;
+  }
+  if (!command.is_read) partition.replica().before_write(level);
+  const LocalRun run{.before = partition.replica().state().position.count,
+                     .read = command.read,
+                     .write = command.write,
+                     .is_read = command.is_read};
+  context_.execute(
+      context_.self(),
+      {.where = {.partition = index}, .write = command.write, .content = command.content}, reply);
+  context_.touched().add(index);
+  return run;
+}
+
 // Returns true if reads may be batched. A pending hint forbids it: a batch could overtake it.
 bool Replicator::may_batch_reads() const {
   if (hint_delivery_.hints().size() > 0 && !QUORIS_PLANTED("data: a batched read overtakes a hint"))

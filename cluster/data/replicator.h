@@ -75,6 +75,8 @@ class Replicator final : public store::BatchListener {
     order_.submit(std::move(command), std::move(ended));
   }
 
+  [[nodiscard]] std::optional<LocalRun> run_woken(const Command& command, std::string& reply);
+
   [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
                                                   Level read, Level write, bool is_read);
 

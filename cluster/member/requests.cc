@@ -87,6 +87,10 @@ void Requests::settle_later(Command&& command, const LocalRun& run, Ended&& ende
   replicator_.settle_later(std::move(command), run, std::move(ended));
 }
 
+std::optional<LocalRun> Requests::run_woken(const Command& command, std::string& reply) {
+  return replicator_.run_woken(command, reply);
+}
+
 // --- reads from this node's replicas -------------------------------------------------------------
 
 ReadRole Requests::read_role(PartitionIndex partition) const {

@@ -100,6 +100,7 @@ void RequestRunner::run(NodeNumber from, const Request& request) {
     reply.condition.is_read = false;
   }
   gate_.add(std::move(reply));
+  context_.executor().serve_blocked_clients();
 }
 
 void RequestRunner::run_hint(NodeNumber from, const Request& hint) {

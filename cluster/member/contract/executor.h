@@ -109,6 +109,9 @@ class Executor {
   // Returns null if this executor is never used for transactions across partitions.
   [[nodiscard]] virtual TransactionRunner* transactions() { return nullptr; }
 
+  // Called after a request has run at its primary, and before the next. May run commands in place.
+  virtual void serve_blocked_clients() {}
+
   // --- messages
   // Records the write level of the next request.
   virtual void note_write_level(Level /*level*/) {}

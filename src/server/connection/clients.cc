@@ -110,6 +110,10 @@ void Clients::wake(Session& session) {
   mark_ready(session);                   // commands that came meanwhile
 }
 
+void Clients::note_input_ended(Session& session) {
+  if (session.left_at_ms == 0) session.left_at_ms = runtime_.read_time_us() / 1000;
+}
+
 void Clients::reap() {
   std::vector<SessionId> closed;
   closed.swap(closed_);

@@ -80,6 +80,8 @@ class Clients final : public StreamAcceptor {
   // end, or when all that a client sent before it hung up has run.
   void note_closed(Session& session) { closed_.push_back(session.id()); }
 
+  void note_input_ended(Session& session);
+
   [[nodiscard]] bool has_closed() const { return !closed_.empty(); }
 
   // Destroys the sessions whose connections are closed. REQUIRES: no command runs.

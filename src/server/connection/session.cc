@@ -115,6 +115,7 @@ void Session::go_on_reading() {
 }
 
 bool Session::on_end() {
+  connections_.clients().note_input_ended(*this);
   input_ended_ = true;
   reading_stopped_ = true;  // for good: so it is looked at after each turn that runs its commands
   connections_.replies().mark(*this);
@@ -131,6 +132,7 @@ bool Session::is_through() const {
 void Session::on_drained() { over_soft_limit_since_s = 0; }
 
 void Session::on_closed() {
+  connections_.clients().note_input_ended(*this);
   peer_gone_ = input_ended_ = reading_stopped_ = true;
   connections_.clients().note_closed(*this);
 }

@@ -146,6 +146,7 @@ class Session final : public StreamHandler, public Caller {
   bool debugs_in_copy = false;   // SCRIPT DEBUG YES: what debugged scripts do isn't to stay
   ReplyMode reply_mode = ReplyMode::on;
   int64_t created_s = 0;                // wall clock
+  int64_t left_at_ms = 0;               // when its input ended; 0 if it has not
   int64_t last_active_ms = 0;           // node's cached clock, for `idle` and `timeout`
   size_t counted_memory = 0;            // kept by ClientMemory
   int64_t over_soft_limit_since_s = 0;  // output buffer above the soft limit; 0: it is not

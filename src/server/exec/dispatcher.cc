@@ -327,7 +327,7 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&command, reply, errors::kCopyingSource);
   run_at_primary(caller, [&] { call(caller, command, arguments, key, reply); });
-  if (exec_.waiting().has_ready()) exec_.waiting().serve();
+  if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
 
 void Dispatcher::read_for(Caller& caller, const command::Command& command,
@@ -347,7 +347,7 @@ void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const W
   run_at_primary(caller, [&] {
     run_transaction(runtime_, storage_, exec_, caller, transaction, watched, reply, ends);
   });
-  if (exec_.waiting().has_ready()) exec_.waiting().serve();
+  if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
 
 uint32_t Dispatcher::flags_to_run(Session& session, const command::Command& command,

@@ -55,11 +55,11 @@ void Waiting::key_filled(DbIndex db, std::string_view key) {
 void Waiting::dbs_swapped(DbIndex a, DbIndex b) {
   for (const auto& [key, queue] : waiters_.index().queues()) {
     if (key.db != a && key.db != b) continue;
-    if (is_filled(key) || key.type == store::Type::stream) mark_ready(key);
+    if (is_filled({key.db, key.name, key.type}) || key.type == store::Type::stream) mark_ready(key);
   }
 }
 
-bool Waiting::is_filled(const WaitKey& key) const {
+bool Waiting::is_filled(WaitKeyView key) const {
   store::Keyspace& keyspace = storage_.store().db(key.db);
   const store::Entry* entry = keyspace.find(keyspace.hashed(key.name));
   return entry != nullptr && entry->type() == key.type && !entry->is_expired(runtime_.now_ms());
@@ -70,7 +70,11 @@ void Waiting::serve() {
     const WaitKey key = std::move(ready_.front());
     ready_.pop_front();
     is_ready_.erase(key);
-    serve_key(key);
+    if (delegate_) {
+      delegate_(key);
+    } else {
+      serve_key(key);
+    }
   }
 }
 
@@ -89,7 +93,7 @@ void Waiting::serve_key(const WaitKey& key) {
   uint64_t last = 0;
   // Groups that have nothing to read, each with the CLAIM time for which that holds.
   std::set<std::pair<std::string, std::string>> idle;
-  while (is_filled(key) || key.type == store::Type::stream) {
+  while (is_filled({key.db, key.name, key.type}) || key.type == store::Type::stream) {
     const auto next = waiters_.index().next({key.db, key.name, key.type}, last);
     if (!next) return;
     last = next->ticket;

@@ -12,10 +12,12 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -53,6 +55,17 @@ class Waiting final : public store::KeyWaiters {
   // Serves those who wait for what has been filled. REQUIRES: no command runs.
   void serve();
 
+  // In a cluster RemoteWaits has the blocked clients. It marks their keys, and serve() hands each
+  // key back to it.
+  void delegate_to(std::function<void(const WaitKey&)> serve_key) {
+    delegate_ = std::move(serve_key);
+  }
+
+  void mark_ready(const WaitKey& key);
+
+  // Returns true if the key holds the awaited type. `key.db` is a keyspace.
+  [[nodiscard]] bool is_filled(WaitKeyView key) const;
+
   // Serves the waiting XREADGROUP CLAIM commands for which an entry is now idle long enough.
   // Call it periodically. REQUIRES: no command runs, and writes are allowed.
   void retry_claims();
@@ -74,11 +87,9 @@ class Waiting final : public store::KeyWaiters {
 
   friend class WaitTable<Waiter>;
 
-  void mark_ready(const WaitKey& key);
   void serve_key(const WaitKey& key);
   // False: it goes on waiting.
   bool serve_waiter(SessionId id, const std::string& ready_key);
-  [[nodiscard]] bool is_filled(const WaitKey& key) const;
   void end(SessionId id, resp::ReplyWriter& reply, UnblockReason reason);
   void forget(SessionId id);
 
@@ -90,6 +101,7 @@ class Waiting final : public store::KeyWaiters {
   std::set<SessionId> claimers_;  // the waiters with CLAIM
   std::deque<WaitKey> ready_;     // filled and not served yet; each key once
   std::set<WaitKey, WaitKeyOrder> is_ready_;
+  std::function<void(const WaitKey&)> delegate_;
   uint64_t next_ticket_ = 1;
 };
 

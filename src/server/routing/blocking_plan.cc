@@ -19,6 +19,11 @@ using member::Outcome;
 
 namespace {
 
+// The time that a pop gets to reach its primary. A job that is pushed this soon after a hang-up can
+// be lost, and a slower pop on a busy queue costs another round trip.
+constexpr int64_t kPopDelayMinMs = 2;
+constexpr int64_t kPopDelayMaxMs = 50;
+
 std::string pool_name(const KeyWait& wait, const Consistency& levels) {
   std::string name = fmt::format("{} {} {}", raw(wait.db), raw(levels.read), raw(levels.write));
   for (const std::string_view word : wait.arguments()) {
@@ -65,13 +70,40 @@ Step BlockingPlan::next(const PlanContext& context, Responses responses) {
   // Like a blocked client, one that hangs up before its attempt has run runs nothing more.
   if (session_.is_leaving() && (responses.empty() || responses.front().outcome != Outcome::done) &&
       !QUORIS_PLANTED("server: a worker that has hung up pops")) {
-    cancel();
-    if (!session_.closing()) session_.close_after_reply();
-    return step::Reply{responses.empty() ? "" : responses.front().reply};
+    return leave(responses.empty() ? "" : responses.front().reply);
   }
-  if (!responses.empty()) return on_attempt(responses.front());
+  if (!responses.empty()) return on_attempt(context, responses.front());
   const BlockingAnswer* const shared = first_.pool->shared_answer;
   return shared == nullptr ? attempt(context) : block(*shared);
+}
+
+Step BlockingPlan::leave(std::string reply) {
+  cancel();
+  if (!session_.closing()) session_.close_after_reply();
+  return step::Reply{std::move(reply)};
+}
+
+int64_t BlockingPlan::next_deadline_ms(const Wait& wait) {
+  Runtime& runtime = waits_.runtime_;
+  if (wait.is_read() || session_.is_source || !runtime.knows_time() ||
+      !runtime.replication()->supports(topology::Feature::pop_deadlines)) {
+    return 0;
+  }
+  sent_us_ = waits_.pools_.now_us();
+  // The connection's own earlier writes may still have to reach the key.
+  const bool is_pipelined = session_.open_slots() > 1;
+  const int64_t usual_ms =
+      is_pipelined ? kPopDelayMaxMs : std::max(waits_.pop_delay_ms_, kPopDelayMinMs);
+  const int64_t present_ms =
+      session_.left_at_ms != 0 ? session_.left_at_ms : runtime.read_time_us() / 1000;
+  return present_ms + std::max(usual_ms, delay_ms_);
+}
+
+// The allowance grows each time, so that even a primary with a wrong clock lets the pop run.
+void BlockingPlan::note_late() {
+  const auto took_ms = static_cast<int64_t>((waits_.pools_.now_us() - sent_us_) / kUsPerMs);
+  delay_ms_ = std::max({2 * took_ms, 4 * delay_ms_, 2 * kPopDelayMinMs});
+  waits_.pop_delay_ms_ = std::clamp(delay_ms_, waits_.pop_delay_ms_, kPopDelayMaxMs);
 }
 
 void BlockingPlan::cancel() {
@@ -81,18 +113,29 @@ void BlockingPlan::cancel() {
 
 Step BlockingPlan::attempt(const PlanContext& context) {
   if (first_.pool != nullptr) ++first_.pool->attempts;
-  last_ticket_ = waits_.last_ticket_;
-  return step::SendPop{Request::of(context.levels, first_.partition, first_.is_read(),
-                                   waits_.encode(session_, std::nullopt, first_.arguments()))};
+  return send_attempt(context);
 }
 
-Step BlockingPlan::on_attempt(const Response& response) {
+Step BlockingPlan::send_attempt(const PlanContext& context) {
+  last_ticket_ = waits_.last_ticket_;
+  return step::SendPop{Request::of(
+      context.levels, first_.partition, first_.is_read(),
+      waits_.encode(session_, std::nullopt, first_.arguments(), next_deadline_ms(first_)))};
+}
+
+Step BlockingPlan::on_attempt(const PlanContext& context, const Response& response) {
   BlockingAnswer answer;
   FieldReader reader(response.reply);
   if (response.outcome != Outcome::done || !reader.get(answer)) {
     cancel();
     return step::Reply{response.reply};
   }
+  if (answer.is_late()) {
+    if (session_.left_at_ms != 0) return leave({});
+    note_late();
+    return send_attempt(context);
+  }
+  delay_ms_ = 0;
   if (!reader.at_end() && !reader.get(first_.again)) first_.again = {};
   WorkerPools::Pool* const pool = first_.pool;
   Step result = answer.waits ? block(answer) : step::Reply{std::move(answer.reply)};
@@ -145,16 +188,23 @@ Step BlockingPlan::retry(const PlanContext& context, Wait& wait,
   return step::SendPop{
       Request::of(context.levels, partition, wait.is_read(),
                   waits_.encode(session_, WaitKeyView{wait.db, wait.asked, wait.type},
-                                has_all_keys ? wait.arguments() : wait.arguments_for(wait.asked)))};
+                                has_all_keys ? wait.arguments() : wait.arguments_for(wait.asked),
+                                next_deadline_ms(wait))),
+      waits_.is_serving_ ? &wait.is_served : nullptr};
 }
 
 Step BlockingPlan::on_retry(const PlanContext& context, Wait& wait, const Response& response) {
-  wait.is_in_flight = session_.blocked().is_taking = false;
+  wait.is_in_flight = wait.is_served = session_.blocked().is_taking = false;
   if (response.outcome == Outcome::uncertain) return serve(response.reply, true);
   BlockingAnswer answer;
   const bool is_answered =
       response.outcome == Outcome::done && FieldReader(response.reply).get(answer);
-  if (is_answered && !answer.waits) {
+  if (answer.waits) delay_ms_ = 0;
+  if (is_answered && answer.is_late()) {
+    if (!session_.is_leaving()) note_late();
+    std::erase(wait.filled, wait.asked);
+    wait.filled.insert(wait.filled.begin(), wait.asked);
+  } else if (is_answered && !answer.waits) {
     // As on a single node, a key that has got another type during the wait does not end it.
     const bool needs_one_key = wait.is_sequenced && answer.reply.starts_with("-WRONGTYPE") &&
                                !std::exchange(has_met_other_type_, true);

@@ -4,6 +4,9 @@
 // RemoteWaits has a filled key for it. A timeout waits for a retry that is in flight, because an
 // element that was taken for the client would be lost otherwise.
 //
+// A client may hang up while its pop is delayed. So a pop has a deadline, and takes nothing from a
+// key that was written later. It is then sent again, if its client is still there.
+//
 // A command with keys in several slots runs at the sequencer, with all its keys each time. XREAD,
 // XREADGROUP and the clients of a large idle pool (worker_pools.h) retry with one key, at that
 // key's primary. A pop does so only after reading that the keys before that one are absent.
@@ -29,7 +32,12 @@ class BlockingPlan final : public Plan {
   using Wait = RemoteWaits::Wait;
 
   [[nodiscard]] Step attempt(const PlanContext& context);
-  [[nodiscard]] Step on_attempt(const Response& response);
+  [[nodiscard]] Step send_attempt(const PlanContext& context);
+  [[nodiscard]] Step on_attempt(const PlanContext& context, const Response& response);
+  [[nodiscard]] Step leave(std::string reply);
+  // Returns the deadline for the request that is sent next, or 0 for none.
+  [[nodiscard]] int64_t next_deadline_ms(const Wait& wait);
+  void note_late();
   [[nodiscard]] Step block(BlockingAnswer answer);
   // `is_first_filled` says whether the keys before the filled one are absent, once that was read.
   [[nodiscard]] Step retry(const PlanContext& context, Wait& wait,
@@ -45,6 +53,8 @@ class BlockingPlan final : public Plan {
   bool is_blocked_ = false;
   bool is_refused_ = false;          // the ACL has refused the retry, which ends in the next turn
   bool has_met_other_type_ = false;  // in a retry with all keys; further retries name only one
+  uint64_t sent_us_ = 0;
+  int64_t delay_ms_ = 0;  // allowed for the next request, because the last one was late
   std::optional<uint64_t> queued_us_;
   uint64_t last_ticket_ = 0;  // the node's newest ticket when the attempt was sent; 0: not sent
 };

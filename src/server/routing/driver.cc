@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
@@ -354,7 +355,9 @@ void Driver::take_step(const RunPtr& run, Session& session, Step next) {
   } else if (auto* const read = std::get_if<step::SendSplitRead>(&next)) {
     send_split_read(run, session, std::move(*read));
   } else if (auto* const pop = std::get_if<step::SendPop>(&next)) {
-    send_pop(run, session, std::move(pop->request));
+    if (pop->has_run == nullptr || !pop_in_place(run, session, *pop)) {
+      send_pop(run, session, std::move(pop->request));
+    }
   } else if (std::holds_alternative<step::Block>(next)) {
     fill_slot(*run, {});
     resume(run, {});
@@ -425,6 +428,30 @@ void Driver::send_pop(const RunPtr& run, Session& session, Request&& request) {
     const Response response{.outcome = outcome, .reply = std::move(reply)};
     resume(run, {&response, 1});
   });
+}
+
+bool Driver::pop_in_place(const RunPtr& run, Session& session, step::SendPop& pop) {
+  member::Command& command = pop.request.command;
+  command.connection = raw(session.id());
+  Response response;
+  const std::optional<member::LocalRun> ran = requests().run_woken(command, response.reply);
+  if (!ran) return false;
+  *pop.has_run = true;
+  // A client that stays blocked learns nothing, so that answer needs no confirmation.
+  if (BlockingAnswer answer; FieldReader(response.reply).get(answer) && answer.waits) {
+    resume(run, {&response, 1});
+    return true;
+  }
+  record_local_write(runtime_, session, command.partition, *ran);
+  auto settled = [this, run, first = std::move(response.reply)](Outcome outcome,
+                                                                std::string&& reply) {
+    const Response last{.outcome = outcome, .reply = reply.empty() ? first : reply};
+    resume(run, {&last, 1});
+  };
+  member::Ended ended =
+      track(session, pop.request, exec_.dispatcher().clock_ns(), std::move(settled));
+  requests().settle_later(std::move(command), *ran, std::move(ended));
+  return true;
 }
 
 void Driver::cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t waited_us) {

@@ -96,6 +96,7 @@ class Driver {
   void send_split_read(const RunPtr& run, Session& session, step::SendSplitRead read);
   void await_writes(const RunPtr& run, Session& session);
   void send_pop(const RunPtr& run, Session& session, Request&& request);
+  [[nodiscard]] bool pop_in_place(const RunPtr& run, Session& session, step::SendPop& pop);
   void cancel_on_hang_up(const RunPtr& run, PartitionIndex partition, uint64_t waited_us);
   void ask_fsync(const RunPtr& run, uint64_t timeout_us);
   void resume(const RunPtr& run, Responses responses);

@@ -256,6 +256,8 @@ std::string Executor::inline_attachments(std::string_view content,
   return inline_scripts(content, attachments);
 }
 
+void Executor::serve_blocked_clients() { exec_.waiting().serve(); }
+
 void Executor::publish_committed() { shared_.message_gate().release(); }
 
 bool Executor::has_only_read() const { return exec_.dispatcher().has_only_read(); }
@@ -401,10 +403,27 @@ void Executor::run_command(RemoteRequestReader& request, ForwardedCaller& caller
   exec_.dispatcher().run_for(caller, *command, arguments_, reply);
 }
 
+bool Executor::is_late_pop(RemoteRequestReader request, DbIndex db, int64_t deadline_ms) {
+  if (deadline_ms == 0 || runtime_.now_ms() <= deadline_ms ||
+      QUORIS_PLANTED("server: a delayed pop takes a later job")) {
+    return false;
+  }
+  request.words(arguments_);
+  const command::Command* const command = find_command();
+  if (command == nullptr) return false;
+  const auto keys = command::find_keys(*command, arguments_);
+  return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {
+           const store::HashedKey hashed = storage_.store().db(db).hashed(arguments_[key.position]);
+           const store::Version version = version_now(exec_, db, hashed);
+           return version != store::kNoVersion && store::version_ms(version) > deadline_ms;
+         });
+}
+
 void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& caller,
                             std::string& reply) {
   BlockingAnswer answer;
-  const NodeNumber requester{static_cast<uint16_t>(request.number())};
+  const uint64_t sender = request.number();
+  const NodeNumber requester{static_cast<uint16_t>(sender)};
   const uint64_t awaited = request.number();
   NotingBlocker blocker(shared_.router().waits(), requester, caller.db, arguments_, answer,
                         awaited != 0);
@@ -416,18 +435,16 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
     // The client stays blocked unless the key holds the awaited type. Stream reads always rerun.
     arguments_.clear();
     const std::string_view key = request.word();
-    const bool is_stream = awaited == raw(store::Type::stream) + uint64_t{1};
-    store::Keyspace& keyspace = storage_.store().db(caller.db);
-    const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
-    const bool is_filled = entry != nullptr && raw(entry->type()) + uint64_t{1} == awaited &&
-                           !entry->is_expired(runtime_.now_ms());
-    if (!is_filled && !is_stream) {
-      blocker.wait({.keys = {&key, 1}, .type = static_cast<store::Type>(awaited - 1)});
+    const auto type = static_cast<store::Type>(awaited - 1);
+    if (type != store::Type::stream && !exec_.waiting().is_filled({caller.db, key, type})) {
+      blocker.wait({.keys = {&key, 1}, .type = type});
       reply = encode_fields(answer);
       return;
     }
   }
-  run_command(request, caller, writer);
+  if (!is_late_pop(request, caller.db, static_cast<int64_t>(sender >> kPopDeadlineShift))) {
+    run_command(request, caller, writer);
+  }
   bytes.copy_to(answer.reply);
   reply = blocker.encoded();
 }

@@ -63,6 +63,7 @@ class Executor final : public member::Executor {
 
   void note_write_level(Level level) override { write_level_ = level; }
 
+  void serve_blocked_clients() override;
   void publish_committed() override;
   [[nodiscard]] member::Requester requester() const override;
   void on_changed(const member::ChangedKeys& changed) override;
@@ -85,6 +86,8 @@ class Executor final : public member::Executor {
   // Runs the request's command, which must have the flags in `needs`.
   void run_command(RemoteRequestReader& request, ForwardedCaller& caller, resp::ReplyWriter& reply,
                    uint32_t needs = 0);
+  // Returns true if a key of the request's command was written after the deadline.
+  [[nodiscard]] bool is_late_pop(RemoteRequestReader request, DbIndex db, int64_t deadline_ms);
   void run_blocking(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
   void run_transaction(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
   void read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched);

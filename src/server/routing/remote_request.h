@@ -30,7 +30,7 @@ enum class RemoteRequestKind : uint8_t {
   // words. An empty word list means SELECT: the database and its watched keys follow.
   transaction = 2,
   versions = 3,  // the keys whose versions WATCH needs
-  // A blocking command. The content is the requesting node's number; then 0 for a first attempt, or
+  // A blocking command. The content is the requesting node's number with the deadline; then 0 for a first attempt, or
   // the awaited type plus 1 and the key for a retry; then the command's words. A retry without
   // words is a poll: it runs nothing, and its answer has `waits` set if the key is empty.
   blocking = 4,
@@ -53,6 +53,10 @@ enum class RemoteRequestKind : uint8_t {
 
 inline constexpr std::string_view kInSyncReply = "1";
 
+// A blocking pop has a deadline in cluster time (ms), above these bits of the node number; 0: none.
+// If one of its keys was written after the deadline, the pop does not run, and its answer is late.
+inline constexpr unsigned kPopDeadlineShift = 16;
+
 // The answer to RemoteRequestKind::transaction.
 struct TransactionAnswer {
   bool ran = false;  // true: one reply per command; false: a single null or error reply
@@ -69,6 +73,8 @@ struct BlockingAnswer {
   uint8_t type = 0;            // the awaited store::Type
   std::vector<uint32_t> keys;  // the indexes of the awaited keys among the command's words
   std::string reply;
+
+  [[nodiscard]] bool is_late() const { return !waits && reply.empty(); }
 
   static constexpr FieldList<&BlockingAnswer::waits, &BlockingAnswer::timeout_ms,
                              &BlockingAnswer::type, &BlockingAnswer::keys, &BlockingAnswer::reply>

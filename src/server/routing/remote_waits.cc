@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
+#include "cluster/member/replication.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/routing/shared_data.h"
@@ -17,9 +18,11 @@ namespace quoris::server {
 // --- on the client's node -----------------------------------------------------------------------
 
 std::string RemoteWaits::encode(const Session& session, std::optional<WaitKeyView> key,
-                                std::span<const std::string_view> words) const {
+                                std::span<const std::string_view> words,
+                                int64_t deadline_ms) const {
   RemoteRequestWriter content(RemoteRequestKind::blocking, session);
-  content.number(raw(runtime_.cluster()->number()));
+  content.number(static_cast<uint64_t>(deadline_ms) << kPopDeadlineShift |
+                 raw(runtime_.cluster()->number()));
   content.number(key ? raw(key->type) + uint64_t{1} : 0);
   if (key) content.word(key->name);
   content.words(words);
@@ -50,6 +53,7 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
   if (!wait.is_reader()) for_queue.swap(wait.filled);
   const bool reads_from_end = wait.is_reader() && std::ranges::count(wait.arguments(), "$") > 0;
   waits_.block(*this, connections_.clients(), session, std::move(wait), answer.timeout_ms);
+  update_listener();
   if (reads_from_end) session.blocked().before_timeout = [this, id] { poll_before_timeout(id); };
   if (must_poll && queue.type != store::Type::stream) {
     waits_.at(id).for_each_key([&](std::string_view key) {
@@ -112,6 +116,10 @@ void RemoteWaits::schedule_poll(bool claims_only) {
 void RemoteWaits::poll(bool claims_only) {
   std::map<uint64_t, SessionId> polling;
   for (const auto& [key, waiters] : waits_.index().queues()) {
+    if (serves_in_place()) {
+      if (!claims_only || key.type == store::Type::stream) mark_ready({key.db, key.name, key.type});
+      continue;
+    }
     if (key.type != store::Type::stream) {
       if (!claims_only) watch({key.db, key.name, key.type});
       continue;
@@ -170,6 +178,7 @@ void RemoteWaits::watch(WaitKeyView key) {
 // Wakes the queue's first client that is not stalled, and the stalled ones before it. A client that
 // has a request in flight retries after the response.
 void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
+  if (serves_in_place()) return mark_ready({queue.database, key, queue.type});
   while (const auto next =
              waits_.index().next({.db = queue.database, .name = key, .type = queue.type}, after)) {
     after = next->ticket;
@@ -195,6 +204,7 @@ void RemoteWaits::wake(DbIndex database, std::string_view key) {
   woken_ticket(key) = last_ticket_;
   std::set<QueueId> queues;
   const auto wake_waiters = [&](const WaitKey& awaited, const WaitQueue& waiters) {
+    if (serves_in_place()) return mark_ready({database, key, awaited.type});
     // Only streams have several queues, or XREAD clients.
     if (awaited.type != store::Type::stream) {
       queues.insert({.database = database, .type = awaited.type});
@@ -275,6 +285,48 @@ void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reas
 
 // --- on the primary -----------------------------------------------------------------------------
 
+bool RemoteWaits::serves_in_place() const {
+  return runtime_.partitions() == 1 && shared_.is_led_here(DbIndex{0}) &&
+         !QUORIS_PLANTED("order: a new pop overtakes a blocked client");
+}
+
+// Only a command can tell whether a stream has something for a client.
+bool RemoteWaits::may_have_data(WaitKeyView key) const {
+  return key.type == store::Type::stream ||
+         exec_.waiting().is_filled({runtime_.database_of(key.name, key.db), key.name, key.type});
+}
+
+void RemoteWaits::mark_ready(WaitKeyView key) {
+  if (!waits_.index().next(key)) return;
+  exec_.waiting().mark_ready({.db = key.db, .name = std::string(key.name), .type = key.type});
+}
+
+void RemoteWaits::serve_key(const WaitKey& key) {
+  if (!serves_in_place()) return wake(key.db, key.name);
+  const WaitKeyView view{key.db, key.name, key.type};
+  std::set<QueueId> done;  // queues whose first client has found nothing, or has to wait
+  is_serving_ = true;
+  for (uint64_t after = 0; may_have_data(view);) {
+    const auto next = waits_.index().next(view, after);
+    if (!next) break;
+    after = next->ticket;
+    Wait& wait = waits_.at(next->session);
+    if (wait.is_served || done.contains(wait.queue) ||
+        connections_.clients().find(next->session)->is_leaving()) {
+      continue;
+    }
+    wait.note_filled(key.name);
+    wait.retry();
+    if (!wait.is_served && !wait.is_reader() && !wait.is_stalled) done.insert(wait.queue);
+  }
+  is_serving_ = false;
+}
+
+void RemoteWaits::update_listener() {
+  const bool has_own = runtime_.partitions() == 1 && !waits_.all().empty();
+  exec_.set_remote_waiters(has_own || registrations_.size() > 0 ? this : nullptr);
+}
+
 void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
                                 std::span<const std::string_view> keys) {
   if (exec_.sequenced() != nullptr) return;
@@ -283,23 +335,28 @@ void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
 }
 
 void RemoteWaits::age_registrations() {
+  pop_delay_ms_ /= 2;
   if (QUORIS_PLANTED("age: abandoned waits stay registered")) return;
   // A registration outlasts two polls, even if it was made just before this call.
   registrations_.age(2 + 2 * member::timing().blocked_poll_interval_us / kUsPerSecond);
-  if (registrations_.size() == 0) exec_.set_remote_waiters(nullptr);
+  update_listener();
 }
 
 void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
   if (!runtime_.layout().holds_keys(db)) return;
-  const std::set<NodeNumber> nodes = registrations_.take(db, key);
-  if (nodes.empty()) return;
-  if (registrations_.size() == 0) exec_.set_remote_waiters(nullptr);
+  std::set<NodeNumber> nodes = registrations_.take(db, key);
+  update_listener();
   const DbIndex database = runtime_.layout().number_of(db);
+  if (serves_in_place()) {
+    nodes.erase(runtime_.cluster()->number());
+    wake(database, key);
+  }
   for (const NodeNumber node : nodes) shared_.notifier().notify_key_ready(node, database, key);
 }
 
 // After SWAPDB, wakes all clients blocked in either database, so that they recheck their keys.
 void RemoteWaits::dbs_swapped(DbIndex a, DbIndex b) {
+  if (serves_in_place()) poll(false);
   if (a == b) return;
   for (const DbIndex db : {a, b}) {
     for (const std::string& key : registrations_.keys_in(db)) key_filled(db, key);

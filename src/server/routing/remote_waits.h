@@ -6,6 +6,9 @@
 // in the order of their arrival at this node. A client whose retry has failed is *stalled* until a
 // retry is answered: the next client retries beside it.
 //
+// The primary of the only partition needs no notification for its own clients. Like a standalone
+// node, it serves them right after the command that fills their key. Only their replies wait.
+//
 // A notification can be lost with a link or a primary, so each queue also polls its key. A poll
 // takes nothing, so it cannot end as uncertain. Consumers of a stream poll by running their
 // command, and with CLAIM they do so more often: no primary reports that an entry has become idle.
@@ -58,6 +61,9 @@ class RemoteWaits final : public store::KeyWaiters {
   // Handles a primary's notification that the key was filled.
   void wake(DbIndex database, std::string_view key);
 
+  // Serves the clients of a key that was passed to Waiting::mark_ready(). REQUIRES: no command runs.
+  void serve_key(const WaitKey& key);
+
   // Fails all blocked clients, because this node is isolated. A client for which a primary may be
   // popping an element is unblocked only when that request ends.
   void fail_all();
@@ -99,6 +105,7 @@ class RemoteWaits final : public store::KeyWaiters {
     std::vector<std::string> filled{};  // keys to retry, in the order in which they were filled
     WorkerPools::Pool* pool = nullptr;
     bool is_in_flight = false;
+    bool is_served = false;     // the request in flight has run here, and only its reply waits
     bool is_sequenced = false;  // the latest retry went to the sequencer
     bool is_stalled = false;
     size_t last_polls = 0;  // the retries that may still follow the timeout
@@ -130,7 +137,13 @@ class RemoteWaits final : public store::KeyWaiters {
   void block(Session& session, Wait wait, const BlockingAnswer& answer);
   // Encodes a first attempt, or a retry for a key. A retry without words is a poll.
   [[nodiscard]] std::string encode(const Session& session, std::optional<WaitKeyView> key,
-                                   std::span<const std::string_view> words) const;
+                                   std::span<const std::string_view> words,
+                                   int64_t deadline_ms = 0) const;
+  // Returns true if this node is the primary of the only partition.
+  [[nodiscard]] bool serves_in_place() const;
+  [[nodiscard]] bool may_have_data(WaitKeyView key) const;
+  void mark_ready(WaitKeyView key);
+  void update_listener();
   // Returns the keys of a pop across slots that come before its first filled key.
   [[nodiscard]] std::vector<std::string_view> keys_with_priority(const Wait& wait) const;
   [[nodiscard]] bool spans_partitions(const Wait& wait) const;
@@ -162,6 +175,8 @@ class RemoteWaits final : public store::KeyWaiters {
   std::set<WaitKey, WaitKeyOrder> watched_;
   WorkerPools pools_;
   uint64_t last_ticket_ = 0;
+  bool is_serving_ = false;   // serve_key() is running
+  int64_t pop_delay_ms_ = 0;  // how long the late pops of the last seconds have taken
   std::array<bool, 2> is_poll_scheduled_{};  // indexed by `claims_only`
   WaitRegistrations registrations_;
 };

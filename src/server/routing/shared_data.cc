@@ -46,6 +46,11 @@ void SharedData::begin() {
                       .now_ms = runtime_.data_time_ms()});
 }
 
+bool SharedData::has_work() const {
+  return replication_.has_work() || router_.has_work() || key_merge_.has_events() ||
+         subscribers_.has_changes() || scripts_.has_changes() || exec_.waiting().has_ready();
+}
+
 void SharedData::share_tables() {
   exec_.pubsub().set_listener([this](PubSub::Kind kind, std::string_view name) {
     subscribers_.note_local_change(kind, name);
@@ -54,6 +59,7 @@ void SharedData::share_tables() {
   });
   replication_.set_has_subscribers(exec_.pubsub().size() > 0);
   exec_.pubsub().set_gate(message_gate_);
+  exec_.waiting().delegate_to([this](const WaitKey& key) { router_.waits().serve_key(key); });
   replication_.set_audience(message_filter_);
   subscribers_.set_tick_listener([this] { message_filter_.tick(); });
   subscribers_.begin();
@@ -69,6 +75,7 @@ void SharedData::run() {
 
 void SharedData::receive(ClusterObserver& observer) {
   replication_.note_disk(!storage_.durability().refuses());
+  exec_.waiting().serve();
   replication_.receive();
   if (storage_.store().has_needed(store::DataFormat::databases)) cluster_.note_databases();
   if (storage_.store().has_needed(store::DataFormat::producers)) cluster_.note_producers();
@@ -76,6 +83,7 @@ void SharedData::receive(ClusterObserver& observer) {
   if (storage_.store().has_needed(store::DataFormat::modules)) cluster_.note_module_types();
   storage_.memory_limit().evict_for_replicas();
   notifier_.receive(observer);
+  exec_.waiting().serve();
   observer.refresh();
   isolation_.check();
   router_.driver().begin_turn();

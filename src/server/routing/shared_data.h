@@ -67,10 +67,7 @@ class SharedData final : private member::Journal {
   [[nodiscard]] uint16_t partitions() const { return runtime_.partitions(); }
 
   // Returns true if the node's next turn has something to do.
-  [[nodiscard]] bool has_work() const {
-    return replication_.has_work() || router_.has_work() || key_merge_.has_events() ||
-           subscribers_.has_changes() || scripts_.has_changes();
-  }
+  [[nodiscard]] bool has_work() const;
 
   [[nodiscard]] Tracer& tracer() { return tracer_; }
 
