@@ -86,7 +86,8 @@ Step BlockingPlan::leave(std::string reply) {
 int64_t BlockingPlan::next_deadline_ms(const Wait& wait) {
   Runtime& runtime = waits_.runtime_;
   if (wait.is_read() || session_.is_source || !runtime.knows_time() ||
-      !runtime.replication()->supports(topology::Feature::pop_deadlines)) {
+      !runtime.replication()->supports(topology::Feature::pop_deadlines) ||
+      QUORIS_PLANTED("server: a worker that has hung up pops")) {
     return 0;
   }
   sent_us_ = waits_.pools_.now_us();

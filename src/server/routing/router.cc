@@ -81,6 +81,9 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
 bool Router::holds_back(Session& session, const command::Command* command) {
   Work work = work_of(session, command);
   if (work == Work::publish && may_hold_message(session)) work = Work::command;
+  if (work == Work::publish && session.in_multi() && publishes_in_lane(runtime_, session)) {
+    work = Work::local_command;
+  }
   if (driver_.may_start(session, work)) [[likely]]
     return false;
   // Split reads may follow each other.

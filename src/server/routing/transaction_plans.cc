@@ -109,14 +109,16 @@ class ExecPlan final : public Plan {
         session_(session),
         partition_(partition),
         may_redirect_(may_redirect),
-        publishes_at_primary_(publishes_at_primary(runtime, session)) {}
+        publishes_at_primary_(publishes_at_primary(runtime, session)),
+        changes_session_(has_local_command(*session.transaction()) &&
+                         !publishes_in_lane(runtime, session)) {}
 
   // Later commands follow the request by the connection's order, and those of the REPLICAOF link by
   // their stamps. But none may start before the local commands have run, or overtake a redirect.
   [[nodiscard]] bool holds_connection() const override {
     const bool is_ordered =
         session_.is_source ? runtime_.upstream().link != nullptr : script_ == 0 || !may_redirect_;
-    return !is_ordered || has_local_command(transaction_) || !refused_.empty();
+    return !is_ordered || changes_session_ || !refused_.empty();
   }
 
   Step start(const PlanContext& context) override {
@@ -136,7 +138,7 @@ class ExecPlan final : public Plan {
         queued.lengths.clear();
       }
     }
-    session_.awaits_exec = has_local_command(transaction_);
+    session_.awaits_exec = changes_session_;
     session_.end_transaction();
     session_.unwatch();
     Request request = Request::of(context.levels, partition_, is_read, content.take());
@@ -154,7 +156,7 @@ class ExecPlan final : public Plan {
   Step next(const PlanContext& /*context*/, Responses responses) override {
     Step result = finish(responses);
     if (std::holds_alternative<step::Reply>(result)) {
-      if (has_local_command(transaction_)) session_.awaits_exec = false;
+      if (changes_session_) session_.awaits_exec = false;
       constexpr std::string_view kExec = "EXEC";
       exec_.dispatcher().reporter().report_to_monitors(session_, {&kExec, 1});
     }
@@ -259,10 +261,12 @@ class ExecPlan final : public Plan {
       if (refused != refused_.end()) {
         writer.error(refused->second);
         runtime_.count_error(writer.last_error_code());
-      } else if (!is_about_data(command)) {
-        exec_.pubsub().set_muted(publishes_at_primary_ && PubSub::published_by(command));
-        exec_.dispatcher().call_queued(session_, command, arguments, writer);
+      } else if (publishes_at_primary_ && PubSub::published_by(command)) {
+        exec_.pubsub().set_muted(true);
+        exec_.dispatcher().call(session_, command, arguments, {}, writer);
         exec_.pubsub().set_muted(false);
+      } else if (!is_about_data(command)) {
+        exec_.dispatcher().call_queued(session_, command, arguments, writer);
       } else if (remote != answer_.replies.end()) {
         writer.raw(*remote++);
         // A read behind CLIENT TRACKING ON has run before it, and may be outdated already.
@@ -272,7 +276,7 @@ class ExecPlan final : public Plan {
       }
     });
     session_.set_in_exec(false);
-    Tracking::end_caching(session_, nullptr);
+    if (holds_connection()) Tracking::end_caching(session_, nullptr);
     storage_.outbox().end();
     step::Reply reply;
     bytes.copy_to(reply.bytes);
@@ -286,7 +290,8 @@ class ExecPlan final : public Plan {
   PartitionIndex partition_;
   bool may_redirect_;
   bool publishes_at_primary_;
-  uint64_t script_ = 0;  // identifies one of the transaction's scripts, if it has any
+  bool changes_session_;  // it has local commands that later commands must wait for
+  uint64_t script_ = 0;   // identifies one of the transaction's scripts, if it has any
   Transaction transaction_;
   DbIndex encoded_db_{0};                  // the database selected after the commands so far
   std::map<size_t, std::string> refused_;  // ACL errors, by position in the queue
@@ -324,6 +329,15 @@ std::optional<PartitionIndex> transaction_partition(Session& session, uint32_t p
   }
   if (!is_one || !slot) return std::nullopt;
   return topology::partition_of(*slot, partition_count);
+}
+
+bool publishes_in_lane(Runtime& runtime, Session& session) {
+  const auto runs_at_primary = [](const QueuedCommand& one) {
+    return is_about_data(*one.command) || PubSub::published_by(*one.command);
+  };
+  return runtime.partitions() == 1 && !session.is_subscribed() && session.tracking() == nullptr &&
+         std::ranges::all_of(session.transaction()->queue, runs_at_primary) &&
+         publishes_at_primary(runtime, session);
 }
 
 DbIndex highest_database(const Runtime& runtime, Session& session) {

@@ -40,4 +40,8 @@ struct Transaction;
                                               Session& session, PartitionIndex partition,
                                               bool may_redirect);
 
+// Returns true if the transaction's only local commands are messages, which the primary of the only
+// partition publishes. Its lane then keeps them in order. REQUIRES: the session is in MULTI.
+[[nodiscard]] bool publishes_in_lane(Runtime& runtime, Session& session);
+
 }  // namespace quoris::server
