@@ -296,7 +296,7 @@ class Play:
 
     def _watches_nothing(self, line):
         """True if a watched key was absent and is, or the transaction itself has made it: Quoris
-        compares versions, and takes a key that was made and removed again for unchanged."""
+        takes a key that SWAPDB has brought and taken away again for unchanged."""
         if self.pipelined or line.watches_unseen:
             return True
         queued = {word for command in line.queued for word in command.words}
