@@ -87,6 +87,10 @@ void Requests::settle_later(Command&& command, const LocalRun& run, Ended&& ende
   replicator_.settle_later(std::move(command), run, std::move(ended));
 }
 
+std::optional<LocalRun> Requests::run_woken(const Command& command, std::string& reply) {
+  return replicator_.run_woken(command, reply);
+}
+
 bool Requests::is_behind_request(PartitionIndex partition, uint64_t connection) {
   return replicator_.is_behind_request(partition, connection);
 }

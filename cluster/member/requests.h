@@ -104,6 +104,11 @@ class Requests {
   // segment expands. It must stay alive until then.
   void settle_segment(Command&& summary, Segment& segment, const RunResult& result, Ended&& ended);
 
+  // Runs the command of a blocked client at once, even ahead of requests that wait for buffer space.
+  // Returns nothing if the caller must submit() it. Otherwise settle_later() must be called next,
+  // unless the client gets no reply.
+  [[nodiscard]] std::optional<LocalRun> run_woken(const Command& command, std::string& reply);
+
   // --- reads from this node's replicas -----------------------------------------------------------
   [[nodiscard]] ReadRole read_role(PartitionIndex partition) const;
   // Prefetches what check_read() will touch, and returns true, unless the role is `none`.

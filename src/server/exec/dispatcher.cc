@@ -138,9 +138,11 @@ void Dispatcher::run_batch(Caller& caller, const Work& work) {
 
 template <class Work>
 void Dispatcher::run_at_primary(Caller& caller, const Work& work) {
-  if (!caller.may_redirect) [[likely]]
-    return run_batch(caller, work);
+  const uint64_t batches = storage_.outbox().batches();
+  exec_.pubsub().begin_request(caller);
   run_batch(caller, [&] {
+    if (!caller.may_redirect) [[likely]]
+      return work();
     UndoScope& undo = exec_.undo();
     const SettingValues& values = runtime_.values();
     const UndoScope::Savepoint start =
@@ -156,6 +158,7 @@ void Dispatcher::run_at_primary(Caller& caller, const Work& work) {
     redirectable_.release();
     undo.commit();
   });
+  exec_.pubsub().end_request(storage_.outbox().batches() != batches);
 }
 
 void Dispatcher::plan(Planned& planned) {
@@ -326,7 +329,7 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&command, reply, errors::kCopyingSource);
   run_at_primary(caller, [&] { call(caller, command, arguments, key, reply); });
-  if (exec_.waiting().has_ready()) exec_.waiting().serve();
+  if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
 
 void Dispatcher::read_for(Caller& caller, const command::Command& command,
@@ -346,7 +349,7 @@ void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const W
   run_at_primary(caller, [&] {
     run_transaction(runtime_, storage_, exec_, caller, transaction, watched, reply, ends);
   });
-  if (exec_.waiting().has_ready()) exec_.waiting().serve();
+  if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
 
 uint32_t Dispatcher::flags_to_run(Session& session, const command::Command& command,

@@ -61,6 +61,10 @@ class Executor final : public member::Executor {
 
   void note_origin(NodeNumber node) override { origin_ = node; }
 
+  void note_write_level(Level level) override { write_level_ = level; }
+
+  void serve_blocked_clients() override;
+  void publish_committed() override;
   [[nodiscard]] member::Requester requester() const override;
   void on_changed(const member::ChangedKeys& changed) override;
   [[nodiscard]] uint64_t take_traced() override;
@@ -87,11 +91,13 @@ class Executor final : public member::Executor {
   // Runs the request's command, which must have the flags in `needs`.
   void run_command(RemoteRequestReader& request, ForwardedCaller& caller, resp::ReplyWriter& reply,
                    uint32_t needs = 0);
+  // Returns true if a key of the request's command was written after the deadline.
+  [[nodiscard]] bool is_late_pop(RemoteRequestReader request, DbIndex db, int64_t deadline_ms);
   void run_blocking(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
   void run_transaction(RemoteRequestReader& request, ForwardedCaller& caller, std::string& reply);
   void read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched);
   void tell_versions(RemoteRequestReader& request, std::span<const DbIndex> databases,
-                     std::string& reply);
+                     bool is_watch, std::string& reply);
   void take_writes(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
 
   void run_from_link(RemoteRequestReader& request, PartitionIndex partition, std::string& reply);
@@ -106,6 +112,7 @@ class Executor final : public member::Executor {
   SharedData& shared_;
   TransactionRunner transactions_;
   NodeNumber origin_{0};  // the sender of the running request
+  Level write_level_ = Level::quorum;
   uint64_t breathed_ns_ = 0;
   ScriptReads script_reads_;  // of the running request, if it asks for them
   std::vector<std::string_view> arguments_;

@@ -109,6 +109,9 @@ bool Router::holds_back(Session& session, const command::Command* command) {
   if (in_place_.continues_segment(session, command)) return false;
   Work work = work_of(session, command);
   if (work == Work::publish && may_hold_message(session)) work = Work::command;
+  if (work == Work::publish && session.in_multi() && publishes_in_lane(runtime_, session)) {
+    work = Work::local_command;
+  }
   if (driver_.may_start(session, work)) [[likely]]
     return false;
   // Split reads may follow each other.
@@ -123,9 +126,9 @@ bool Router::holds_back(Session& session, const command::Command* command) {
   return driver_.pause_until(session, work);
 }
 
-// A subscriber gets its own message before the reply. One partition keeps all order anyway.
+// A subscriber gets its own message before the reply.
 bool Router::may_hold_message(const Session& session) const {
-  return !session.in_multi() && !session.is_subscribed() && !session.is_source && partitions() > 1;
+  return !session.in_multi() && !session.is_subscribed() && !session.is_source;
 }
 
 Routed Router::route_message(Session& session, const command::Command& command,

@@ -16,6 +16,7 @@
 #include "server/routing/isolation.h"
 #include "server/routing/key_merge.h"
 #include "server/routing/message_filter.h"
+#include "server/routing/message_gate.h"
 #include "server/routing/node_queries.h"
 #include "server/routing/notifier.h"
 #include "server/routing/remote_subscribers.h"
@@ -67,10 +68,7 @@ class SharedData final : private member::Journal {
   [[nodiscard]] uint16_t partitions() const { return runtime_.partitions(); }
 
   // Returns true if the node's next turn has something to do.
-  [[nodiscard]] bool has_work() const {
-    return replication_.has_work() || router_.has_work() || key_merge_.has_events() ||
-           subscribers_.has_changes() || scripts_.has_changes();
-  }
+  [[nodiscard]] bool has_work() const;
 
   [[nodiscard]] Tracer& tracer() { return tracer_; }
 
@@ -93,6 +91,8 @@ class SharedData final : private member::Journal {
   [[nodiscard]] RemoteSubscribers& subscribers() { return subscribers_; }
 
   [[nodiscard]] MessageFilter& message_filter() { return message_filter_; }
+
+  [[nodiscard]] MessageGate& message_gate() { return message_gate_; }
 
   [[nodiscard]] SharedScripts& scripts() { return scripts_; }
 
@@ -129,6 +129,7 @@ class SharedData final : private member::Journal {
   NodeQueries node_queries_;
   RemoteSubscribers subscribers_;
   MessageFilter message_filter_{runtime_, connections_, subscribers_};
+  MessageGate message_gate_;
   SharedScripts scripts_;
   KeyMerge key_merge_;
   Isolation isolation_{runtime_, connections_, replication_, router_};

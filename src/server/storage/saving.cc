@@ -166,10 +166,8 @@ void Saving::begin_walk() {
     const Error& error = opened.error();
     return conclude(&error);
   }
-  // A rename or a split from earlier in this turn must lie before the snapshot's part of the log.
-  if (storage_.store().has_needed(store::DataFormat::renames) || storage_.store().has_split()) {
-    durability_.log()->finish_turn();
-  }
+  // A rename, swap or split earlier in this turn must lie before the snapshot's part of the log.
+  durability_.log()->finish_turn();
   const persistence::LogPosition from = durability_.log()->appended();
   std::string name = persistence::snapshot_name(from);
   const auto is_taken = [&](const ManifestSnapshot& each) { return each.name == name; };
