@@ -6,6 +6,7 @@ import threading
 import time
 import unittest
 
+from support.cluster import SHARDED
 from support.datasets.all_types import fill
 from support.datasets.contents import contents
 from support.datasets.stored_data import fill_with_types
@@ -142,7 +143,7 @@ class OfACluster(Restoring):
         alone = self.server()
         self.restore(*copies, "--to", f"127.0.0.1:{alone.port}")
         self.check(alone, wanted, before, writers)
-        for nodes, arguments in ((5, ()), (2, ("--replication-factor", "1"))):
+        for nodes, arguments in ((5, SHARDED), (2, ("--replication-factor", "1"))):
             with self.subTest(nodes=nodes):
                 target = self.cluster(nodes, *arguments)
                 self.restore(*copies, "--to", target.nodes[-1].address)
@@ -154,9 +155,10 @@ class OfACluster(Restoring):
         source, target = self.cluster(1), self.cluster(3)
         wanted = self.fill(source)
         copy, = self.backups(source.nodes[0].data)
-        target.nodes[2].hold()
-        self.restore(copy, "--to", target.nodes[0].address)
-        self.check_same(target.nodes[1], wanted, [0])
+        primary, entrance, other = target.primary_first()
+        primary.hold()
+        self.restore(copy, "--to", entrance.address)
+        self.check_same(other, wanted, [0])
 
     def test_a_target_that_sends_clients_to_the_primaries(self):
         source = self.cluster(1)
@@ -269,6 +271,10 @@ class OfWhatIsOwed(Restoring):
                                  (0, b"newer"): (b"string", b"newer", -1),
                                  (0, b"kept"): (b"string", b"old", -1),
                                  (0, b"new"): (b"string", b"1", 4_000_000_000_000)}, [0])
+
+
+class OfWhatIsOwedSharded(OfWhatIsOwed):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

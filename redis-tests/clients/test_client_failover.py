@@ -11,7 +11,7 @@ import redis
 from redis.sentinel import Sentinel
 
 from support import node_packages
-from support.cluster import ClusterTest
+from support.cluster import SHARDED, ClusterTest
 
 START_S = 30
 FAILOVER_S = 10
@@ -119,6 +119,10 @@ class Libraries(ClusterTest):
         self.assertIn("needs cluster-client-mode any", refusal())
         self.master = self.cluster(0, "--partitions", "1").start(1)
         self.assertIn("with one partition", refusal())
+
+
+class Sharded(Libraries):
+    SHAPE = SHARDED
 
 
 del ClusterTest

@@ -128,20 +128,6 @@ class SideBySide(unittest.TestCase):
         self.assertEqual(self.plain[1].lrange("b", 0, -1), ["1", "2"])
         self.assertFalse(self.plain[2].exists("a"))
 
-    def test_in_slots_mode_keys_of_several_slots_are_refused(self):
-        client = self.plain[0]
-        client.rpush("a", 3, 1)
-        client.zadd("z", {"x": 1})
-        self.addCleanup(client.config_set, "cluster-client-mode", "any")
-        client.config_set("cluster-client-mode", "slots")
-        for request in ("RENAME a b", "COPY a b", "LMOVE a b LEFT LEFT", "SORT a STORE b",
-                        "SORT a BY w_*", "SORT_RO a GET w_*", "LMPOP 2 a b LEFT",
-                        "ZUNIONSTORE b 1 z", "ZINTERSTORE b 2 z z", "SUNIONSTORE b s",
-                        "MSETNX a 1 b 2", "BLMOVE a b LEFT LEFT 1", "BLPOP a b 1"):
-            with self.subTest(request), self.assertRaisesRegex(redis.ResponseError, "CROSSSLOT"):
-                client.execute_command(*request.split())
-        self.assertEqual(sorted(self.plain[1].keys()), ["a", "z"])
-
     def test_a_transaction_has_the_levels_of_its_connection(self):
         for client in self.plain:
             with client.pipeline() as pipe:
@@ -173,9 +159,23 @@ class SideBySide(unittest.TestCase):
 
 
 class SideBySideOnFive(SideBySide):
-    """No node has a copy of all keys."""
+    """The cluster has split, and no node has all keys."""
 
     NODES = 5
+
+    def test_in_slots_mode_keys_of_several_slots_are_refused(self):
+        client = self.plain[0]
+        client.rpush("a", 3, 1)
+        client.zadd("z", {"x": 1})
+        self.addCleanup(client.config_set, "cluster-client-mode", "any")
+        client.config_set("cluster-client-mode", "slots")
+        for request in ("RENAME a b", "COPY a b", "LMOVE a b LEFT LEFT", "SORT a STORE b",
+                        "SORT a BY w_*", "SORT_RO a GET w_*", "LMPOP 2 a b LEFT",
+                        "ZUNIONSTORE b 1 z", "ZINTERSTORE b 2 z z", "SUNIONSTORE b s",
+                        "MSETNX a 1 b 2", "BLMOVE a b LEFT LEFT 1", "BLPOP a b 1"):
+            with self.subTest(request), self.assertRaisesRegex(redis.ResponseError, "CROSSSLOT"):
+                client.execute_command(*request.split())
+        self.assertEqual(sorted(self.plain[1].keys()), ["a", "z"])
 
 
 class Failover(ClusterTest):

@@ -11,6 +11,7 @@ import unittest
 import redis
 
 from support.applications.job_places import OneNode, ThreeNodes
+from support.cluster import SHARDED
 from support.harness import quoris_is_oracle
 from support.node_packages import install, script_command, script_environment
 
@@ -106,6 +107,10 @@ class OnOneNode(Libraries, OneNode):
 
 class WhileANodeIsKilled(Libraries, ThreeNodes):
     pass
+
+
+class Sharded(WhileANodeIsKilled):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

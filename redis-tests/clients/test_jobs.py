@@ -21,6 +21,7 @@ from redis.sentinel import Sentinel
 
 from support.applications import PROGRAMS, job_celery, job_tasks
 from support.applications.job_places import OneNode, ThreeNodes
+from support.cluster import SHARDED
 from support.harness import quoris_is_oracle, wait_until
 
 DEADLINE_S = 60
@@ -186,6 +187,10 @@ class OnOneNode(Jobs, OneNode):
 @unittest.skipIf(quoris_is_oracle(), "a cluster of Redis is not built by flags")
 class WhileANodeIsKilled(Jobs, ThreeNodes):
     pass
+
+
+class Sharded(WhileANodeIsKilled):
+    SHAPE = SHARDED
 
 
 class Kombu(OneNode):

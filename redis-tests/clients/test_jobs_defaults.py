@@ -1,4 +1,4 @@
-"""Unchanged job queues on default clusters, while a node that they don't use is killed or replaced.
+"""Unchanged job queues on clusters, while a node that they don't use is killed or replaced.
 
 Every job runs once, and no client gets an error. All installed libraries of job_applications.py run
 at the same time, with the producers at one node and the workers at another.
@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 from support.applications.job_applications import BACKLOG, LIBRARIES, Application
-from support.cluster import LEAVE_S, RETURN_S, ClusterTest
+from support.cluster import LEAVE_S, RETURN_S, SHARDED, ClusterTest
 from support.harness import ServerTest, quoris_is_oracle, wait_until
 
 JOBS = 2 * BACKLOG  # that each library runs before and after a fault
@@ -76,11 +76,11 @@ class Faults:
         self.nodes.wait_agreed(len(self.nodes.nodes), REBALANCING_S)
         node.call("CONFIG", "RESETSTAT")  # it refuses our polls until it has a cluster map
 
-    def start_applications(self, unused_node):
+    def start_applications(self, unused_node, names=LIBRARIES):
         self.used_nodes = self.nodes.others(unused_node)[:2]
         self.applications = {}
         for name, library in LIBRARIES.items():
-            if not library.why_not():
+            if name in names and not library.why_not():
                 self.applications[name] = Application(library, os.path.join(self.folder, name),
                                                       *(node.port for node in self.used_nodes))
                 self.addCleanup(self.applications[name].kill)
@@ -134,9 +134,25 @@ class Faults:
 class ThreeNodes(Faults, ClusterTest):
     NODES = 3
 
+    def test_three_nodes_grow_to_six_and_one_is_killed(self):
+        primary = self.nodes.sequencer()
+        self.assertEqual(primary.ask("CLUSTER", "PLAN")["partitions"], 1)
+        self.start_applications(primary, ["bullmq"])
+        for _ in range(3):
+            self.start_node(self.nodes.add())
+            self.wait_for_more_jobs()
+        self.nodes.wait_settled(REBALANCING_S)
+        self.assertTrue(all(each["partitions-primary"] for each in primary.members().values()))
+        primary.kill()
+        self.check_applications()
+
+
+class ThreeShardedNodes(Faults, ClusterTest):
+    NODES, SHAPE = 3, SHARDED
+
 
 class FiveNodes(Faults, ClusterTest):
-    NODES = 5
+    NODES, SHAPE = 5, SHARDED
 
 
 class EachLibrary(ServerTest):

@@ -5,6 +5,7 @@ What each does stands in node/<job>.cjs."""
 import unittest
 
 from support.applications.job_places import OneNode, ThreeNodes
+from support.cluster import SHARDED
 from support.harness import quoris_is_oracle
 from support.node_packages import install, script_command, script_environment
 
@@ -41,6 +42,10 @@ class OnOneNode(Jobs, OneNode):
 @unittest.skipIf(quoris_is_oracle(), "a cluster of Redis is not built by flags")
 class WhileANodeIsKilled(Jobs, ThreeNodes):
     pass
+
+
+class Sharded(WhileANodeIsKilled):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import unittest
 from support.applications import PROGRAMS
 from support.applications.installed import HAS_LARAVEL, HAS_PHP, NO_LARAVEL, works
 from support.applications.job_places import OneNode, ThreeNodes
+from support.cluster import SHARDED
 from support.harness import quoris_is_oracle
 
 # Laravel 10 starts its scan of a tag at the cursor "0", which newer phpredis takes for the end.
@@ -61,6 +62,10 @@ class OnOneNode(Web, OneNode):
 @unittest.skipIf(quoris_is_oracle(), "a cluster of Redis is not built by flags")
 class WhileANodeIsKilled(Web, ThreeNodes):
     pass
+
+
+class Sharded(WhileANodeIsKilled):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

@@ -10,7 +10,8 @@ import time
 import unittest
 
 from support import namespaces
-from support.cluster import DOWN_S, FAILOVER_S, JOIN_S, LEAVE_S, RETURN_S, START_S, ClusterTest
+from support.cluster import (DOWN_S, FAILOVER_S, JOIN_S, LEAVE_S, RETURN_S, SHARDED, START_S,
+                             ClusterTest)
 from support.harness import PEERS, need_oracle, quoris_is_oracle
 from support.resp import Client
 
@@ -54,7 +55,7 @@ class Failures(ClusterTest):
 
 class Growing(ClusterTest):
     def test_three_started_at_once_agree(self):
-        cluster = self.cluster()
+        cluster = self.cluster(0, *SHARDED)
         nodes = cluster.begin(3)
         cluster.wait(lambda: cluster.leader(nodes) and cluster.has_voters(3, nodes),
                      "one leader, three voters", START_S)
@@ -74,7 +75,7 @@ class Growing(ClusterTest):
                      "each leads its share", JOIN_S)
 
     def test_a_fourth_and_a_fifth_join(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *SHARDED)
         silent = "127.0.0.1:1"  # nobody listens there
         fourth = cluster.add(seeds=[silent, cluster.nodes[1].cluster_address])
         fourth.begin()
@@ -169,25 +170,22 @@ class Moving(ClusterTest):
 class Levels(ClusterTest):
     def test_a_write_with_a_level_of_its_own_waits_for_copies(self):
         cluster = self.cluster(3)
-        node = cluster.up[0]
-        tag = next(tag for tag in range(1000)
-                   if node.ask("RING", "KEY", str(tag))["primary"].startswith(node.name))
+        node = cluster.sequencer()
         for other in cluster.others(node):
             other.hold()
         with node.client() as client:
-            reply = client.ask("CONSISTENCY", "ONE", "SET", f"{{{tag}}}a", "1")
+            reply = client.ask("CONSISTENCY", "ONE", "SET", "a", "1")
             self.assertEqual(reply.value, b"OK")
             for level in ("QUORUM", "STRONG", "ALL"):
-                reply = client.ask("CONSISTENCY", level, "SET", f"{{{tag}}}{level}", "1")
+                reply = client.ask("CONSISTENCY", level, "SET", level, "1")
                 self.assertTrue(reply.is_error, (level, reply))
 
 
 class Observed(ClusterTest):
     def test_a_command_shows_where_it_runs_with_its_client(self):
         cluster = self.cluster(3, "--enable-debug-command", "local")
-        asked, primary, other = cluster.nodes
-        key = next(str(key) for key in range(1000)
-                   if asked.ask("RING", "KEY", str(key))["primary"].startswith(primary.name))
+        key = "key"
+        primary, asked, other = cluster.primary_first(key)
         for node in cluster.nodes:
             node.ask("CONFIG", "SET", "slowlog-log-slower-than", "0")
         with asked.client() as client, primary.client() as monitor:
@@ -261,7 +259,7 @@ class Failing(Failures):
         self.assertEqual(leader.settled_term(), term)
 
     def test_two_of_five_are_killed_the_leader_among_them(self):
-        cluster = self.cluster(5)
+        cluster = self.cluster(5, *SHARDED)
         old = cluster.leader()
         term, other = old.settled_term(), cluster.others(old)[0]
         left = cluster.others(old, other)

@@ -3,7 +3,7 @@ answer. And without a link with it: requests by way of a third node."""
 
 import unittest
 
-from support.cluster import RETURN_S, TAKES_OWED_S, ClusterTest
+from support.cluster import RETURN_S, SHARDED, TAKES_OWED_S, ClusterTest
 from support.harness import quoris_is_oracle
 
 GIVEN_S = RETURN_S + 2.0
@@ -71,27 +71,6 @@ class Owing(ClusterTest):
             self.assertEqual(node.ask("CONFLICTS", "LEN"), len(node.ask("CONFLICTS", "GET", "128")))
             self.assertEqual(node.ask("CONFLICTS", "RESET"), "OK")
             self.assertEqual((node.ask("CONFLICTS", "LEN"), node.ask("CONFLICTS", "GET")), (0, []))
-
-    def test_deletes_of_other_keys_lose_no_hint_under_a_small_maxmemory(self):
-        cluster = self.cluster(3, "--partitions", "1", "--maxmemory", "64mb")
-        cluster.wait_settled()
-        primary = cluster.primary_of("key")
-        alone = cluster.others(primary)[0]
-
-        def store_hint(key, deletes):
-            cluster.wait(lambda: alone.reply("CONSISTENCY", "ANY", "SET", key, "1") == "+OK\r\n",
-                         "the hint is stored", TAKES_OWED_S)
-            for first in range(0, deletes, 1000):
-                primary.ask("DEL", *(f"{{other}}{first + i}" for i in range(1000)))
-            self.assertEqual(alone.ask("FAULT", "CLEAR"), "OK")
-            cluster.wait(lambda: owed(alone) == 0, "the hint is delivered", GIVEN_S)
-            self.assertEqual(primary.ask("GET", key), "1", key)
-
-        cluster.wait(lambda: alone.info("replication")["may_owe_writes"] == "1",
-                     "it stores hints", TAKES_OWED_S)
-        store_hint("first", deletes=0)
-        cluster.cut_off(alone)
-        store_hint("second", deletes=30_000)
 
     def test_a_restart_keeps_what_is_owed(self):
         cluster = self.cluster(3)
@@ -196,7 +175,7 @@ class Owing(ClusterTest):
 
     def test_copies_answer_reads_of_a_primary_that_is_held_still(self):
         cluster = self.cluster(3)
-        asked, still = cluster.nodes[0], cluster.nodes[1]
+        still, asked, _ = cluster.primary_first()
         names = [f"key{number}" for number in range(60)]
         for name in names:
             self.assertEqual(asked.ask("SET", name, "kept"), "OK")
@@ -212,6 +191,33 @@ class Owing(ClusterTest):
         finally:
             still.release()
         self.assertGreater(int(asked.info("replication")["copies_reads_agreed"]), 0)
+
+
+class Sharded(Owing):
+    SHAPE = SHARDED
+
+
+class OnePartition(ClusterTest):
+    def test_deletes_of_other_keys_lose_no_hint_under_a_small_maxmemory(self):
+        cluster = self.cluster(3, "--partitions", "1", "--maxmemory", "64mb")
+        cluster.wait_settled()
+        primary = cluster.primary_of("key")
+        alone = cluster.others(primary)[0]
+
+        def store_hint(key, deletes):
+            cluster.wait(lambda: alone.reply("CONSISTENCY", "ANY", "SET", key, "1") == "+OK\r\n",
+                         "the hint is stored", TAKES_OWED_S)
+            for first in range(0, deletes, 1000):
+                primary.ask("DEL", *(f"{{other}}{first + i}" for i in range(1000)))
+            self.assertEqual(alone.ask("FAULT", "CLEAR"), "OK")
+            cluster.wait(lambda: owed(alone) == 0, "the hint is delivered", GIVEN_S)
+            self.assertEqual(primary.ask("GET", key), "1", key)
+
+        cluster.wait(lambda: alone.info("replication")["may_owe_writes"] == "1",
+                     "it stores hints", TAKES_OWED_S)
+        store_hint("first", deletes=0)
+        cluster.cut_off(alone)
+        store_hint("second", deletes=30_000)
 
 
 if __name__ == "__main__":

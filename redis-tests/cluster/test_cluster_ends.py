@@ -10,7 +10,7 @@ import signal
 import time
 import unittest
 
-from support.cluster import JOIN_S, Stolen
+from support.cluster import JOIN_S, SHARDED, Stolen
 from support.fixtures.counters import KEYS, Ends
 from support.harness import quoris_is_oracle, wait_until
 from support.power_cut import PowerCut
@@ -29,7 +29,7 @@ def setUpModule():
         raise unittest.SkipTest("a cluster of Redis is not built by flags")
 
 
-class Stops(Ends):
+class RollingRestart(Ends):
     def test_nodes_restart_one_after_the_other_and_no_request_is_lost(self):
         cluster = self.cluster(3)
         counters = self.count(cluster)
@@ -39,14 +39,21 @@ class Stops(Ends):
             node.begin(bare=True)
             cluster.wait_agreed(3)
             cluster.wait_settled()
-            cluster.wait(lambda: self.leads(cluster, node), "it leads again", JOIN_S)
+            if self.SHAPE == SHARDED:
+                cluster.wait(lambda: self.leads(cluster, node), "it leads again", JOIN_S)
         longest_s = max(counter.longest_s for counter in counters)
         self.end_count(cluster, counters)
         self.assertGreater(sum(counter.moves for counter in counters), 0)
         self.assertLess(longest_s - stolen.so_far_s(cluster.pids()), LONGEST_S)
 
+
+class ShardedRollingRestart(RollingRestart):
+    SHAPE = SHARDED
+
+
+class Stops(Ends):
     def test_a_node_leaves_and_no_request_is_lost(self):
-        cluster = self.cluster(4)
+        cluster = self.cluster(4, *SHARDED)
         counters = self.count(cluster)
         self.leave(cluster, cluster.nodes[3])
         self.end_count(cluster, counters)
@@ -90,31 +97,38 @@ class Sentinels(Ends):
         client.call("SUBSCRIBE", "+switch-master")
         return client
 
+    def master_first(self, cluster):
+        _, port = cluster.up[0].ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+        return sorted(cluster.up, key=lambda node: node.port != int(port))
+
     def test_subscribers_hear_that_their_master_is_gone(self):
         cluster = self.cluster(3)
-        killed, stopped, last = cluster.nodes
-        subscribers = [self.subscribe(node) for node in (stopped, last)]
+        killed, *others = self.master_first(cluster)
+        subscribers = [self.subscribe(node) for node in others]
         killed.kill()
         heard = [subscriber.read().plain() for subscriber in subscribers]
-        host, port = last.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+        host, port = others[0].ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
         switch = f"mymaster {killed.host} {killed.port} {host} {port}"
         self.assertEqual(heard, [[b"message", b"+switch-master", switch.encode()]] * 2)
-        if int(port) == last.port:
-            stopped, last = last, stopped
         killed.begin(bare=True)
         cluster.wait_agreed(3)
         cluster.wait_settled()
+        stopped, *others = self.master_first(cluster)
         subscriber = self.subscribe(stopped)
         self.assertEqual(stopped.terminate(), 0)
         told = subscriber.read().plain()[2].decode().split()
         self.assertEqual(told[:3], ["mymaster", stopped.host, str(stopped.port)])
-        self.assertIn(int(told[4]), (killed.port, last.port))
+        self.assertIn(int(told[4]), [node.port for node in others])
+
+
+class ShardedSentinels(Sentinels):
+    SHAPE = SHARDED
 
 
 class FailingDisk(Ends):
-    def start(self):
+    def start(self, *arguments):
         """Three nodes, each with a disk that fails on demand."""
-        cluster = self.cluster()
+        cluster = self.cluster(0, *arguments)
         for node in [cluster.add() for _ in range(3)]:
             os.mkdir(node.data)
             node.power = PowerCut(node.data, os.path.join(node.folder, "side"))
@@ -122,29 +136,42 @@ class FailingDisk(Ends):
             node.begin()
         cluster.wait_agreed(3, JOIN_S)
         cluster.wait_settled()
+        return cluster
+
+    def start_sharded(self):
+        cluster = self.start(*SHARDED)
         cluster.wait(lambda: all(self.leads(cluster, node) for node in cluster.nodes),
                      "each leads something", JOIN_S)
         return cluster
 
-    def test_others_take_over_until_it_is_well(self):
+    def fill_disk(self, cluster, node, counters):
+        node.power.fail("write", errno.ENOSPC)
+        cluster.wait(lambda: self.leads(cluster, node) == 0, "others lead all", GIVEN_UP_S)
+        goals = [counter.answers() + KEYS for counter in counters]
+        cluster.wait(lambda: all(counter.answers() > goal
+                                 for counter, goal in zip(counters, goals)),
+                     "all clients are served, its own too", GIVEN_UP_S)
+        self.assertEqual(self.leads(cluster, node), 0)
+
+    def test_a_replica_takes_over_from_the_only_primary(self):
         cluster = self.start()
+        primary, counters = cluster.sequencer(), self.count(cluster)
+        self.fill_disk(cluster, primary, counters)
+        self.end_count(cluster, counters)
+
+    def test_others_take_over_until_it_is_well(self):
+        cluster = self.start_sharded()
         leader = cluster.leader()
         for node in (cluster.others(leader)[0], leader):
             counters = self.count(cluster)
-            node.power.fail("write", errno.ENOSPC)
-            cluster.wait(lambda: self.leads(cluster, node) == 0, "others lead all", GIVEN_UP_S)
-            goals = [counter.answers() + KEYS for counter in counters]
-            cluster.wait(lambda: all(counter.answers() > goal
-                                     for counter, goal in zip(counters, goals)),
-                         "all clients are served, its own too", GIVEN_UP_S)
-            self.assertEqual(self.leads(cluster, node), 0)
+            self.fill_disk(cluster, node, counters)
             node.power.heal()
             cluster.wait(lambda: self.leads(cluster, node), "it leads again", TAKEN_BACK_S)
             self.end_count(cluster, counters)
             cluster.wait_agreed(3)
 
     def test_one_that_is_cut_off_as_well_refuses_its_clients(self):
-        cluster = self.start()
+        cluster = self.start_sharded()
         node = cluster.others(cluster.leader())[0]
         node.power.fail("write", errno.ENOSPC)
         cluster.leader().reply("SET", "noticed", "1")  # all nodes have a copy to write

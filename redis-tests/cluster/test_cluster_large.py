@@ -4,7 +4,7 @@ and in the end it has them as the others do."""
 import threading
 import unittest
 
-from support.cluster import JOIN_S, LEAVE_S, ClusterTest
+from support.cluster import JOIN_S, LEAVE_S, SHARDED, ClusterTest
 from support.resp import Closed
 
 ELEMENTS = 100_000
@@ -99,6 +99,8 @@ class Changer(threading.Thread):
 
 
 class Large(ClusterTest):
+    SHAPE = SHARDED
+
     def fill(self, node):
         client = node.client()
         for first in range(0, ELEMENTS, AT_ONCE):

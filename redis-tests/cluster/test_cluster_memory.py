@@ -2,7 +2,7 @@
 
 import unittest
 
-from support.cluster import Cluster, ClusterTest
+from support.cluster import SHARDED, Cluster, ClusterTest
 from support.harness import quoris_is_oracle
 
 VALUE = "v" * 1000
@@ -18,10 +18,10 @@ def setUpModule():
 class FullNode(ClusterTest):
     def setUp(self):
         # What a node remembers of changes counts, too.
-        self.cluster = Cluster("--repl-backlog-size", "16kb")
+        self.cluster = Cluster(*self.SHAPE, "--repl-backlog-size", "16kb")
         self.addCleanup(self.cluster.remove)
         self.cluster.start(3)
-        self.first, _, self.full = self.cluster.nodes
+        self.first, _, self.full = self.cluster.primary_first()
         self.write(0, KEYS)
         self.assertEqual(self.first.ask("WAITCONVERGED", "20000"), 1)
 
@@ -56,7 +56,8 @@ class FullNode(ClusterTest):
         self.cluster.wait(lambda: sum(self.evicted()) > 0.2 * KEYS, "keys are evicted", 10)
         self.assertEqual(self.write(KEYS, 2 * KEYS), [])
         self.assertEqual(self.first.ask("WAITCONVERGED", "20000"), 1)
-        self.assertTrue(all(self.evicted()), self.evicted())
+        self.assertEqual(sum(map(bool, self.evicted())), 3 if self.SHAPE == SHARDED else 1,
+                         "each primary evicts")
         self.assertGreater(self.keys(), 0.5 * KEYS)
         self.assertLess(self.keys(), 0.9 * KEYS)
 
@@ -67,6 +68,10 @@ class FullNode(ClusterTest):
         self.assertEqual(self.keys(), KEYS)
         self.assertEqual(self.full.ask("CONFIG", "SET", "maxmemory", "0"), "OK")
         self.cluster.wait(lambda: not self.write(0, 100), "there is room", 10)
+
+
+class Sharded(FullNode):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@ replication factor, while clients write. No client sees an error, and nothing is
 
 import unittest
 
-from support.cluster import JOIN_S, LEAVE_S, ClusterTest
+from support.cluster import JOIN_S, LEAVE_S, SHARDED, ClusterTest
 from support.fixtures.counters import Writer
 
 KEYS = 20_000
@@ -32,7 +32,7 @@ class Moves(ClusterTest):
                      what, MOVE_S)
 
     def test_a_leave_is_cancelled_moves_are_paused_and_the_factor_changes(self):
-        cluster = self.cluster(4)
+        cluster = self.cluster(4, *SHARDED)
         first, second, third, fourth = cluster.nodes
         self.fill(first)
         writers = self.writers([first, second, third])

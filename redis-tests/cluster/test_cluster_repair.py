@@ -2,7 +2,7 @@
 
 import unittest
 
-from support.cluster import ClusterTest
+from support.cluster import SHARDED, ClusterTest
 from support.harness import quoris_is_oracle
 
 # A pass of the scrub, two seconds for an outvoted primary to step down, and a resync.
@@ -83,3 +83,7 @@ class Repair(ClusterTest):
             self.assertEqual(primary.ask("FAULT", "CORRUPT", key), "OK")
             self.assertEqual(asked.ask("CONSISTENCY", "ALL", "GET", key), "100")
             self.assertEqual(asked.ask("INCR", key), 101)
+
+
+class Sharded(Repair):
+    SHAPE = SHARDED

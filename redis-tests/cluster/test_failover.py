@@ -4,6 +4,7 @@ Each client works on keys of its own, so every reply is known in advance. A comm
 runs twice or runs out of order changes a reply.
 """
 
+from support.cluster import SHARDED
 from support.fixtures.failover import FailoverTest, kill
 
 
@@ -30,9 +31,17 @@ def cut_off(node, others):
     return lambda: node.call("FAULT", "CLEAR")
 
 
+class OnlyPrimary(FailoverTest):
+    def test_it_is_killed_and_its_successor_is_frozen(self):
+        self.start()
+        self.lose_primary(kill)
+        self.lose_primary(freeze)
+        self.assert_no_failures()
+
+
 class OneAfterAnother(FailoverTest):
     def test_a_killed_follower_a_frozen_leader_and_a_follower_that_is_cut_off(self):
-        self.start()
+        self.start(*SHARDED)
         self.lose_follower(kill)
         self.lose_leader(freeze)
         self.lose_follower(cut_off)
@@ -41,7 +50,7 @@ class OneAfterAnother(FailoverTest):
 
 class Restart(FailoverTest):
     def test_a_killed_primary_that_starts_again_at_once(self):
-        self.start()
+        self.start(*SHARDED)
         self.lose_follower(restart)
         self.assert_no_failures()
 
@@ -52,14 +61,14 @@ class Soak(FailoverTest):
         super().start("--degraded-latency", "0", *arguments)
 
     def test_every_fault_at_the_leader_and_at_a_follower(self):
-        self.start()
+        self.start(*SHARDED)
         for fault in (kill, restart, freeze, cut_off):
             self.lose_leader(fault)
             self.lose_follower(fault)
         self.assert_no_failures()
 
     def test_the_primary_of_the_only_partition(self):
-        self.start("--partitions", "1")
+        self.start()
         for fault in (kill, kill, restart, freeze, cut_off):
-            self.lose(fault, lambda _leader: self.nodes.primary_of("any"))
+            self.lose_primary(fault)
         self.assert_no_failures()

@@ -11,7 +11,8 @@ import random
 import time
 import unittest
 
-from support.cluster import DOWN_S, FAILOVER_S, JOIN_S, RETURN_S, START_S, ClusterTest, text
+from support.cluster import (DOWN_S, FAILOVER_S, JOIN_S, RETURN_S, SHARDED, START_S, ClusterTest,
+                             text)
 from support.harness import quoris_is_oracle
 from support.history import bank, faults
 from support.history.clients import LEVELS, Clients
@@ -139,7 +140,7 @@ class UnderFaults(ClusterTest):
 
     def start_cluster(self):
         cluster = self.networked_cluster()
-        cluster.arguments = ("--appendfsync", "always")
+        cluster.arguments += ("--appendfsync", "always")
         for _ in range(NODES):
             faults.prepare_power_cuts(cluster.add())
         for node in cluster.nodes:
@@ -202,8 +203,12 @@ class Faults(UnderFaults):
         return "\n".join(line for _, line in sorted(lines + self.events))
 
 
+class ShardedFaults(Faults):
+    SHAPE = SHARDED
+
+
 class Bank(UnderFaults):
-    """Transfers and audits across partitions (history/bank.py)."""
+    """Transfers and audits across slots (history/bank.py)."""
 
     KINDS = KINDS_DURING_A_FAULT = bank.KINDS
     ANSWERS = 20
@@ -227,6 +232,10 @@ class Bank(UnderFaults):
                          RETURN_S)
         except AssertionError as error:
             raise AssertionError(f"{cluster.transaction_leftovers()}: {error}") from None
+
+
+class ShardedBank(Bank):
+    SHAPE = SHARDED
 
 
 def has_all_replicas(node):

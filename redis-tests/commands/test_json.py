@@ -269,9 +269,7 @@ def bloom_additions(key, n):
 
 class Failover(FailoverTest):
     def start_workers(self):
-        tags = [next(tag for tag in map("{{{}}}".format, range(99))
-                     if self.nodes.primary_of(tag) is self.victim)]
-        workers = [kind(workload, self.nodes.others(self.victim), tags)
+        workers = [kind(workload, self.nodes.others(self.victim), ["{tag}"])
                    for kind in (Worker, Pipelining)
                    for workload in (json_changes, large_json_changes, bloom_additions)]
         for worker in workers:
@@ -281,7 +279,7 @@ class Failover(FailoverTest):
 
     def test_each_change_is_made_exactly_once(self):
         self.start()
-        self.lose_follower(kill)
+        self.lose_primary(kill)
         self.assert_no_failures()
 
 

@@ -9,7 +9,7 @@ import random
 import subprocess
 import unittest
 
-from support.cluster import KNOWN_S, RETURN_S, ClusterTest
+from support.cluster import KNOWN_S, RETURN_S, SHARDED, ClusterTest
 from support.compare import Pair
 from support.datasets.stream_data import STREAM_WRITES
 from support.fixtures.redis_8 import Redis8Test
@@ -139,7 +139,7 @@ class OneNode(Redis8Test):
 
 class InCluster(Redis8Test, ClusterTest):
     def test_effects_survive_a_failover(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *SHARDED)
         first = cluster.nodes[0]
         cluster.wait(lambda: first.ask("XGROUP", "CREATE", "x", "g", 0, "MKSTREAM") == "OK",
                      "streams are accepted", KNOWN_S)
@@ -198,7 +198,7 @@ class FromRedis8(Redis8Test, MovingTest, ClusterTest):
 
     def test_replicaof_on_one_node_and_in_a_cluster(self):
         source = self.redis_8("--repl-diskless-sync-delay", "0")
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *SHARDED)
         cluster.wait_settled()
         targets = self.stopped_later(start_quoris()), cluster.nodes[0]
         for target in targets:

@@ -7,7 +7,7 @@ import os
 import subprocess
 import unittest
 
-from support.cluster import KNOWN_S, RETURN_S, ClusterTest
+from support.cluster import KNOWN_S, RETURN_S, SHARDED, ClusterTest
 from support.datasets.stream_data import ADDS, IDS, state_in, write_producers
 from support.fixtures.redis_8 import Redis8Test
 from support.harness import QUORIS, quoris_is_oracle, start_quoris, wait_until
@@ -80,7 +80,7 @@ class OneNode(ProducersTest):
 
 class InCluster(ProducersTest, ClusterTest):
     def test_a_failover_and_a_transaction(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *SHARDED)
         first = cluster.nodes[0]
         cluster.wait_takes_transactions()
         wanted = self.filled(first)

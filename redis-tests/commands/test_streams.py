@@ -4,7 +4,7 @@ What the commands answer: cases/streams.txt, on a node alone and on three."""
 
 import unittest
 
-from support.cluster import RETURN_S, ClusterTest
+from support.cluster import RETURN_S, SHARDED, ClusterTest
 from support.datasets.contents import stream_contents
 from support.harness import quoris_is_oracle, start_quoris
 
@@ -121,6 +121,10 @@ class Streams(ClusterTest):
             client.call("XADD", "s", "2-1", "a", "b")
             client.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">")
             self.assertEqual(client.call("XLEN", "s"), 2)
+
+
+class Sharded(Streams):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

@@ -139,15 +139,13 @@ class Redirects(MovingTest):
 class InCluster(ClusterTest):
     def test_any_node_takes_the_commands_and_their_writes_outlive_the_primary(self):
         cluster = self.cluster(3)
-        asked, primary, other = cluster.nodes
-        tag = next(f"{{{number}}}" for number in range(1000)
-                   if asked.ask("RING", "KEY", str(number))["primary"].startswith(primary.name))
-        places, stored, fields, large = (tag + name for name in "gshl")
+        primary, asked, other = cluster.primary_first()
+        places, stored, fields, large = "gshl"
         asked.ask("GEOADD", places, 13.4, 38.1, "inside", 17.2, 38.8, "outside")
         self.assertEqual(other.ask("GEOSEARCH", places, *TRIANGLE), ["inside"])
         self.assertEqual(asked.ask("GEOSEARCHSTORE", stored, places, *TRIANGLE), 1)
         self.assertEqual([node.ask("HSETEX", fields, "NX", "FIELDS", 1, "by", node.name)
-                          for node in cluster.nodes], [1, 0, 0])
+                          for node in (asked, primary, other)], [1, 0, 0])
 
         primary.ask("CONFIG", "SET", "commandlog-request-larger-than", 1000,
                     "commandlog-reply-larger-than", 1000)

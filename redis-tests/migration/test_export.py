@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-from support.cluster import ClusterTest
+from support.cluster import SHARDED, ClusterTest
 from support.compare import PairTest
 from support.datasets.encodings import commands, value_of
 from support.fixtures.moving import check_same
@@ -67,7 +67,7 @@ class ExportTest(ClusterTest):
         self.check_file(cluster.nodes[0])
 
     def test_only_a_field_ttl_raises_the_version(self):
-        node = self.cluster(3).nodes[0]
+        node = self.cluster(3, *SHARDED).nodes[0]
         node.call("HSET", "hash", "field", "value")
         for words, header in ((("HEXPIRE", "hash", 1000), b"REDIS0012"),
                               (("HPERSIST", "hash"), b"REDIS0010")):

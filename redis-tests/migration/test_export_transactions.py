@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
+from support.cluster import SHARDED
 from support.fixtures.bank import DEADLINE_S, Bank, BankTest
 from support.harness import (PEERS, QUORIS, need_oracle, quoris_is_oracle, start_oracle,
                              start_quoris, wait_until)
@@ -149,6 +150,9 @@ class OneNode(Exporting):
 
 
 class ThreeNodes(Exporting):
+    def test_a_busy_cluster_that_has_not_split(self):
+        self.check_exports(self.cluster(3).nodes)
+
     def test_a_busy_cluster(self):
         self.check_exports(self.bank_cluster(3, factor=3).nodes)
 
@@ -212,7 +216,7 @@ class ThreeNodes(Exporting):
 
 class FiveNodes(Exporting):
     def test_a_busy_cluster(self):
-        cluster = self.cluster(5)
+        cluster = self.cluster(5, *SHARDED)
         cluster.wait_settled()
         cluster.wait_takes_transactions()
         self.check_exports(cluster.nodes)

@@ -5,7 +5,7 @@ MOVE_SOURCE names another server to move from (a Valkey, a newer Redis), MOVE_KE
 there are of each kind.
 """
 
-from support.cluster import ClusterTest
+from support.cluster import SHARDED, ClusterTest
 from support.fixtures.moving import Writer, change_across_slots, check_same
 from support.fixtures.replicaof import KEYS, PATIENCE_S, MovingTest, info_of
 from support.harness import start_quoris, wait_until
@@ -224,7 +224,7 @@ class ReplicaofClusterTest(MovingTest, ClusterTest):
     def test_it_goes_on_when_nodes_are_killed(self):
         """First one that leads a part of the keys, then the one that keeps the link."""
         source = self.source()
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *SHARDED)
         writer = Writer(source, KEYS)
         writer.fill()
         writer.start()

@@ -2,7 +2,7 @@
 
 import unittest
 
-from support.cluster import DOWN_S, RETURN_S, Cluster, ClusterTest
+from support.cluster import DOWN_S, RETURN_S, SHARDED, Cluster, ClusterTest
 from support.harness import quoris_is_oracle
 
 SILENT_S = 1.0  # a node that doesn't answer holds EXPLAIN up for half of this
@@ -18,14 +18,9 @@ class Explained(ClusterTest):
 
     @classmethod
     def setUpClass(cls):
-        cls.shared = Cluster()
+        cls.shared = Cluster(*cls.SHAPE)
         cls.addClassCleanup(cls.shared.remove)
         cls.shared.start(3)
-
-    def key_of(self, node):
-        """A key that the node is the primary of."""
-        return next(str(key) for key in range(1000)
-                    if node.ask("RING", "KEY", str(key))["primary"].startswith(node.name))
 
     def number_of(self, node):
         return next(number for number, member in self.shared.nodes[0].members().items()
@@ -54,14 +49,14 @@ class Explained(ClusterTest):
                                      b"owed", b"copies", b"hint-pending", b"replicas"])
 
     def test_a_node_that_is_held_still_is_shown_and_lags(self):
-        node, held = self.shared.nodes[0], self.shared.nodes[2]
-        key = self.key_of(node)
+        key = "key"
+        node, other, held = self.shared.primary_first(key)
         held.hold()
         try:
             self.assertEqual(node.ask("SET", key, "v"), "OK")
             told = self.shared.wait(lambda: node.ask("EXPLAIN", key), "it is explained", SILENT_S)
             self.assertEqual({copy["name"]: copy["answered"] for copy in told["copies"]},
-                             {"n1": 1, "n2": 1, "n3": 0})
+                             {node.name: 1, other.name: 1, held.name: 0})
             self.assertEqual(node.ask("WAITCONVERGED", "50"), 0)
         finally:
             held.release()
@@ -83,8 +78,8 @@ class Explained(ClusterTest):
         self.assertEqual(told["consistency_writes_all"], "answered=0,refused=0,uncertain=0")
 
     def test_the_log_tells_a_write_s_way(self):
-        node = self.shared.nodes[0]
-        key = self.key_of(node)
+        key = "key"
+        node = self.shared.primary_of(key)
         partition = node.ask("RING", "KEY", key)["partition"]
         before = len(node.output())
         node.ask("SET", key, "1")
@@ -94,11 +89,15 @@ class Explained(ClusterTest):
         self.assertEqual(node.ask("WAITCONVERGED", "5000"), 1)
         node.ask("CONFIG", "SET", "log-debug", "")
         told = node.output()[before:]
-        others = [self.number_of(other) for other in self.shared.nodes[1:]]
+        others = [self.number_of(other) for other in self.shared.others(node)]
         for step in (r"replicating the write at offset [0-9]+ \([0-9]+ bytes",
                      *[f"the replica on node {other} acknowledged offset" for other in others],
                      "a write waited for replicas to acknowledge offset [0-9]+, and has succeeded"):
             self.assertRegex(told, f"partition {partition}: {step}")
+
+
+class Sharded(Explained):
+    SHAPE = SHARDED
 
 
 class Watched(ClusterTest):

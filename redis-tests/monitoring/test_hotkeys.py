@@ -3,7 +3,7 @@
 import subprocess
 import unittest
 
-from support.cluster import Cluster, ClusterTest
+from support.cluster import SHARDED, Cluster, ClusterTest
 from support.harness import PEERS, ServerTest, need_oracle, quoris_is_oracle
 
 
@@ -49,7 +49,7 @@ class HotKeysOfACluster(ClusterTest):
 
     @classmethod
     def setUpClass(cls):
-        cls.shared = Cluster()
+        cls.shared = Cluster(*cls.SHAPE)
         cls.addClassCleanup(cls.shared.remove)
         cls.shared.start(3)
 
@@ -85,6 +85,10 @@ class HotKeysOfACluster(ClusterTest):
             self.assertIn("Biggest string found '\"large\"' has", self.redis_cli(node, "--memkeys"))
             self.assertRegex(self.redis_cli(node, "--hotkeys"),
                              r'hot key found with counter: \d+\tkeyname: "small:7"')
+
+
+class Sharded(HotKeysOfACluster):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 
 import unittest
 
-from support.cluster import Cluster, ClusterTest
+from support.cluster import SHARDED, Cluster, ClusterTest
 from support.harness import ServerTest, quoris_is_oracle
 
 
@@ -79,7 +79,7 @@ class TraceOfACluster(ClusterTest):
 
     @classmethod
     def setUpClass(cls):
-        cls.shared = Cluster()
+        cls.shared = Cluster(*cls.SHAPE)
         cls.addClassCleanup(cls.shared.remove)
         cls.shared.start(3)
 
@@ -97,9 +97,8 @@ class TraceOfACluster(ClusterTest):
             self.assertEqual(node.ask("TRACE", "GET", "greeting")[0], "hello")
 
     def test_a_copy_that_is_held_still_is_shown(self):
-        node, held = self.shared.nodes[0], self.shared.nodes[2]
-        key = next(str(key) for key in range(1000)
-                   if node.ask("RING", "KEY", str(key))["primary"].startswith(node.name))
+        key = "key"
+        node, _, held = self.shared.primary_first(key)
         held.hold()
         try:
             reply, lines = node.ask("TRACE", "SET", key, "x")
@@ -109,6 +108,10 @@ class TraceOfACluster(ClusterTest):
         self.assertEqual([what.split()[0] for _, what in steps_of(lines)
                           if what.endswith("not acknowledged yet")], [held.name])
         self.shared.wait_settled()
+
+
+class Sharded(TraceOfACluster):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """The transcripts in cases/ through one node of a cluster: a test per section and protocol.
 
 The oracle stays a single redis-server: Redis 7.0, except for `!newer` sections. Keys have no hash
-tags, so in the default clusters most commands on several keys are transactions across partitions.
+tags, so in the sharded clusters most commands on several keys are transactions across partitions.
 """
 
 import glob
@@ -9,7 +9,7 @@ import os
 import re
 import unittest
 
-from support.cluster import Cluster
+from support.cluster import SHARDED, Cluster
 from support.cluster_entrance import BARRIER, Entrance
 from support.harness import need_oracle, start_oracle
 from support.oracles import FALLBACK, has_newer_oracle, start_newest_oracle
@@ -67,7 +67,7 @@ class ClusterCases:
     """A subclass says which cluster it is, and gets its tests from add_tests()."""
 
     NODES = 3
-    ARGUMENTS = ()
+    ARGUMENTS = SHARDED
     PROTOCOLS = (2, 3)
     LEFT_OUT = (NOT_IN_A_CLUSTER, NOT_WITH_PARTITIONS)
     AT_SEQUENCER = False
@@ -120,7 +120,7 @@ class ClusterCases:
 
 
 class OnePartition(ClusterCases, unittest.TestCase):
-    ARGUMENTS = ("--partitions", "1")
+    ARGUMENTS = ()
     LEFT_OUT = (NOT_IN_A_CLUSTER,)
 
     def is_at_sequencer(self, name, section):

@@ -4,7 +4,7 @@ are split while a part can't be reached, and racks."""
 import itertools
 import unittest
 
-from support.cluster import DOWN_S, JOIN_S, LEAVE_S, Cluster, ClusterTest, holders, text
+from support.cluster import DOWN_S, JOIN_S, LEAVE_S, SHARDED, Cluster, ClusterTest, holders, text
 from support.harness import quoris_is_oracle
 
 KEYS = [f"key:{number}" for number in range(200)]
@@ -25,7 +25,7 @@ class Well(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.five = Cluster("--notify-keyspace-events", "E$x")
+        cls.five = Cluster(*SHARDED, "--notify-keyspace-events", "E$x")
         cls.addClassCleanup(cls.five.remove)
         cls.five.start(5)
 
@@ -80,6 +80,8 @@ class Well(unittest.TestCase):
 
 
 class Changed(ClusterTest):
+    SHAPE = SHARDED
+
     def test_wait_counts_the_copies_that_have_a_write(self):
         cluster = self.cluster(5)
         asked = cluster.nodes[0]

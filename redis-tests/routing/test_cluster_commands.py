@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 from support import node_packages
+from support.cluster import SHARDED
 from support.compare import PairTest, compare, field_names, shape
 from support.fixtures.cluster_mode import REDIS_ARGUMENTS, is_ok, start_founder
 from support.harness import (PEERS, ServerTest, free_port, need_oracle, quoris_is_oracle,
@@ -30,9 +31,11 @@ def normal(reply, server):
 
 
 class Founder(ServerTest):
+    SHAPE = ()
+
     @classmethod
     def setUpClass(cls):
-        cls.server = start_founder()
+        cls.server = start_founder(*cls.SHAPE)
         cls.addClassCleanup(cls.server.stop)
         wait_until(lambda: is_ok(cls.server), "the founder serves all slots")
 
@@ -199,6 +202,8 @@ class ThreeNodes(NodeClusterClients, Tools):
     """A cluster of three processes on this machine. All show one master of all slots,
     unless clients are to go from node to node by themselves."""
 
+    SHAPE = SHARDED
+
     @classmethod
     def setUpClass(cls):
         if quoris_is_oracle():
@@ -273,7 +278,7 @@ class OurOwn(Founder):
         (node,) = client.call("NODES", "FULL")
         self.assertEqual(node[b"id"], self.client.call("CLUSTER", "MYID"))
         self.assertEqual((node[b"name"], node[b"number"], node[b"raft"]), (b"n1", 1, b"voter"))
-        self.assertEqual((node[b"partitions-primary"], node[b"partitions-replica"]), (512, 512))
+        self.assertEqual((node[b"partitions-primary"], node[b"partitions-replica"]), (1, 1))
         (flat,) = self.client.call("NODES", "FULL")
         self.assertEqual(flat[::2], list(node))
 
@@ -281,9 +286,9 @@ class OurOwn(Founder):
         for number in range(50):
             self.client.ask("SET", f"key{number}", "v")
         _, line = self.client.call("RING")
-        self.assertEqual(line.split()[2:], [b"512", b"512", b"0", b"100.0%", b"50"])
+        self.assertEqual(line.split()[2:], [b"1", b"1", b"0", b"100.0%", b"50"])
         place = self.connect(3).call("RING", "KEY", "foo")
-        self.assertEqual((place[b"slot"], place[b"partition"]), (12182, 12182 // 32))
+        self.assertEqual((place[b"slot"], place[b"partition"]), (12182, 0))
         self.assertEqual(place[b"primary"], b"n1 127.0.0.1:%d" % self.server.port)
 
     def test_the_only_node_stays_and_leads(self):

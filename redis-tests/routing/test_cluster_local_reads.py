@@ -6,7 +6,7 @@ import socket
 import threading
 import unittest
 
-from support.cluster import Cluster
+from support.cluster import SHARDED, Cluster
 from support.harness import quoris_is_oracle, wait_until
 from support.resp import Closed, encode
 
@@ -23,7 +23,7 @@ class ThreeNodes(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster()
+        cls.cluster = Cluster(*SHARDED)
         cls.addClassCleanup(cls.cluster.remove)
         cls.cluster.start(3)
         cls.cluster.wait_takes_streams()
@@ -168,7 +168,7 @@ class ThreeNodes(unittest.TestCase):
 
 class Stopping(unittest.TestCase):
     def test_a_client_that_always_has_reads_waiting_gets_the_replies_to_its_writes(self):
-        cluster = Cluster()
+        cluster = Cluster(*SHARDED)
         self.addCleanup(cluster.remove)
         cluster.start(3)
         cluster.wait_takes_streams()

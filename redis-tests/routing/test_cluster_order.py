@@ -3,7 +3,7 @@
 import itertools
 import unittest
 
-from support.cluster import Cluster
+from support.cluster import SHARDED, Cluster
 from support.harness import quoris_is_oracle, start_quoris, wait_until
 from support.resp import encode
 
@@ -22,7 +22,7 @@ class ThreeNodes(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster()
+        cls.cluster = Cluster(*SHARDED)
         cls.addClassCleanup(cls.cluster.remove)
         cls.cluster.start(3)
         cls.cluster.wait_takes_transactions()

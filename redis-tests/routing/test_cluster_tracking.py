@@ -4,7 +4,7 @@ import random
 import time
 import unittest
 
-from support.cluster import ClusterTest
+from support.cluster import SHARDED, ClusterTest
 from support.harness import quoris_is_oracle
 
 TOLD_S = 1.0       # a change reaches every node
@@ -63,11 +63,8 @@ class Tracking(ClusterTest):
         self.addCleanup(client.close)
         return client
 
-    def key_of(self, cluster, node):
-        """A key that the node is the primary of."""
-        return next(str(key) for key in range(1000)
-                    if cluster.nodes[0].ask("RING", "KEY", str(key))["primary"]
-                    .startswith(node.name))
+    def key_of_each_primary(self, cluster):
+        return list({cluster.primary_of(key): key for key in map(str, range(64))}.values())
 
     def wait_forgotten(self, cluster, reader, key):
         def is_gone():
@@ -81,8 +78,7 @@ class Tracking(ClusterTest):
         readers = [self.keeping(node) for node in cluster.nodes]
         all_keys = self.keeping(cluster.nodes[0], "BCAST")
         quiet = self.keeping(cluster.nodes[0], "NOLOOP")
-        for owner in cluster.nodes:
-            key = self.key_of(cluster, owner)
+        for key in self.key_of_each_primary(cluster):
             for writer in cluster.nodes:
                 for reader in readers:
                     reader.get(key)
@@ -112,7 +108,7 @@ class Tracking(ClusterTest):
     def test_a_flush_is_told_once(self):
         cluster = self.cluster(3)
         reader = self.keeping(cluster.nodes[0])
-        keys = [self.key_of(cluster, node) for node in cluster.nodes]
+        keys = self.key_of_each_primary(cluster)
         for flushes, node in enumerate(cluster.nodes, 1):
             for key in keys:
                 reader.get(key)
@@ -125,8 +121,9 @@ class Tracking(ClusterTest):
     def test_nobody_keeps_an_old_value_when_a_node_is_killed(self):
         cluster = self.cluster(3)
         draws = random.Random(7)
-        readers = [self.keeping(node) for node in cluster.nodes[:2]]
-        writer = cluster.nodes[0].client()
+        primary, *others = cluster.primary_first()
+        readers = [self.keeping(node) for node in others]
+        writer = others[0].client()
         self.addCleanup(writer.close)
         keys = [f"k{number}" for number in range(KEYS)]
         drops = [reader.drops for reader in readers]
@@ -135,7 +132,7 @@ class Tracking(ClusterTest):
         value = 0
         while time.monotonic() - begin < 6:
             if not is_killed and time.monotonic() - begin > 2:
-                cluster.nodes[2].kill()
+                primary.kill()
                 is_killed = True
             value += 1
             writer.ask("SET", draws.choice(keys), str(value))
@@ -155,6 +152,10 @@ class Tracking(ClusterTest):
 
         cluster.wait(lambda: not differences(), "nobody keeps an old value", FAILOVER_S)
         self.assertGreater(sum(len(reader.kept) for reader in readers), 0)
+
+
+class Sharded(Tracking):
+    SHAPE = SHARDED
 
 
 if __name__ == "__main__":

@@ -8,7 +8,8 @@ import subprocess
 import threading
 import unittest
 
-from support.cluster import DOWN_S, JOIN_S, RETURN_S, Cluster, ClusterTest, key_at, values_of
+from support.cluster import (DOWN_S, JOIN_S, RETURN_S, SHARDED, Cluster, ClusterTest, key_at,
+                             values_of)
 from support.fixtures.connections import LONG_MS, Clients, shown_until
 from support.harness import (PEERS, need_oracle, quoris_is_oracle, start_oracle, start_quoris,
                              wait_until)
@@ -24,7 +25,7 @@ def setUpModule():
 class ThreeNodes(Clients):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster()
+        cls.cluster = Cluster(*SHARDED)
         cls.addClassCleanup(cls.cluster.remove)
         cls.cluster.start(3)
         cls.nodes = cls.cluster.nodes
@@ -331,6 +332,8 @@ class ThreeNodes(Clients):
 
 
 class Failures(Clients, ClusterTest):
+    SHAPE = SHARDED
+
     def test_a_node_that_was_down_and_a_new_one_get_pause_settings_and_monitor(self):
         cluster = self.cluster(3)
         first, second, third = cluster.nodes

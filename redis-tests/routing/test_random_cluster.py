@@ -1,4 +1,4 @@
-"""Random sessions (test_random.py) through one node of a default cluster, beside a single Redis.
+"""Random sessions (test_random.py) through one node of a cluster, beside a single Redis.
 
 Replies, keyspace events and the keys at the end must agree. Statistics and MONITOR are not
 compared, because each node has its own.
@@ -7,7 +7,7 @@ compared, because each node has its own.
 import collections
 import unittest
 
-from support.cluster import Cluster
+from support.cluster import SHARDED, Cluster
 from support.cluster_entrance import BARRIER, Entrance
 from support.generators.cluster_words import ClusterWords
 from support.generators.random_commands import SessionMaker
@@ -34,6 +34,8 @@ class ClusterSessionMaker(SessionMaker):
 
 
 class ClusterPlay(Play):
+    ORDERS_EVENTS = False  # each primary sends its own
+
     def _answered(self, pair, command):
         if pair.theirs.silent():
             self.admin.ours.pipeline(BARRIER)
@@ -45,15 +47,16 @@ class ClusterPlay(Play):
         pass
 
     def _compare_events(self):
-        """In any order, because each primary sends its own."""
         self._both("CONFIG", "SET", "notify-keyspace-events", "")
         self.listener.theirs.send("PING")
         theirs = []
         while b"pmessage" in (event := self.listener.theirs.read(pushes=True)).raw:
             theirs.append(event.raw)
         missing = collections.Counter(theirs)
-        for _ in theirs:
+        for wanted in theirs:
             event = self.listener.ours.read(pushes=True).raw
+            if self.ORDERS_EVENTS and event != wanted:
+                raise Difference(f"EVENTS\n    quoris {event}\n    redis  {wanted}")
             missing[event] -= 1
             if missing[event] < 0:
                 raise Difference(f"EVENTS\n    only in quoris {event}")
@@ -63,15 +66,20 @@ class ClusterPlay(Play):
             raise Difference(f"EVENTS\n    only in quoris {event}")
 
 
+class OnePartitionPlay(ClusterPlay):
+    ORDERS_EVENTS = True
+
+
 class ClusterSessions(Sessions):
     PLAY = ClusterPlay
     ROUNDS = 10
+    SHAPE = SHARDED
 
     @classmethod
     def setUpClass(cls):
         need_oracle()
         # In this mode HELLO and ROLE answer as a single Redis does.
-        nodes = Cluster("--cluster-client-mode", "single", *cls.ARGUMENTS)
+        nodes = Cluster(*cls.SHAPE, "--cluster-client-mode", "single", *cls.ARGUMENTS)
         cls.addClassCleanup(nodes.remove)
         nodes.start(cls.NODES)
         nodes.wait_takes_transactions()
@@ -87,6 +95,10 @@ class ClusterSessions(Sessions):
         session.monitor = False
         replace_queued_hellos(session.steps)
         return session
+
+
+class OnePartition(ClusterSessions, unittest.TestCase):
+    NODES, SEED, SHAPE, PLAY = 3, 10_000, (), OnePartitionPlay
 
 
 class ThreeNodes(ClusterSessions, unittest.TestCase):

@@ -12,7 +12,7 @@ import os
 import time
 import unittest
 
-from support.cluster import Cluster
+from support.cluster import SHARDED, Cluster
 from support.compare import Pair, compare
 from support.generators.random_collections import Command
 from support.generators.random_connections import (CONNECTIONS, DATABASES, ORDERED_CHANNEL,
@@ -167,10 +167,11 @@ class Connections:
     """The tests, for a class with NODES and SEED."""
 
     ROUNDS = 3
+    SHAPE = SHARDED
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster()
+        cls.cluster = Cluster(*cls.SHAPE)
         cls.addClassCleanup(cls.cluster.remove)
         cls.cluster.start(cls.NODES)
         cls.cluster.wait_takes_transactions()
@@ -179,7 +180,8 @@ class Connections:
         cls.addClassCleanup(cls.single.stop)
 
     def play(self, seed, is_strict):
-        steps = make_steps(seed, STEPS, is_strict)
+        # One partition keeps the order of all data commands without being asked to.
+        steps = make_steps(seed, STEPS, is_strict or self.SHAPE != SHARDED)
         setup = [("CONSISTENCY", "ORDER", "STRICT")] if is_strict else []
         with contextlib.ExitStack() as stack:
             play = Play(stack, self.cluster.nodes, self.single, seed, setup)
@@ -209,6 +211,10 @@ class Connections:
 
     def test_strict_order(self):
         self.play_all(is_strict=True)
+
+
+class OnePartition(Connections, unittest.TestCase):
+    NODES, SEED, SHAPE = 3, 110_000, ()
 
 
 class ThreeNodes(Connections, unittest.TestCase):

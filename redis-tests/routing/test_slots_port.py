@@ -11,7 +11,7 @@ import warnings
 
 import redis
 
-from support.cluster import CUT_OFF_S, DOWN_S, JOIN_S, Cluster, ClusterTest
+from support.cluster import CUT_OFF_S, DOWN_S, JOIN_S, SHARDED, Cluster, ClusterTest
 from support.fixtures.slots_ports import (KEYS, add_with_slots_ports, ask, check_direct_routing,
                                           connect, listed_ports, wait_listed)
 from support.harness import PEERS, quoris_is_oracle, start_quoris
@@ -79,7 +79,7 @@ class SharedCluster(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster()
+        cls.cluster = Cluster(*SHARDED)
         cls.addClassCleanup(cls.cluster.remove)
         cls.nodes = [add_with_slots_ports(cls.cluster, "--rack", zone) for zone in cls.ZONES]
         cls.first = cls.nodes[0]
@@ -303,6 +303,8 @@ class PythonLoad(threading.Thread):
 
 
 class UnderLoad(ClusterTest):
+    SHAPE = SHARDED
+
     def test_libraries_go_on_through_a_failover_and_a_join(self):
         need_node_packages(self)
         cluster = self.cluster()
@@ -354,6 +356,8 @@ class UnderLoad(ClusterTest):
 
 
 class Changes(ClusterTest):
+    SHAPE = SHARDED
+
     def test_a_member_without_a_slots_port_has_a_proxy_until_it_restarts_with_one(self):
         cluster = self.cluster()
         listed = [add_with_slots_ports(cluster) for _ in range(2)]

@@ -4,7 +4,7 @@ a request runs. While nodes are of two releases: test_older_release.py."""
 import threading
 import unittest
 
-from support.cluster import JOIN_S, Cluster, ClusterTest
+from support.cluster import JOIN_S, SHARDED, Cluster, ClusterTest
 from support.fixtures.rights import EachWay
 from support.harness import BETWEEN_LOOKS_S, quoris_is_oracle
 from support.resp import Client, Closed
@@ -27,9 +27,11 @@ def elsewhere(cluster, *keys):
 class ByEachWay(EachWay, unittest.TestCase):
     """By way of a node that passes each request on."""
 
+    SHAPE = ()
+
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster()
+        cls.cluster = Cluster(*cls.SHAPE)
         cls.addClassCleanup(cls.cluster.remove)
         cls.cluster.start(3)
         cls.cluster.wait_takes_transactions()
@@ -42,6 +44,10 @@ class ByEachWay(EachWay, unittest.TestCase):
         client = self.node.client()
         self.addCleanup(client.close)
         return client
+
+
+class ByEachWaySharded(ByEachWay):
+    SHAPE = SHARDED
 
 
 class Stranger(threading.Thread):
@@ -116,7 +122,7 @@ class Rules(ClusterTest):
         self.assertEqual(here.ask("GET", "n"), "1")
 
     def test_who_waits_gets_nothing_that_he_may_not_have_any_more(self):
-        self.all = cluster = self.cluster(3)
+        self.all = cluster = self.cluster(3, *SHARDED)
         here, there, _ = cluster.nodes
         keys = {cluster.primary_of(f"q{number}"): f"q{number}" for number in range(100)}
         self.assertEqual(len(keys), 3)
@@ -136,7 +142,7 @@ class Rules(ClusterTest):
                 self.assertEqual(there.call("LRANGE", key, 0, -1), [b"a"])
 
     def test_a_script_in_a_transaction_has_the_rights_of_its_user(self):
-        self.all = cluster = self.cluster(3)
+        self.all = cluster = self.cluster(3, *SHARDED)
         here, there, _ = cluster.nodes
         scripts = ["return redis.call('GET', KEYS[1])", "return redis.call('SET', KEYS[1], 'b')",
                    "return redis.call('GET', 'b{' .. KEYS[1] .. '}')"]

@@ -268,7 +268,7 @@ class Nodes(Ends):
         with Client((cluster.nodes[0].host, cluster.nodes[0].cluster_port)) as plain:
             self.assertIn(b"this cluster port speaks TLS", plain.raw("PING"))
         counters = self.count(cluster)
-        victim = cluster.nodes[2]
+        victim = cluster.sequencer()
         wait_until(lambda: sum(each.answers() for each in counters) > 500, "they count")
         victim.kill()
         before = sum(counter.answers() for counter in counters)
@@ -294,7 +294,6 @@ class Nodes(Ends):
             node.begin("--tls-cluster", "yes")
             cluster.wait_agreed(3)
             cluster.wait_settled()
-            cluster.wait(lambda: self.leads(cluster, node), "it leads again", JOIN_S)
         self.end_count(cluster, counters)
 
     def test_a_cluster_without_plain_ports_names_those_with_tls(self):

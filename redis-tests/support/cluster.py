@@ -31,6 +31,9 @@ TAKES_OWED_S = 5.0  # from a start until each node knows that all others know of
 CUT_OFF_S = 3.0
 KNOWN_S = 5.0  # from a start until each node knows what programs the others run
 
+# Without these arguments a cluster has one partition, until it has more nodes than replicas.
+SHARDED = ("--partitions", "512")
+
 VOTERS_MAX = 7
 HARD_LIMIT_S = 60.0  # whatever the machine has taken
 LOG_LINES = 25  # of each node, when something fails
@@ -400,8 +403,14 @@ class Cluster:
         name = self.up[0].ask("RING", "KEY", key)["primary"].split()[0]
         return next(node for node in self.nodes if node.name == name)
 
+    def primary_first(self, key=""):
+        """The running nodes, beginning with the key's primary."""
+        primary = self.primary_of(key)
+        return [primary, *self.others(primary)]
+
     def sequencer(self):
-        """The node that runs transactions across partitions. The empty key is in partition 0."""
+        """The node that runs transactions across slots: the primary of partition 0, which has the
+        empty key. Before the split it is the only primary."""
         return self.primary_of("")
 
     def transaction_leftovers(self):
@@ -441,10 +450,12 @@ class Cluster:
 
 
 class ClusterTest(unittest.TestCase):
-    """Makes clusters that end with the test."""
+    """Makes clusters that end with the test. SHAPE is the default, or SHARDED."""
+
+    SHAPE = ()
 
     def cluster(self, count=0, *arguments):
-        cluster = Cluster(*arguments)
+        cluster = Cluster(*self.SHAPE, *arguments)
         self.addCleanup(cluster.remove)
         if count:
             cluster.start(count)
@@ -456,7 +467,7 @@ class ClusterTest(unittest.TestCase):
         reason = why_not()
         if reason:
             self.skipTest(reason)
-        cluster = Cluster(network=namespaces.Network())
+        cluster = Cluster(*self.SHAPE, network=namespaces.Network())
         self.addCleanup(cluster.remove)
         if count:
             cluster.start(count)

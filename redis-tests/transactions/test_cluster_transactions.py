@@ -5,7 +5,7 @@ import hashlib
 import itertools
 import signal
 
-from support.cluster import DOWN_S, ClusterTest, holders, text
+from support.cluster import DOWN_S, SHARDED, ClusterTest, holders, text
 from support.fixtures.transactions import SharedCluster, multi, repeating, run_multi
 from support.fixtures.transactions import setUpModule  # noqa: F401
 from support.harness import wait_until
@@ -332,6 +332,8 @@ class FiveNodes(SharedCluster):
 
 
 class NodeDown(ClusterTest):
+    SHAPE = SHARDED
+
     def test_a_script_that_only_publishes_is_not_repeated_after_a_failover(self):
         cluster = self.cluster(3)
         cluster.wait_takes_transactions()

@@ -15,7 +15,7 @@ from pathlib import Path
 from load import row, set_keys
 
 # isort: split
-from support.cluster import Cluster
+from support.cluster import SHARDED, Cluster
 from support.harness import QUORIS, start_quoris
 from persistence import EVERYSEC, WRITES_PER_S, get_latencies, percentile, verdict, writers
 from replicated import started
@@ -52,7 +52,7 @@ def measure(nodes, keys, stack):
         server = start_quoris(*EVERYSEC)
         stack.callback(server.stop)
     else:
-        cluster = Cluster(*EVERYSEC)
+        cluster = Cluster(*SHARDED, *EVERYSEC)
         stack.callback(cluster.remove)
         started(cluster, nodes)
         server = cluster.nodes[0]

@@ -21,7 +21,7 @@ import threading
 import time
 
 from load import benchmark_command, cpu_ns, row, set_keys
-from support.cluster import Cluster  # load.py has set the path
+from support.cluster import SHARDED, Cluster  # load.py has set the path
 from support import namespaces
 
 POLL_S = 0.005
@@ -56,7 +56,7 @@ def started(cluster):
 def start(options):
     times = []
     for _ in range(options.rounds or 20):
-        cluster = Cluster()
+        cluster = Cluster(*SHARDED)
         try:
             begin = time.monotonic()
             cluster.begin(3)
@@ -104,27 +104,27 @@ def failovers(options, what, cluster, fail, heal):
 
 
 def kill(options):
-    failovers(options, "the leader is killed", Cluster(), lambda node: node.kill(),
-              lambda node: node.begin(bare=True))
+    failovers(options, "the leader is killed", Cluster(*SHARDED),
+              lambda node: node.kill(), lambda node: node.begin(bare=True))
 
 
 def stop(options):
-    failovers(options, "the leader is stopped (SIGSTOP)", Cluster(), lambda node: node.hold(),
-              lambda node: node.release())
+    failovers(options, "the leader is stopped (SIGSTOP)", Cluster(*SHARDED),
+              lambda node: node.hold(), lambda node: node.release())
 
 
 def cut(options):
     reason = namespaces.why_not()
     if reason:
         return row("the leader is cut off", 0, reason, "", "", "")
-    cluster = Cluster(network=namespaces.Network())
+    cluster = Cluster(*SHARDED, network=namespaces.Network())
     return failovers(options, "all packets of the leader vanish", cluster,
                      lambda node: cluster.network.cut(node.place),
                      lambda node: cluster.network.mend(node.place))
 
 
 def idle(options):
-    cluster = Cluster()
+    cluster = Cluster(*SHARDED)
     try:
         cluster.begin(5)
         leader = cluster.wait_agreed(5, PATIENCE_S)
@@ -168,7 +168,7 @@ def busy_and_total():
 
 def load(options):
     seconds = options.seconds or 300
-    cluster = Cluster()
+    cluster = Cluster(*SHARDED)
     benchmarks = []
     try:
         cluster.begin(5)
@@ -238,7 +238,7 @@ def watch_keys(what, cluster, node, rounds):
 
 
 def keys(options):
-    cluster = Cluster("--appendonly", "no")
+    cluster = Cluster(*SHARDED, "--appendonly", "no")
     try:
         cluster.begin(3)
         leader = cluster.wait_agreed(3, PATIENCE_S)

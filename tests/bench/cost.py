@@ -23,7 +23,7 @@ import sys
 import unittest
 
 from load import benchmark_command, in_tens, key_name, pipelined, row, run_benchmark
-from support.cluster import Cluster  # load.py has set the path
+from support.cluster import SHARDED, Cluster  # load.py has set the path
 from support.harness import QUORIS, Server, need_quoris
 from replicated import CONNECTIONS, PATIENCE_S, started
 from replication import WAIT, Peers, rounds
@@ -148,7 +148,7 @@ def print_rates(label, by_binary):
 
 def partition_setups(stack, binary):
     """(node that gets the load, its cluster) for 512 partitions, one at its primary, forwarded."""
-    many = start_cluster(stack, binary, 3, "--partitions", "512")
+    many = start_cluster(stack, binary, 3, *SHARDED)
     one = start_cluster(stack, binary, 3, "--partitions", "1")
     fill(many.nodes[0])
     primary = one.primary_of(KEY)
@@ -193,7 +193,7 @@ def valkey(stack, options):
         functools.partial(pipelined_sets, replicated.port, replicated.pids(), options, 1))
     ours = {}
     for name, binary in options.binaries.items():
-        cluster = start_cluster(stack, binary, 3, "--appendfsync", "everysec")
+        cluster = start_cluster(stack, binary, 3, *SHARDED, "--appendfsync", "everysec")
         ours[name] = Series(
             functools.partial(pipelined_sets, cluster.nodes[0].port, cluster.pids(), options, 0))
     for series in (*ours.values(), theirs):
@@ -214,7 +214,7 @@ def nodes(stack, options):
     for count in options.nodes:
         by_binary = {}
         for name, binary in options.binaries.items():
-            cluster = start_cluster(stack, binary, count)
+            cluster = start_cluster(stack, binary, count, *SHARDED)
             fill(cluster.nodes[0])
             by_binary[name] = Series(
                 Benchmark(command, cluster.nodes[0], cluster.pids(), options.seconds))

@@ -19,6 +19,7 @@ import random
 from load import info
 from bench_peers import start_peer
 from cost import start_cluster
+from support.cluster import SHARDED
 from support.harness import QUORIS, start_quoris  # load.py has set the path
 
 BATCH = 200
@@ -113,13 +114,14 @@ def main():
     options = parser.parse_args()
     if options.large and not options.cluster:
         with contextlib.ExitStack() as stack:
-            options.cluster_node = start_cluster(stack, QUORIS, 3).nodes[0]
+            options.cluster_node = start_cluster(stack, QUORIS, 3, *SHARDED).nodes[0]
             return compare(options.cluster_node, start_quoris(), "one node", options)
     if not options.cluster:
         return compare(start_quoris(), start_peer(), "redis", options)
     with contextlib.ExitStack() as stack:
-        local, primary = (start_cluster(stack, QUORIS, 3, "--replica-reads", value).nodes[0]
-                          for value in ("yes", "no"))
+        local, primary = (
+            start_cluster(stack, QUORIS, 3, *SHARDED, "--replica-reads", value).nodes[0]
+            for value in ("yes", "no"))
         compare(local, primary, "at the primaries", options)
 
 

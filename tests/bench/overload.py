@@ -19,7 +19,7 @@ import time
 from load import row
 from cost import choices_of, positive, print_head
 from support.harness import need_quoris
-from transactions import Load, lines, start_default_cluster, start_load
+from transactions import Load, lines, start_load, start_sharded_cluster
 
 SCRIPT = "for _, key in ipairs(KEYS) do redis.call('INCR', key) end return 1"
 SCRIPT_HASH = hashlib.sha1(SCRIPT.encode()).hexdigest()
@@ -104,7 +104,7 @@ def main():
     options = parser.parse_args()
     need_quoris()
     with contextlib.ExitStack() as stack:
-        cluster = start_default_cluster(stack, 3)
+        cluster = start_sharded_cluster(stack, 3)
         for node in cluster.nodes:
             node.call("SCRIPT", "LOAD", SCRIPT)
         print_head("Overload on three nodes", "request", "connections x depth", "per second",

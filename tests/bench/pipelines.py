@@ -26,6 +26,7 @@ from load import cpu_ns, pipelined, row
 from cost import (COMMANDS, KEY, Benchmark, Command, Result, Series, add_beside_option, choices_of,
                   fill, in_turn, main, positive, print_head, print_rates, start_cluster)
 from support import node_packages
+from support.cluster import SHARDED
 
 DELAY_MS = 10
 PAUSE_S = 6 * DELAY_MS / 1000  # the cluster finishes the previous pipeline's work in this time
@@ -57,7 +58,7 @@ PIPELINES = (
 
 def start_entrance(stack, binary, count):
     """A default cluster, and a node of it that is not the sequencer."""
-    cluster = start_cluster(stack, binary, count)
+    cluster = start_cluster(stack, binary, count, *SHARDED)
     cluster.wait_takes_transactions()
     return cluster, cluster.others(cluster.sequencer())[0]
 

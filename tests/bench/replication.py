@@ -19,7 +19,7 @@ import statistics
 import time
 
 from load import cpu_ns, row
-from support.cluster import Cluster  # load.py has set the path
+from support.cluster import SHARDED, Cluster  # load.py has set the path
 from bench_peers import start_peer
 from support.harness import start_quoris, wait_until
 from replicated import PATIENCE_S, Rounds, is_settled, started
@@ -94,7 +94,7 @@ def requests(options):
     row("rounds of 50 connections", "three nodes", "the other", "rate", "rounds per CPU")
     row(*["---"] * 5)
     for fsync in ("everysec", "always"):
-        cluster, peers = Cluster("--appendfsync", fsync), Peers(fsync)
+        cluster, peers = Cluster(*SHARDED, "--appendfsync", fsync), Peers(fsync)
         try:
             started(cluster, 3)
             node, other = cluster.nodes[:2]
@@ -126,7 +126,7 @@ def requests(options):
 def strong(options):
     """GET at STRONG on its primary, beside one node that stands for itself."""
     seconds = math.ceil(options.seconds or 3)  # quoris_rounds takes whole seconds
-    cluster, alone = Cluster("--consistency", "STRONG"), start_quoris()
+    cluster, alone = Cluster(*SHARDED, "--consistency", "STRONG"), start_quoris()
     try:
         started(cluster, 3)
         node = cluster.nodes[0]
@@ -157,7 +157,7 @@ def read_on(port, until, waits):
 def reads(options):
     """GETs of keys that nobody writes, while a third of their primaries dies."""
     took_s, errors, count = [], 0, options.rounds or 10
-    cluster = Cluster()
+    cluster = Cluster(*SHARDED)
     try:
         started(cluster, 3)
         for number in range(READ_KEYS):
@@ -220,20 +220,20 @@ def failovers(options, what, cluster, fail, heal):
 
 
 def kill(options):
-    failovers(options, "first write, its primary was killed", Cluster(), lambda node: node.kill(),
-              lambda node: node.begin())
+    failovers(options, "first write, its primary was killed", Cluster(*SHARDED),
+              lambda node: node.kill(), lambda node: node.begin())
 
 
 def stop(options):
-    failovers(options, "... was stopped (SIGSTOP)", Cluster(), lambda node: node.hold(),
-              lambda node: node.release())
+    failovers(options, "... was stopped (SIGSTOP)", Cluster(*SHARDED),
+              lambda node: node.hold(), lambda node: node.release())
 
 
 def cut(options):
     reason = namespaces.why_not()
     if reason:
         return row("... was cut off", 0, reason, "")
-    cluster = Cluster(network=namespaces.Network())
+    cluster = Cluster(*SHARDED, network=namespaces.Network())
     return failovers(options, "... all its packets vanish", cluster,
                      lambda node: cluster.network.cut(node.place),
                      lambda node: cluster.network.mend(node.place))
@@ -254,8 +254,8 @@ def main():
                         help="of each measurement of requests and strong (3)")
     parser.add_argument("--keys", type=int, default=5_000_000,
                         help="of back, equal and join (5,000,000); churn takes a fifth")
-    parser.add_argument("--partitions", type=int, default=0,
-                        help="of back, equal, join and churn (as by default)")
+    parser.add_argument("--partitions", type=int, default=512,
+                        help="of back, equal, join and churn (%(default)s)")
     parser.add_argument("--moves", type=int, default=0,
                         help="rebalance-rate of join (as many as can)")
     options = parser.parse_args()

@@ -29,6 +29,7 @@ import time
 
 from load import VALUE, benchmark_command, key_name, row
 from cost import add_beside_option, choices_of, positive, print_head, start_cluster
+from support.cluster import SHARDED
 from support.harness import Server, need_quoris, wait_until  # load.py has set the path
 from support.ports import free_port
 from replicated import CONNECTIONS, PATIENCE_S, Rounds
@@ -89,7 +90,8 @@ def slots_by_port(server):
 
 def start_quoris_cluster(stack, binary, setup):
     mode = "slots" if setup.clients == "aware" else "any"
-    nodes = start_cluster(stack, binary, setup.nodes, *AOF, "--cluster-client-mode", mode).nodes
+    nodes = start_cluster(stack, binary, setup.nodes, *SHARDED, *AOF,
+                          "--cluster-client-mode", mode).nodes
     if setup.clients == "aware":
         return Deployment(nodes, slots_by_port(nodes[0]))
     asked = nodes[:1] if setup.clients == "one" else nodes

@@ -20,7 +20,7 @@ import time
 from background import Errors, repeating
 from cost import positive, print_head
 from load import cpu_ns, row
-from support.cluster import Cluster
+from support.cluster import SHARDED, Cluster
 
 PERIODS = 15
 PATIENCE_S = 60
@@ -111,7 +111,7 @@ def main():
     period_s = parser.parse_args().minutes * 60 / PERIODS
     periods = []
     with contextlib.ExitStack() as stack:
-        cluster = Cluster("--maxmemory", "48mb", "--maxmemory-policy", "volatile-lru")
+        cluster = Cluster(*SHARDED, "--maxmemory", "48mb", "--maxmemory-policy", "volatile-lru")
         stack.callback(cluster.remove)
         cluster.start(3)
         load = Load(cluster.nodes[:2])

@@ -5,7 +5,7 @@ with a log and to a cluster. The servers write their profile when they exit.
 """
 
 from load import benchmark_command, run_benchmark
-from support.cluster import Cluster  # load.py has set the path
+from support.cluster import SHARDED, Cluster  # load.py has set the path
 from support.harness import start_quoris
 from targets import KEYS, TARGETS
 
@@ -46,12 +46,14 @@ def main():
     send_strings(logged)
     stop(logged)
 
-    cluster = Cluster()
-    cluster.start(3)
-    send_strings(cluster.nodes[0])
-    for node in cluster.nodes:
-        node.terminate()
-    cluster.remove()
+    for shape in ((), SHARDED):
+        cluster = Cluster(*shape)
+        cluster.start(3)
+        for node in cluster.primary_first()[:2]:
+            send_strings(node)
+        for node in cluster.nodes:
+            node.terminate()
+        cluster.remove()
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Transactions and scripts across partitions, beside a cluster with --partitions 1.
+"""Transactions and scripts across partitions, beside a cluster that has not split.
 
 Run by `scripts/bench transactions`; not a test. The setups of a row run at the same time and get
 the load in turn. A figure is the median over the rounds, and a ratio is the median of the rounds'
@@ -33,6 +33,7 @@ import unittest
 from load import cpu_ns, in_tens, pipelined, row
 from cost import (Series, add_beside_option, choices_of, in_turn, main, positive, print_head,
                   start_cluster)
+from support.cluster import SHARDED
 from support.harness import QUORIS, Server
 from replicated import CONNECTIONS, Rounds
 from support import node_packages
@@ -80,15 +81,15 @@ QUEUES = (Queue("list", "LPUSH", "RPOP", lambda job: (job,)),
           Queue("sorted set", "ZADD", "ZPOPMIN", lambda job: (job, job)))
 
 
-def start_default_cluster(stack, count):
-    cluster = start_cluster(stack, QUORIS, count)
+def start_sharded_cluster(stack, count):
+    cluster = start_cluster(stack, QUORIS, count, *SHARDED)
     cluster.wait_takes_transactions()
     return cluster
 
 
 def start_both_clusters(stack):
-    """Three nodes with default settings, and three with one partition."""
-    return start_default_cluster(stack, 3), start_cluster(stack, QUORIS, 3, "--partitions", "1")
+    """Three sharded nodes, and three with default settings."""
+    return start_sharded_cluster(stack, 3), start_cluster(stack, QUORIS, 3)
 
 
 def cpu_us(cluster):
@@ -148,7 +149,7 @@ def bullmq(stack, options):
 
 
 def latency(stack, options):
-    cluster = start_default_cluster(stack, 3)
+    cluster = start_sharded_cluster(stack, 3)
     sequencer = cluster.sequencer()
     other = cluster.others(sequencer)[0]
     key = next(key for key in map("plain:{}".format, itertools.count())
@@ -166,7 +167,8 @@ def latency(stack, options):
 
 
 def single(stack, options):
-    clusters = {name: start_cluster(stack, binary, 3) for name, binary in options.binaries.items()}
+    clusters = {name: start_cluster(stack, binary, 3, *SHARDED)
+                for name, binary in options.binaries.items()}
     print_head(f"Single keys without transactions, {CONNECTIONS} clients", "command", "binary",
                "per second", "CPU, us", "this over it: rate", "CPU")
     for label, load in (("SET", SETS), ("GET", GETS)):
@@ -187,7 +189,7 @@ def measure_sets_during(cluster, load, rate, options):
 
 
 def mixed(stack, options):
-    cluster = start_default_cluster(stack, 3)
+    cluster = start_sharded_cluster(stack, 3)
     quiet = series_of(measure, cluster, SETS, options, rate=STEADY_SETS)
     setups = {"nothing": quiet}
     # The last row shows how much of the p99 is only the wait for a processor.
@@ -228,7 +230,7 @@ def fill_queue(cluster, queue, jobs):
 
 
 def queues(stack, options):
-    cluster = start_default_cluster(stack, 5)
+    cluster = start_sharded_cluster(stack, 5)
     print_head(f"Five nodes: {CONNECTIONS} clients each add a job, then take one with a script",
                "queue", "waiting jobs", "first script, ms", "jobs per second", "CPU, us",
                "over the short queue: rate", "CPU")
@@ -285,7 +287,7 @@ def workers(stack, options):
     for name, binary in options.binaries.items():
         single_node = Server(binary)
         stack.callback(single_node.stop)
-        cluster = start_cluster(stack, binary, 3)
+        cluster = start_cluster(stack, binary, 3, *SHARDED)
         cluster.wait_takes_transactions()
         for shape in WORKER_SHAPES:
             deciles = [statistics.quantiles(job_waits_ms(nodes, *shape, options.seconds), n=10)

@@ -47,7 +47,7 @@ class OneNode(ServerTest, JobTest):
 
 
 class ThreeNodes(ClusterTest, JobTest):
-    """A default cluster. Its sequencer is named to clients first, and killed."""
+    """The only primary, or the sequencer, is named to clients first, and killed."""
 
     def setUp(self):
         super().setUp()

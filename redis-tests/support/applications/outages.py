@@ -13,7 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from support import namespaces, node_packages
-from support.cluster import HARD_LIMIT_S, Cluster
+from support.cluster import HARD_LIMIT_S, SHARDED, Cluster
 from support.resp import encode
 
 ZONES = "aabbcc"
@@ -213,7 +213,7 @@ class Application:
 def staged(kind):
     """Yields an outage of this kind that has not begun, and the running application."""
     with contextlib.ExitStack() as stack:
-        cluster = Cluster("--protected-mode", "no", network=namespaces.Network())
+        cluster = Cluster(*SHARDED, "--protected-mode", "no", network=namespaces.Network())
         stack.callback(cluster.remove)
         for zone in ZONES:
             cluster.add("--rack", zone).begin()
