@@ -96,7 +96,7 @@ class Growing(ClusterTest):
                 self.assertEqual(client.ask("SET", f"key{number}", "v").value, b"OK")
 
         def counted(node):
-            return [int(line.split()[-1]) for line in node.ask("RING")[1:]]
+            return [int(line.split()[6]) for line in node.ask("RING")[1:]]
 
         cluster.wait(lambda: all(counted(node) == [900, 900, 900] for node in nodes),
                      "all know how many keys each holds", KEYS_KNOWN_S)
@@ -501,7 +501,7 @@ class Refusals(ClusterTest):
         cluster = self.cluster(1)
         stranger = cluster.add("--partitions", "64")
         stranger.begin()
-        why = "the cluster has 512 partitions, not 64"
+        why = "the cluster has 512 .*partitions.*, not 64"
         for who, begins in ((stranger, "cannot join the cluster"),
                             (cluster.nodes[0], 'refused the join request of "n2"')):
             cluster.wait(lambda: re.search(f"{begins}.*: {why}", who.output()),

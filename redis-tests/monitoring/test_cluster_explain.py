@@ -36,6 +36,7 @@ class Explained(ClusterTest):
             for same in ("slot", "partition", "epoch", "primary"):
                 self.assertEqual(told[same], place[same])
             self.assertEqual(told["serving"], 1)
+            self.assertEqual(told["partitions"], 512 if self.SHAPE == SHARDED else 1)
             copies = told["copies"]
             self.assertEqual(sorted(copy["name"] for copy in copies), ["n1", "n2", "n3"])
             self.assertEqual([copy["part"] for copy in copies], ["primary", "replica", "replica"])
@@ -46,7 +47,8 @@ class Explained(ClusterTest):
         with first.client() as client:
             flat = client.call("EXPLAIN", "greeting")
         self.assertEqual(flat[::2], [b"slot", b"partition", b"epoch", b"primary", b"serving",
-                                     b"owed", b"copies", b"hint-pending", b"replicas"])
+                                     b"owed", b"copies", b"partitions", b"hint-pending",
+                                     b"replicas"])
 
     def test_a_node_that_is_held_still_is_shown_and_lags(self):
         key = "key"

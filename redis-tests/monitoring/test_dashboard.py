@@ -8,7 +8,7 @@ import threading
 import unittest
 
 from support.browser import Browser, find_browser
-from support.cluster import DOWN_S, Cluster, steady_port
+from support.cluster import DOWN_S, SHARDED, Cluster, steady_port
 from support.harness import ROOT, quoris_is_oracle, start_quoris, wait_until
 
 sys.path.insert(0, os.path.join(ROOT, "tests/http/page"))
@@ -453,14 +453,43 @@ class OneNode(BrowserTest):
 
 
 class ThreeNodes(BrowserTest):
-    def test_a_cluster_that_loses_a_node(self):
-        cluster = Cluster()
+    def start(self, *arguments):
+        """Returns the cluster and its HTTP ports."""
+        cluster = Cluster(*arguments)
         self.addCleanup(cluster.remove)
         ports = [steady_port() for _ in range(3)]
         for port in ports:
             cluster.add("--http-port", str(port)).begin()
         cluster.wait_agreed(3)
         cluster.wait_settled()
+        return cluster, ports
+
+    def test_a_cluster_that_fails_over_and_then_splits(self):
+        cluster, ports = self.start("--auto-split", "no")
+        primary, node, _ = cluster.primary_first()
+        page = self.browser.open(f"http://127.0.0.1:{ports[cluster.nodes.index(node)]}/")
+        self.wait_for(page, "#ring-text", f"all keys, and its primary is {primary.name}.")
+        self.find(page, "foo")
+        self.wait_for(page, "#found-place", "The only partition, slot 12182.")
+        primary.kill()
+        self.wait_for(page, "#headline", f"{primary.name} is down. The primary is n")
+        primary.begin()
+        cluster.wait_agreed(3)
+
+        cluster.begin(1)
+        self.wait_for(page, "#verdict", "The cluster has not split: auto-split is off")
+        self.wait_for(page, "#node-rows", "spare")
+        cluster.wait_settled()
+        node.call("CLUSTER", "REBALANCE", "PAUSE")
+        node.call("CONFIG", "SET", "auto-split", "yes")
+        self.wait_for(page, "#verdict", "A split is due: rebalancing is paused")
+        node.call("CLUSTER", "REBALANCE", "RESUME")
+        self.wait_for(page, "#ring-text", "512 partitions")
+        self.assertNotIn("spare", page.text("#node-rows"))
+        self.assertEqual(page.complaints(), [])
+
+    def test_a_sharded_cluster_that_loses_a_node(self):
+        cluster, ports = self.start(*SHARDED)
         first, _, last = cluster.nodes
         self.assertEqual(first.ask("SET", MARKUP, "v"), "OK")
         remote = next(key for key in map("hot:{}".format, range(99))

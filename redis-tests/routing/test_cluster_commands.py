@@ -286,7 +286,7 @@ class OurOwn(Founder):
         for number in range(50):
             self.client.ask("SET", f"key{number}", "v")
         _, line = self.client.call("RING")
-        self.assertEqual(line.split()[2:], [b"1", b"1", b"0", b"100.0%", b"50"])
+        self.assertEqual(line.split()[2:], [b"1", b"1", b"0", b"100.0%", b"50", b"primary"])
         place = self.connect(3).call("RING", "KEY", "foo")
         self.assertEqual((place[b"slot"], place[b"partition"]), (12182, 0))
         self.assertEqual(place[b"primary"], b"n1 127.0.0.1:%d" % self.server.port)

@@ -74,7 +74,8 @@ function showCopies(told) {
     };
   });
   const isShared = known.status?.cluster;
-  put($("found-place"), isShared ? `Partition ${told.partition}, slot ${told.slot}.` : "");
+  const partition = told.partitions === 1 ? "The only partition" : `Partition ${told.partition}`;
+  put($("found-place"), isShared ? `${partition}, slot ${told.slot}.` : "");
 }
 
 let searches = 0;

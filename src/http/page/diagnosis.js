@@ -70,6 +70,11 @@ function deaths(status, past) {
   const numbers = new Set(gone.map((node) => node.number));
   const places = status.partitions ?? [];
   const stuck = places.filter((place) => place.length === 0 || numbers.has(place[0])).length;
+  if (places.length === 1) {
+    if (stuck > 0) return [bad(`${start}: there is no primary, and commands fail.`)];
+    const primary = status.nodes.filter((node) => node.number === places[0][0]);
+    return [bad(`${start}. The primary is ${names(primary)}.${risk(status)}`)];
+  }
   if (stuck > 0) {
     const share = `${count(stuck)} of ${count(places.length)} partitions`;
     return [bad(`${start}: ${share} have no primary, and commands on their keys fail.`)];
@@ -99,18 +104,32 @@ function otherStates(status) {
     .map(([nodes, grade, one, many]) => grade(`${subject(nodes, one, many)}.`));
 }
 
+const SPLIT_PHASES = ["preparing", "holding", "sealed"];
+
+/** What a split waits for, or why the cluster has spare nodes. @param {Status} status */
+function splitting({ cluster: { split, split_detail: detail } }) {
+  if (!detail) return [];
+  const reason = visible(detail, 300);
+  if (SPLIT_PHASES.includes(split)) return [note(`The cluster is splitting: ${reason}.`)];
+  if (split === "due") return [warn(`A split is due: ${reason}.`)];
+  return [note(`The cluster has not split: ${reason}.`)];
+}
+
 /** @param {Status} status */
 function moves({ cluster, nodes }) {
   const { under_way: running = 0, waiting = 0, paused, seconds_left: left } =
     cluster.rebalancing ?? {};
   const open = running + waiting;
+  const partitions = `${count(open)} partition${open === 1 ? "" : "s"}`;
   if (paused && open > 0) {
-    return [warn(`Rebalancing is paused: ${count(open)} partitions wait for ${RESUME}.`)];
+    const wait = open === 1 ? "waits" : "wait";
+    return [warn(`Rebalancing is paused: ${partitions} ${wait} for ${RESUME}.`)];
   }
   if (open > 0) {
     const end = Number.isFinite(left) ? `, for about ${seconds(left)} more` : "";
-    return [note(`Rebalancing: ${count(open)} partitions to go${end}.`)];
+    return [note(`Rebalancing: ${partitions} to go${end}.`)];
   }
+  if (["due", ...SPLIT_PHASES].includes(cluster.split)) return [];
   const isWell = cluster.in_touch && nodes.every((node) => node.state === "alive");
   return isWell && cluster.settled === false ? [note("Some replicas are still catching up.")] : [];
 }
@@ -212,7 +231,7 @@ function summary({ cluster, nodes, node }) {
  * @returns {Finding[]}
  */
 function diagnose(status, past = {}) {
-  const shared = [standing, deaths, otherStates, degradedNodes, moves, failureDomains];
+  const shared = [standing, deaths, otherStates, degradedNodes, splitting, moves, failureDomains];
   const own = [health, answers, summary];
   const found = [...(status.cluster ? shared : []), ...own].flatMap((look) => [
     ...look(status, past),

@@ -94,9 +94,8 @@ function drawRing(svg, partitions, nodes) {
       });
       if (!isLost) paint(part, place(number));
       const what = band === 0 ? "is primary of" : "has replicas of";
-      part.append(
-        shape("title", {}, `${visible(node?.id)} ${what} ${end - begin} of these partitions`),
-      );
+      const share = sorted.length === 1 ? "all keys" : `${end - begin} of these partitions`;
+      part.append(shape("title", {}, `${visible(node?.id)} ${what} ${share}`));
       shapes.push(part);
       if (band === 0 && to - from > 0.025) {
         const angle = (from + to) * Math.PI;

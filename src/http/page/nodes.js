@@ -1,4 +1,4 @@
-// What the page derives from the list of nodes: the total of keys, and links to their consoles.
+// What the page derives from the list of nodes: the total of keys, roles, and links to consoles.
 
 /** @typedef {Record<string, any>} NodeStatus an element of `nodes` in STATUS */
 
@@ -16,6 +16,13 @@ function totalKeys({ nodes, partitions }) {
   if (!(sum("replicas") > 0)) return UNKNOWN;
   const keys = Math.round((sum("keys") * partitions.length) / sum("replicas"));
   return `about ${count(keys)}`; // the other nodes' counts are some seconds old
+}
+
+/** A node's role in a cluster with one partition. @param {NodeStatus} node */
+function dataRole({ primaries, replicas, arriving }) {
+  if (primaries > 0) return "primary";
+  if (replicas > 0) return "replica";
+  return arriving > 0 ? "future replica" : "spare";
 }
 
 /**

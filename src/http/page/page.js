@@ -108,6 +108,7 @@ function showNodes({ cluster, nodes }) {
     if (!meter.hidden) meter.value = node.memory / node.maxmemory;
     const slots = node.slots_address ? `slots port ${node.slots_address.split(":").pop()}` : "";
     const where = [node.address, slots, node.rack, node.is_self ? "this page" : ""].filter(Boolean);
+    if (cluster?.partitions === 1) where.unshift(dataRole(node));
     if (node.degraded) where.push(`degraded: ${node.degraded}`);
     return {
       number: String(node.number),
@@ -135,11 +136,13 @@ function showRing({ cluster, nodes, partitions }) {
   drawn = wanted;
   put($("ring-leader"), cluster?.leader ? visible(cluster.leader, 12) : "none");
   const most = Math.max(...partitions.map((copies) => copies.length));
-  const inner = most > 1 ? " Inner bands: their other replicas." : "";
-  put(
-    $("ring-text"),
-    `${count(partitions.length)} partitions, grouped by their primary.${inner}`,
-  );
+  const inner = most > 1 ? " Inner bands: the other replicas." : "";
+  const primary = nodes.find((node) => node.number === partitions[0][0]);
+  const outer =
+    partitions.length === 1
+      ? `One partition holds all keys, and its primary is ${visible(primary?.id, 40)}.`
+      : `${count(partitions.length)} partitions, grouped by their primary.`;
+  put($("ring-text"), outer + inner);
 }
 
 /** @param {Status} status */

@@ -97,16 +97,32 @@ Status judge_replica(Client& server, const resp::Value& info, const Report& repo
   return size ? ok() : Status(size.error());
 }
 
+// Returns true if a split is due or under way. Releases before 0.4.0 lack these fields.
+bool judge_split(const resp::Value& plan, Report& report) {
+  const std::string state = field_of(plan, "split").text;
+  const std::string detail = field_of(plan, "split-detail").text;
+  if (detail.empty()) return false;
+  if (state == "unsplit") {
+    report.details.push_back("not split: " + detail);
+    return false;
+  }
+  report.add(Health::degraded,
+             fmt::format("a split is {} ({})", state == "due" ? "due" : "under way", detail));
+  return true;
+}
+
 void judge_plan(const resp::Value& plan, Report& report) {
   const auto number = [&plan](std::string_view name) { return field_of(plan, name).integer; };
-  if (field_of(plan, "state").text != "settled") {
-    const int64_t down = number("copies-down");
-    const int64_t behind = number("behind");
-    const int64_t to_move = number("moving") + number("to-move");
-    const int64_t to_transfer = number("to-hand-over");
+  const int64_t down = number("copies-down");
+  const int64_t behind = number("behind");
+  const int64_t to_move = number("moving") + number("to-move");
+  const int64_t to_transfer = number("to-hand-over");
+  const bool has_work = down + behind + to_move + to_transfer > 0;
+  const bool awaits_split = judge_split(plan, report);
+  if (field_of(plan, "state").text != "settled" && (has_work || !awaits_split)) {
     report.add(
         Health::degraded,
-        down + behind + to_move + to_transfer == 0
+        !has_work
             ? "not settled (a node is not healthy, or has not reported its replicas yet; see NODES)"
             : fmt::format("not settled (replicas down: {}, partitions behind: {}, to move: {}, "
                           "primaries to transfer: {}; see CLUSTER PLAN)",
@@ -135,6 +151,12 @@ Status judge_cluster(Client& server, Report& report) {
   }
   const Result<resp::Value> plan = server.query({"CLUSTER", "PLAN"});
   if (!plan) return plan.error();
+  for (const resp::Value& node : nodes->items) {
+    if (field_of(*plan, "partitions").integer == 1 &&
+        field_of(node, "partitions-primary").integer == 1) {
+      report.details.push_back("primary of all keys: " + field_of(node, "name").text);
+    }
+  }
   judge_plan(*plan, report);
   return ok();
 }

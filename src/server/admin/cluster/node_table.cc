@@ -36,6 +36,19 @@ std::string percent(uint32_t part, size_t whole) {
   return fmt::format("{:.1f}%", 100.0 * part / static_cast<double>(whole));
 }
 
+// Returns a member's role in a cluster with one partition.
+std::string_view data_role(const Holding& holding) {
+  if (holding.primary > 0) return "primary";
+  if (holding.replica > 0) return "replica";
+  return holding.coming > 0 ? "coming" : "spare";
+}
+
+void add_data_column(const ClusterMap& map, std::vector<std::vector<std::string>>& rows) {
+  rows.front().emplace_back("DATA");
+  const std::vector<Holding> holdings = topology::holdings(map);
+  for (size_t i = 0; i < holdings.size(); ++i) rows[i + 1].emplace_back(data_role(holdings[i]));
+}
+
 topology::MovingReplicas moving_replicas_of(const topology::MoveStats& moves, size_t member) {
   return member < moves.members.size() ? moves.members[member] : topology::MovingReplicas();
 }
@@ -95,6 +108,9 @@ std::vector<std::string> node_table(const ClusterView& view, const topology::Mov
     if (has_moves) rows.back().push_back(describe_moves(moves, i));
     if (has_effects) rows.back().emplace_back(effects[i]);
     if (has_degraded) rows.back().emplace_back(degraded_text(view.map(), members[i]));
+  }
+  if (view.map().partitions.size() == 1 && members.size() > view.map().replication_wanted) {
+    add_data_column(view.map(), rows);
   }
   return align_columns(rows, rows.front().size());
 }
@@ -156,6 +172,7 @@ std::vector<std::string> ring_table(const ClusterView& view,
                     percent(holding.replica, replicas),
                     keys[i] ? fmt::format("{}", *keys[i]) : "-"});
   }
+  if (map.partitions.size() == 1) add_data_column(map, rows);
   constexpr size_t kTexts = 2;  // the text columns: NODE ID and ADDRESS
   return align_columns(rows, kTexts);
 }

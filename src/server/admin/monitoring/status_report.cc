@@ -10,6 +10,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/operator_settings.h"
+#include "cluster/topology/split_policy.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
@@ -107,6 +108,9 @@ void write_cluster(const Look& look, JsonWriter& out) {
   out.number("map_version", raw(map.version));
   out.number("replication_factor", map.replication_in_force);
   out.number("partitions", map.partitions.size());
+  const topology::SplitStatus split = topology::split_status(map);
+  out.text("split", split.state);
+  optional_text(out, "split_detail", split.detail);
   out.number("failures_tolerated", look.plan.failures_tolerated);
   out.boolean("settled", look.is_member() && plan_state(map, look.plan).is_settled);
   write_moves(look, out);
