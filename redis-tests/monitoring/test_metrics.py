@@ -112,7 +112,7 @@ class InACluster(ClusterTest, MetricsTest):
     def test_what_members_tell(self):
         cluster = self.cluster(3)
         cluster.wait_settled()
-        nodes = cluster.nodes
+        nodes = cluster.primary_first()
         for i in range(100):
             nodes[0].call("SET", f"k{i}", "v")
         self.assertTrue(nodes[0].reply("NOSUCH").startswith("-"))  # errors are counted, too

@@ -195,6 +195,17 @@ void write_one_shard(resp::ReplyWriter& reply, const ClusterView& view, const Me
   }
 }
 
+// Without a majority of the voters, nobody can declare a node down, and it stays suspect.
+bool is_majority_responding(const ClusterView& view, const topology::Partition& partition) {
+  const auto responding = std::ranges::count_if(partition.replicas, [&view](NodeNumber node) {
+    const Member* const holder = view.map().find(node);
+    if (holder == nullptr || holder->state == MemberState::down) return false;
+    const auto index = static_cast<size_t>(holder - view.map().members.data());
+    return view.statuses[index].state != member::DisplayState::suspect;
+  });
+  return 2 * static_cast<size_t>(responding) > partition.replicas.size();
+}
+
 }  // namespace
 
 // --- NODES --------------------------------------------------------------------------------------
@@ -285,7 +296,8 @@ ClusterStats cluster_stats(const ClusterView& view) {
     stats.slots_assigned += count;
     if (primary->state == MemberState::down || lacks_replicas) {
       stats.slots_down += count;
-    } else if (view.statuses[index].state == member::DisplayState::suspect) {
+    } else if (view.statuses[index].state == member::DisplayState::suspect ||
+               (map.shares_data() && !is_majority_responding(view, partition))) {
       stats.slots_suspect += count;
     } else {
       stats.slots_ok += count;
