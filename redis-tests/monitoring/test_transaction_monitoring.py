@@ -5,7 +5,7 @@ import re
 import threading
 import unittest
 
-from support.cluster import Cluster, key_at, text
+from support.cluster import SHARDED, Cluster, key_at, text
 from support.fixtures.connections import LONG_MS, shown_until
 from support.harness import quoris_is_oracle, wait_until
 from support.metrics import read_metrics
@@ -23,7 +23,7 @@ def setUpModule():
 class ThreeNodes(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster()
+        cls.cluster = Cluster(*SHARDED)
         cls.addClassCleanup(cls.cluster.remove)
         cls.cluster.start(3)
         cls.nodes = cls.cluster.nodes
