@@ -10,7 +10,7 @@ spec:
   selector: {app: quoris}
   ports:
     - {name: redis, port: 6379}
-    - {name: slots, port: 6479} # for cluster-aware clients
+    - {name: slots, port: 6479} # for cluster-aware clients, if QUORIS_SLOTS_PORT is set
 ---
 # Names for the nodes, by which they find each other also before they are ready.
 apiVersion: v1
@@ -127,7 +127,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.uid}}
             # Cluster and Sentinel clients connect to this name, from any namespace.
             - {name: QUORIS_ANNOUNCE_HOST, value: $(QUORIS_NODE_ID).quoris-nodes.$(POD_NAMESPACE).svc}
-            - {name: QUORIS_SLOTS_PORT, value: "6479"}
+            # A slots port shards the cluster for good: see sharding.md.
+            # - {name: QUORIS_SLOTS_PORT, value: "6479"}
             - {name: QUORIS_CLUSTER_PORT, value: "16379"}
             - {name: QUORIS_SEED, value: "quoris-0.quoris-nodes:16379 quoris-1.quoris-nodes:16379 quoris-2.quoris-nodes:16379"}
             # The seeds create a cluster if none of them has one.

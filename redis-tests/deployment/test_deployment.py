@@ -45,8 +45,6 @@ class Container(Node):
             QUORIS_CLUSTER_PORT=str(self.cluster_port), QUORIS_HTTP_PORT=str(free_port()),
             QUORIS_SEED=" ".join(seeds[seed].cluster_address
                                  for seed in variables["QUORIS_SEED"].split()))
-        if "QUORIS_SLOTS_PORT" in variables:
-            self.environment["QUORIS_SLOTS_PORT"] = str(free_port())
 
     def _command(self):
         return self.command
