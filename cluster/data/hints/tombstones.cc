@@ -151,7 +151,7 @@ TombstoneSet Tombstones::whole(PartitionIndex partition) const {
 TombstoneSet Tombstones::merged(PartitionIndex partition) const {
   const auto merge = [](auto& database) {
     for (const KeyVersion& key : database.keys) database.all = std::max(database.all, key.version);
-    database.keys.clear();
+    std::erase_if(database.keys, [](const KeyVersion& key) { return key.hash != kSwapHash; });
   };
   TombstoneSet tombstones = whole(partition);
   merge(tombstones);

@@ -53,6 +53,7 @@ class Tombstones {
                                   DbIndex number = DbIndex{0}) const;
 
   // Returns one tombstone for each database of the partition, at the version of its newest delete.
+  // The tombstone of a swap stays apart.
   [[nodiscard]] TombstoneSet merged(PartitionIndex partition) const;
 
   // Returns the version of the database's last swap record, or kNoVersion. Swapped keys keep their

@@ -71,6 +71,8 @@ void Waiting::serve() {
     ready_.pop_front();
     is_ready_.erase(key);
     if (delegate_) {
+      // The push must have its place among the held replies before a pop takes the next one.
+      connections_.replies().close_growing_slot();
       delegate_(key);
     } else {
       serve_key(key);

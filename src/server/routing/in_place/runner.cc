@@ -12,6 +12,7 @@
 #include "server/exec/exec.h"
 #include "server/routing/command_order.h"
 #include "server/routing/driver.h"
+#include "server/routing/slot_checks.h"
 #include "server/routing/transaction_plans.h"
 #include "server/routing/unconfirmed_writes.h"
 #include "server/runtime/runtime.h"
@@ -93,7 +94,7 @@ bool InPlaceRunner::try_append(const Call& call) {
   const bool is_in_partition =
       (has_one_key(command) && command.first_key == static_cast<int>(call.key.argument))
           ? raw(call.key.db) == raw(partition)
-          : parts_.runtime.partitions() == 1;
+          : parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
   const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
   if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments)) {
     segments_.close();
