@@ -142,8 +142,8 @@ TEST_CASE("coordinator: a write that never left the node is not uncertain", "[da
     desk.reachable.boot = desk.entry_.primary.boot = BootNumber{2};
     desk.entry_.epoch = Epoch{2};
     desk.coordinator.on_restart(NodeNumber{1}, BootNumber{2});
-    CHECK(desk.ends == Ends{"INCR a: uncertain"});
-    REQUIRE(desk.sent.size() == 3);
+    CHECK(desk.ends.empty());
+    REQUIRE(desk.sent.size() == 4);
     CHECK(desk.sent.back().content == "INCR b");
   }
 }
