@@ -56,6 +56,7 @@ MARKS = {
         "test_cluster_values.SidekiqBacklog.*",
         "test_deployment.*several_nodes*",
         "test_export_transactions.FiveNodes.*",
+        "test_cluster_segments.Handover.*",
         "test_failover.Soak.*",
         "test_load_balancer.*rolling_restart*",
         "test_jobs.*.test_celery",
