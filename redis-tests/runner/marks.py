@@ -59,6 +59,7 @@ MARKS = {
         "test_cluster_values.SidekiqBacklog.*",
         "test_deployment.*several_nodes*",
         "test_export_transactions.FiveNodes.*",
+        "test_cluster_segments.Handover.*",
         "test_failover.Soak.*",
         "test_history.Bank.*",
         "test_history.ShardedFaults.*",
