@@ -17,7 +17,8 @@ constexpr size_t kMembers = 3;
 
 Bench::Bench(uint16_t partitions, size_t backlog_bytes, size_t waiting_bytes,
              const ResyncSizes& resyncs, Disk* disk, bool is_unsplit)
-    : store(databases_of(partitions), HashSecret{.seed = 7}, kSelf),
+    : store(databases_of(partitions), HashSecret{.seed = 7}, kSelf,
+            is_unsplit ? store::PartitionLayout(PartitionCapacity{partitions}).size() : 0),
       partitions_(partitions),
       rng_(1) {
   if (is_unsplit) store.set_partitions(PartitionCount{1}, PartitionCapacity{partitions});
