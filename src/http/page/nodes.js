@@ -18,7 +18,10 @@ function totalKeys({ nodes, partitions }) {
   return `about ${count(keys)}`; // the other nodes' counts are some seconds old
 }
 
-/** A node's role in a cluster with one partition. @param {NodeStatus} node */
+/**
+ * A node's role in a cluster with one partition.
+ * @param {NodeStatus} node
+ */
 function dataRole({ primaries, replicas, arriving }) {
   if (primaries > 0) return "primary";
   if (replicas > 0) return "replica";
