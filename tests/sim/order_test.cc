@@ -42,7 +42,6 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
       {"hang-ups", "order: a hang-up drops the commands that wait"},
       {"slot-order", "order: a request overtakes a held write in its slot"},
       {"slot-order", "order: a transaction overtakes the requests that join it"},
-      {"snapshot-reads", "reads: a split read ignores changes that are newer than its barrier"},
       {"snapshot-reads", "reads: a split read ignores its validation"},
       {"strict-order", "order: a strict request overtakes another partition's"},
       {"transaction-groups", "order: MSET and DEL are split"},

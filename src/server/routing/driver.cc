@@ -390,6 +390,11 @@ void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSpli
 // Pipelined reads validate side by side. Only their ends are ordered.
 void Driver::validate_split_read(const RunPtr& run, Session& session, std::vector<Request> checks) {
   if (checks.empty()) return requests().note_answered(run->ticket);
+  // The node may have stored a hint since the first round. The plan then repeats the read unbatched.
+  if (!checks.front().command.batched.empty() && !requests().may_batch_reads()) {
+    run->responses.front().outcome = Outcome::refused;
+    return requests().note_answered(run->ticket);
+  }
   send_all(session, std::move(checks), [this, run, round = run->round](Responses verdicts) {
     if (run->plan == nullptr || run->round != round) return;
     shared_.tracer().note(run->trace, "validation of the snapshot answered");
