@@ -104,10 +104,9 @@ class Decider {
   void look_at_split(SplitDuty& duty) {
     if (!topology::is_unsplit(map_) || !orders_.changes.empty()) return;
     const bool are_ready = std::ranges::all_of(map_.members, [this](const Member& member) {
-      using membership::Notes;
       const MemberView seen = view_.look(member.number);
       return (member.number == self_ || is_here(member, seen)) && has_loaded(seen) &&
-             (seen.flags & (Notes::kHasHints | Notes::kDeclinesPartitions)) == 0;
+             (seen.flags & membership::Notes::kDeclinesPartitions) == 0;
     });
     if (auto change = duty.decide(map_, are_ready && orders_.withhold.empty(), limits_.now_us)) {
       orders_.changes.push_back(*std::move(change));

@@ -127,7 +127,7 @@ SplitStatus split_status(const ClusterMap& map) {
   std::string detail = split_obstacle(map, true);
   if (!detail.empty()) return {"due", std::move(detail)};
   if (state.failures > 0) return {"due", "it will be retried; last time, " + state.failure};
-  return {"due", "it begins when all nodes respond and have delivered their hints"};
+  return {"due", "it begins when all nodes respond and have loaded their data"};
 }
 
 std::vector<SplitEvent> split_events(const ClusterMap& before, const ClusterMap& after) {
