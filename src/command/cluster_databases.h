@@ -14,7 +14,7 @@ namespace quoris::command {
 struct ClusterDatabases {
   enum class Support : uint8_t {
     none,         // there is only database 0
-    unconfirmed,  // a member that this node has not met may lack numbered databases
+    unconfirmed,  // this node has no cluster map yet
     available,
     in_use,  // a database other than 0 has been written to
   };

@@ -38,9 +38,8 @@ struct DataSettings {
   // The caller's keyspace is one database of one partition of a cluster.
   bool is_partition = false;
   std::function<ClusterDatabases()> cluster_databases = {};  // set if is_partition
-  store::IdmpConfig idmp = {};                          // stream-idmp-duration, stream-idmp-maxsize
-  bool always_shows_idmp = false;                       // stream-idmp-always-show
-  std::function<std::string_view()> idmp_refusal = {};  // unset: never refused
+  store::IdmpConfig idmp = {};     // stream-idmp-duration, stream-idmp-maxsize
+  bool always_shows_idmp = false;  // stream-idmp-always-show
   std::function<bool(store::DataFormat)> allows_format = {};  // unset: all are allowed
   int64_t bf_initial_size = 100;
   double bf_error_rate = 0.01;
@@ -153,12 +152,6 @@ class DataContext {
 
   // Returns true if another server has run the command, and this one repeats its effect.
   [[nodiscard]] bool is_replayed() const { return parts_.is_log || parts_.is_source; }
-
-  // Returns the error of a command that would store the state of idempotent producers while a
-  // member of the cluster may be unable to read it, or "".
-  [[nodiscard]] std::string_view idmp_refusal() const {
-    return settings().idmp_refusal ? settings().idmp_refusal() : std::string_view();
-  }
 
   // Returns false while a member of the cluster may be unable to read a type of this format.
   [[nodiscard]] bool allows_format(store::DataFormat format) const {

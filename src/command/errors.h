@@ -565,8 +565,6 @@ inline constexpr std::string_view kSequencedTooLarge =
 inline constexpr std::string_view kSequencedUnstable =
     "ERR nothing was done: this script across partitions keeps finding new keys; pass them in "
     "KEYS, or use fewer keys per call";
-inline constexpr std::string_view kSequencerUnconfirmed =
-    "TRYAGAIN not all nodes have confirmed support for transactions across partitions";
 inline constexpr std::string_view kSequencedKilled =
     "ERR nothing was done: the script was killed by a user with SCRIPT KILL or FUNCTION KILL";
 inline constexpr std::string_view kCrossSlot =

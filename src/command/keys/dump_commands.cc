@@ -122,8 +122,6 @@ void handle_restore(DataContext& context) {
     return context.reply().error(claim.is_refused() ? kNoMemoryForCommand : errors::kBadFormat);
   }
   if (!context.require_memory(need_to_restore(context, key, value))) return;
-  // While a member may run release 0.1.0, RESTORE does what that release does.
-  if (value.has_producers() && !context.idmp_refusal().empty()) value.content.large->downgrade();
   const store::TypeInfo* const info = store::find_type_info(value.type);
   if (info != nullptr && !context.allows_format(info->format)) {
     return context.reply().error(errors::kTypeNeedsUpgrade);

@@ -55,11 +55,7 @@ TEST_CASE("idempotence: only producers need format 5", "[command]") {
   bench("XREADGROUP GROUP g ann NOACK STREAMS s >");
   bench.settings.always_shows_idmp = true;
   CHECK(has_field(bench, "s", "idmp-maxsize :7"));
-  bench.settings.idmp_refusal = []() -> std::string_view { return "ERR older"; };
-  CHECK(bench("XADD s IDMPAUTO p * f v") == "-ERR older");
-  CHECK(bench("XCFGSET s IDMP-MAXSIZE 1") == "-ERR older");
   CHECK(bench.store.format() == store::DataFormat::streams);
-  bench.settings.idmp_refusal = nullptr;
   bench("XADD s IDMPAUTO p * f v");
   CHECK(bench.store.format() == store::DataFormat::producers);
   CHECK_FALSE(bench.store.has_needed(store::DataFormat::databases));

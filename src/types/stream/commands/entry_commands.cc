@@ -47,17 +47,13 @@ size_t trim_stream(DataContext& context, const store::HashedKey& key, store::Ent
 // For a replayed command the source has decided: it sends a duplicate with `*`, others with an ID.
 bool reply_unless_new(DataContext& context, const TrimOptions& options, std::string_view iid,
                       const store::HashedKey& key, store::Entry* entry) {
-  const std::string_view refusal = context.idmp_refusal();
   const auto original = find_iid(stream_of(entry), options.idmp->producer, iid);
   if (context.is_replayed()) {
     if (options.id.given != NewStreamId::Given::nothing) return false;
-  } else if (!refusal.empty()) {
-    context.reply().error(refusal);
-    return true;
   } else if (!original) {
     return false;
   }
-  if (entry != nullptr && refusal.empty()) count_duplicate(context, key, *entry);
+  if (entry != nullptr) count_duplicate(context, key, *entry);
   if (original) {
     reply_id(context, *original);
   } else {
@@ -160,7 +156,7 @@ void handle_xadd(DataContext& context) {
     return context.reply().error(errors::kStreamEntryTooLarge);
   StreamRecords records;
   records.added(state.added + 1, *id, fields);
-  if (options->idmp && context.idmp_refusal().empty()) {
+  if (options->idmp) {
     record_iid(context, stream_of(entry), options->idmp->producer, iid, *id, records);
   }
   store::Entry& changed = store::change_stream(

@@ -30,10 +30,8 @@ const StreamProducers* producers_of(const StreamValue* stream) {
 store::Entry* find_for_idmp(DataContext& context) {
   store::Entry* entry = context.find_for_write(context.key(1));
   if (!check_type(context, entry, store::Type::stream)) return nullptr;
-  const std::string_view error = entry == nullptr ? errors::kNoSuchKey : context.idmp_refusal();
-  if (error.empty()) return entry;
-  context.reply().error(error);
-  return nullptr;
+  if (entry == nullptr) context.reply().error(errors::kNoSuchKey);
+  return entry;
 }
 
 // Returns `config` as the options of XCFGSET change it.
