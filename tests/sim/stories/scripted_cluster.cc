@@ -80,8 +80,9 @@ std::string Connection::replies() {
     for (auto reply = parser_.next(); reply && *reply; reply = parser_.next()) {
       text += format_reply(**reply) + (--outstanding_ > 0 ? ", " : "");
     }
-    return outstanding_ == 0;
+    return outstanding_ == 0 || asker_.closed;
   });
+  if (outstanding_ > 0) text += "closed";
   UNSCOPED_INFO("< " << text);
   return text;
 }

@@ -90,6 +90,7 @@ class Connection {
   // Like send(), but the commands reach the node together.
   void send_pipeline(const std::vector<std::string>& commands);
   // Waits for all outstanding replies, and returns them as in "OK, 1 nil, -UNCERTAIN".
+  // If the node closes the connection first, the text ends with "closed".
   std::string replies();
   // Sends a command, and returns replies().
   std::string ask(const std::string& command);

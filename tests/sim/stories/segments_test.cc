@@ -1,0 +1,189 @@
+// Commands that share one request at their primary: docs/protocol.md, "Segments".
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <catch2/catch.hpp>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "server/connection/reply_queue.h"
+#include "tests/sim/stories/scripted_cluster.h"
+
+namespace quoris::sim::stories::segments_test {
+namespace {
+
+Setup with_separate_changes() { return {.tiny_limit = "data: each change has its own frame"}; }
+
+// Stalls replication at the change that writes the value "held".
+const Hold& hold_marked_change(ScriptedCluster& cluster) {
+  Hold& hold = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+  hold.matches = [](const data::Item& item) {
+    const auto* const change = std::get_if<data::Change>(&item);
+    return change != nullptr && change->batch.find("held") != std::string::npos;
+  };
+  return hold;
+}
+
+int info_field(Connection& client, const std::string& name) {
+  const std::string info = client.ask("INFO everything");
+  return std::stoi(info.substr(info.find(name + ':') + name.size() + 1));
+}
+
+constexpr int kWrites = 4;
+
+// Ends the epoch after the replicas have got `survivors` of a segment's writes. Another client then
+// pushes two elements, so each reply shows whether its command has run again.
+bool runs_once_if_epoch_ends_after(int survivors) {
+  ScriptedCluster cluster(with_separate_changes());
+  Connection& client = cluster.connect(kPrimaryX);
+  std::vector<std::string> commands;
+  std::vector<std::string> expected;
+  const auto add = [&](const std::string& command, const std::string& reply) {
+    commands.push_back(command);
+    expected.push_back(reply);
+  };
+  for (int i = 0; i < kWrites; ++i) {
+    const std::string push = i == survivors ? "RPUSH x held" : "RPUSH x own";
+    const int length = i + (i < survivors ? 1 : 3);
+    if (i % 2 == 0) {
+      add(push, std::to_string(length));
+    } else {
+      add("MULTI", "OK");
+      add("LLEN x", "QUEUED");
+      add(push, "QUEUED");
+      add("EXEC", fmt::format("{} {}", length - 1, length));
+    }
+    add("LLEN", "-ERR");
+    add("LLEN x", std::to_string(i + 1 == survivors ? length + 2 : length));
+  }
+  const Hold& hold = survivors < kWrites
+                         ? hold_marked_change(cluster)
+                         : cluster.hold<data::MapCheckRequest>(kPrimaryX, kReplicas);
+  client.send_pipeline(commands);
+  cluster.set_primary("x", kReplica1);
+  cluster.connect().expect("RPUSH x other other", std::to_string(survivors + 2));
+  cluster.release(hold);
+  return client.replies() == fmt::format("{}", fmt::join(expected, ", ")) &&
+         client.ask("LLEN x") == std::to_string(kWrites + 2) &&
+         info_field(client, "request_segments") == 1 &&
+         info_field(client, "request_segment_commands") == 2 * kWrites &&
+         info_field(client, "request_segments_expanded") == 1 &&
+         info_field(client, "open_requests") == 0;
+}
+
+TEST_CASE("segments: each command runs once wherever the epoch ends", "[sim][stories]") {
+  const auto after = [](int writes) {
+    return [=] { return runs_once_if_epoch_ends_after(writes); };
+  };
+  tell("segments: a second run keeps the first reply", after(0));
+  tell("segments: all entries have the last one's position", after(1));
+  tell("segments: a read reruns without a lookup", after(2));
+  CHECK(runs_once_if_epoch_ends_after(3));
+  CHECK(runs_once_if_epoch_ends_after(kWrites));
+}
+
+TEST_CASE("segments: a retry has its database and its watched versions", "[sim][stories]") {
+  for (const bool is_changed : {false, true}) {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect(kPrimaryX);
+    Connection& other = cluster.connect();
+    for (Connection* const one : {&client, &other}) one->expect("SELECT 1", "OK");
+    client.expect("SET x 10", "OK");
+    client.expect("WATCH x", "OK");
+    const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+    client.send_pipeline({"MULTI", "INCR x", "EXEC", "GET x", "SELECT 0", "INCR x"});
+    cluster.set_primary("x", kReplica1);
+    other.ask(is_changed ? "SET x 20" : "SET a 20");
+    cluster.release(change);
+    CHECK(client.replies() ==
+          (is_changed ? "OK, QUEUED, nil, 20, OK, 1" : "OK, QUEUED, 11, 11, OK, 1"));
+    CHECK(info_field(client, "request_segments_expanded") == 2);
+  }
+}
+
+TEST_CASE("segments: no reply leaves before its own condition is met", "[sim][stories]") {
+  const auto waits = [](ScriptedCluster& cluster, const Hold& hold, const std::string& levels,
+                        const std::vector<std::string>& commands) {
+    Connection& client = cluster.connect(kPrimaryX);
+    client.expect("CONSISTENCY " + levels, "OK");
+    client.send_pipeline(commands);
+    const bool has_waited = !client.has_reply();
+    if (has_waited) cluster.release(hold);
+    return has_waited && client.replies() == "OK, first";
+  };
+  tell("segments: only the first change is awaited", [&] {
+    ScriptedCluster cluster(with_separate_changes());
+    return waits(cluster, hold_marked_change(cluster), "QUORUM", {"SET x first", "GETSET x held"});
+  });
+  tell("segments: a later read is not confirmed", [&] {
+    ScriptedCluster cluster(with_separate_changes());
+    return waits(cluster, cluster.hold<data::MapCheckRequest>(kPrimaryX, kReplicas),
+                 "READ QUORUM WRITE STRONG", {"SET x first", "GET x"});
+  });
+  tell("segments: different levels share a condition", [&] {
+    ScriptedCluster cluster;
+    return waits(cluster, cluster.hold<data::Change>(kPrimaryX, kReplicas), "READ ONE WRITE QUORUM",
+                 {"SET x first", "GET x"});
+  });
+}
+
+TEST_CASE("segments: after a timeout only the commands that wrote are uncertain",
+          "[sim][stories]") {
+  tell("segments: a timeout denies the writes", [] {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect(kPrimaryX);
+    cluster.hold<data::Change>(kPrimaryX, kReplicas);
+    client.send_pipeline({"INCR x", "GET x", "SETNX x 5", "MULTI", "INCR x", "EXEC"});
+    return client.replies() == "-UNCERTAIN, -NOPRIMARY, -NOPRIMARY, OK, QUEUED, -UNCERTAIN";
+  });
+}
+
+TEST_CASE("segments: close-on-uncertain sends the earlier replies first", "[sim][stories]") {
+  tell("segments: close-on-uncertain misses an entry", [] {
+    ScriptedCluster cluster({.settings = {{"close-on-uncertain", "yes"}}});
+    Connection& client = cluster.connect(kPrimaryX);
+    cluster.hold<data::Change>(kPrimaryX, kReplicas);
+    client.send_pipeline({"LPOP x", "MULTI", "INCR x", "EXEC", "GET x"});
+    return client.replies() == "-NOPRIMARY, OK, QUEUED, closed";
+  });
+}
+
+TEST_CASE("segments: a later write waits for a segment's writes of a lower rank",
+          "[sim][stories]") {
+  ScriptedCluster cluster(with_separate_changes());
+  Connection& client = cluster.connect(kPrimaryX);
+  const Hold& change = hold_marked_change(cluster);
+  client.send_pipeline({"RPUSH a job", "SET x held", "RPUSH a job", "RPUSH y job"});
+  cluster.set_primary("x", kReplica1);
+  CHECK(cluster.connect().ask("LLEN y") == "0");
+  cluster.release(change);
+  CHECK(client.replies() == "1, OK, 2, 1");
+}
+
+TEST_CASE("segments: an appended write waits for lower ranks in other partitions",
+          "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect(kPrimaryX);
+  const Hold& change = cluster.hold<data::Change>(kPrimaryY, kReplicas);
+  client.send_pipeline({"SET y 1", "INCR x", "INCR x", "RPUSH a job", "INCR x", "LLEN a"});
+  CHECK(cluster.connect().ask("LLEN a") == "0");
+  cluster.release(change);
+  CHECK(client.replies() == "OK, 1, 2, 1, 3, 1");
+}
+
+TEST_CASE("segments: each command counts against the limit of its connection", "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect(kPrimaryX);
+  Connection& observer = cluster.connect(kPrimaryX);
+  const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+  for (int i = 0; i < 3; ++i) client.send_pipeline(std::vector<std::string>(500, "INCR x"));
+  CHECK(info_field(observer, "open_requests") == server::ReplyQueue::kOpenSlotsMax);
+  cluster.release(change);
+  CHECK(client.replies().ends_with("1499, 1500"));
+  CHECK(info_field(observer, "request_segment_commands") == 1500);
+  CHECK(info_field(observer, "request_segments") < 50);
+}
+
+}  // namespace
+}  // namespace quoris::sim::stories::segments_test
