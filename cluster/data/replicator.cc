@@ -117,7 +117,8 @@ void Replicator::settle_later(Command&& command, const LocalRun& run, Ended&& en
       run, coordinator_.adopt(std::move(command), in_place, after > run.before, std::move(ended)));
 }
 
-// The client's hints and earlier requests were ahead of its first attempt, so none can be overtaken.
+// The client's hints and earlier requests were ahead of its first attempt, so none can be
+// overtaken.
 std::optional<LocalRun> Replicator::run_woken(const Command& command, std::string& reply) {
   const PartitionIndex index = command.partition;
   Partition& partition = at(index);

@@ -1,10 +1,10 @@
 // PrimaryTransfers: decides which partitions this node transfers to other primaries, and when.
 //
-// Some are transferred for balance, as the planner says, on request, or because most replicas hold a different
-// value than this node. All are transferred while the node shuts down, is degraded or its disk
-// fails: each goes to an in-sync replica on a healthy node, and stays if there is none. The primary
-// first drains the partition (it queues new requests and answers the others), so no request is
-// aborted.
+// Some are transferred for balance, as the planner says, on request, or because most replicas hold
+// a different value than this node. All are transferred while the node shuts down, is degraded or
+// its disk fails: each goes to an in-sync replica on a healthy node, and stays if there is none.
+// The primary first drains the partition (it queues new requests and answers the others), so no
+// request is aborted.
 //
 // Partitions do not come straight back: the node announces by gossip that it declines them, and a
 // node that has received some waits for that gossip to arrive before it rebalances.

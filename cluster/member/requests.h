@@ -87,9 +87,9 @@ class Requests {
   // failover. A command without `content` is never run again.
   void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
 
-  // Runs the command of a blocked client at once, even ahead of requests that wait for buffer space.
-  // Returns nothing if the caller must submit() it. Otherwise settle_later() must be called next,
-  // unless the client gets no reply.
+  // Runs the command of a blocked client at once, even ahead of requests that wait for buffer
+  // space. Returns nothing if the caller must submit() it. Otherwise settle_later() must be called
+  // next, unless the client gets no reply.
   [[nodiscard]] std::optional<LocalRun> run_woken(const Command& command, std::string& reply);
 
   // --- reads from this node's replicas -----------------------------------------------------------

@@ -80,8 +80,8 @@ class Store {
 
   [[nodiscard]] bool allows_renames(DbIndex db) const { return rename_gate_ && rename_gate_(db); }
 
-  // Sets the check that two databases of a partition, which hold `bytes` together, may be swapped by
-  // a record. Without one, writers rewrite the keys.
+  // Sets the check that two databases of a partition, which hold `bytes` together, may be swapped
+  // by a record. Without one, writers rewrite the keys.
   void set_swap_gate(std::function<bool(DbIndex, size_t bytes)> gate) {
     swap_gate_ = std::move(gate);
   }

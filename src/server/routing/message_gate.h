@@ -1,8 +1,8 @@
 // MessageGate: holds a primary's messages and keyspace events until their writes have committed.
 //
-// Each partition's messages leave in order, and ahead of the answers to their requests. If the epoch
-// ends first, the new primary says whether a write has survived. Its retry then doesn't run, so this
-// node publishes. Otherwise this node drops the message, and the retry publishes it.
+// Each partition's messages leave in order, and ahead of the answers to their requests. If the
+// epoch ends first, the new primary says whether a write has survived. Its retry then doesn't run,
+// so this node publishes. Otherwise this node drops the message, and the retry publishes it.
 //
 // Limits: kBytesMax and kWaitMaxUs. Messages beyond them are dropped.
 // docs/protocol.md, "Messages".

@@ -30,9 +30,10 @@ enum class RemoteRequestKind : uint8_t {
   // words. An empty word list means SELECT: the database and its watched keys follow.
   transaction = 2,
   versions = 3,  // the keys whose versions WATCH needs
-  // A blocking command. The content is the requesting node's number with the deadline; then 0 for a first attempt, or
-  // the awaited type plus 1 and the key for a retry; then the command's words. A retry without
-  // words is a poll: it runs nothing, and its answer has `waits` set if the key is empty.
+  // A blocking command. The content is the requesting node's number with the deadline; then 0 for a
+  // first attempt, or the awaited type plus 1 and the key for a retry; then the command's words. A
+  // retry without words is a poll: it runs nothing, and its answer has `waits` set if the key is
+  // empty.
   blocking = 4,
   // The content is one word with encoded keys to merge (cluster/member/standalone_keys.h). The
   // reply is empty unless they are malformed.

@@ -61,7 +61,8 @@ class RemoteWaits final : public store::KeyWaiters {
   // Handles a primary's notification that the key was filled.
   void wake(DbIndex database, std::string_view key);
 
-  // Serves the clients of a key that was passed to Waiting::mark_ready(). REQUIRES: no command runs.
+  // Serves the clients of a key that was passed to Waiting::mark_ready(). REQUIRES: no command
+  // runs.
   void serve_key(const WaitKey& key);
 
   // Fails all blocked clients, because this node is isolated. A client for which a primary may be
