@@ -143,7 +143,8 @@ void Replicator::settle_segment(Command&& summary, member::Segment& segment,
   partition.leadership().runner().await(result, id);
 }
 
-// The client's hints and earlier requests were ahead of its first attempt, so none can be overtaken.
+// The client's hints and earlier requests were ahead of its first attempt, so none can be
+// overtaken.
 std::optional<LocalRun> Replicator::run_woken(const Command& command, std::string& reply) {
   const PartitionIndex index = command.partition;
   Partition& partition = at(index);
