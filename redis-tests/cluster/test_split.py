@@ -69,7 +69,7 @@ class UnderLoad(SplitTest):
 
 class OpenState(SplitTest):
     def test_cursors_caches_and_blocked_clients(self):
-        self.start()
+        self.nodes = self.cluster(3)
         client, worker, cache = self.connect(0), self.connect(1), self.connect(2, 3)
         keys = fill(client, 3000)
         cursor, found = client.call("SCAN", 0, "COUNT", 1500)
@@ -88,7 +88,7 @@ class OpenState(SplitTest):
         self.assertEqual(worker.read().plain(), [b"later", b"job"])
 
     def test_a_cluster_client_gets_crossslot_before_the_split_too(self):
-        self.start("--auto-split", "no", "--cluster-client-mode", "slots")
+        self.nodes = self.cluster(3, "--auto-split", "no", "--cluster-client-mode", "slots")
         commands = [("MGET", "a", "b"), ("RENAME", "a", "b"), ("SORT", "a", "BY", "w*"),
                     ("MULTI",), ("SET", "a", 1), ("SET", "b", 1), ("EXEC",),
                     ("MULTI",), ("DEL", "a", "b"), ("EXEC",), ("MGET", "{a}1", "{a}2")]
@@ -98,14 +98,14 @@ class OpenState(SplitTest):
                 return [reply.raw for reply in client.pipeline(commands)]
 
         before = replies()
-        self.assertEqual(sum(reply.startswith(b"-CROSSSLOT") for reply in before), 4)
+        self.assertEqual(sum(reply.startswith(b"-CROSSSLOT") for reply in before), 5)
         self.split()
         self.nodes.wait(lambda: replies() == before, "the same replies", LEAVE_S)
 
 
 class Restarts(SplitTest):
     def test_snapshots_across_the_split_a_restart_of_all_and_a_later_join(self):
-        self.start()
+        self.nodes = self.cluster(3)
         client = self.connect(0)
         keys = fill(client, 20000, "v" * 200)
         for node in self.nodes.up[:2]:

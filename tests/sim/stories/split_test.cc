@@ -117,6 +117,7 @@ TEST_CASE("split: a replica that was down forks when it returns", "[sim][stories
   f.cluster.run_until("the split", [&] { return f.cluster.is_split(); });
   f.client.expect("INCR x", "2");
   f.client.expect("DEL y", "1");
+  f.cluster.release(*f.second);
   f.cluster.start(kReplica2);
   f.cluster.await_split();
   f.cluster.set_primary("x", kReplica2);
