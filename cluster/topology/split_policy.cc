@@ -7,6 +7,7 @@
 
 #include "base/join_strings.h"
 #include "base/planted.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slots_ports.h"
@@ -93,6 +94,10 @@ std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
   if (map.is_merging()) return "the first node's keys are still being imported";
   for (const Member& member : map.members) {
     if (std::string obstacle = member_obstacle(member); !obstacle.empty()) return obstacle;
+    // Each retry would pause all clients again. A node that is merely far away causes no timeout.
+    if (is_automatic && is_degraded(map, member.number) && split_state(map).timeouts > 0) {
+      return member.name + " is degraded, and an attempt has timed out; CLUSTER SPLIT tries anyway";
+    }
   }
   if (is_automatic && are_moves_paused(map)) {
     return "rebalancing is paused; CLUSTER REBALANCE RESUME continues it";

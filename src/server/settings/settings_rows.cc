@@ -601,6 +601,7 @@ constexpr SettingRow kRows[] = {
              "drops, delays and duplicates messages between nodes, and corrupts values."},
     {.name = "cluster-client-mode",
      .group = SettingGroup::cluster,
+     .flags = on_edge,
      .kind = choice<&V::cluster_client_mode>(kClientModes),
      .help = "How this node presents the cluster to clients. `any`: it answers for all keys. "
              "`slots`: as in Redis Cluster, clients are redirected with `-MOVED`, commands "

@@ -1,9 +1,11 @@
 #include "sim/faults/split_driver.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
 #include "sim/cluster_looks.h"
@@ -30,6 +32,12 @@ void SplitDriver::ask() {
   const topology::ClusterMap* const map = newest_map(world_);
   const size_t node = world_.random_node(rng_);
   if (map == nullptr || world_.machine(node).is_second_founder()) return;
+  // Each attempt pauses the clients, so an operator does not insist while a node is sick.
+  const auto is_degraded = [map](const topology::Member& member) {
+    return topology::is_degraded(*map, member.number);
+  };
+  if (topology::split_state(*map).timeouts > 0 && std::ranges::any_of(map->members, is_degraded))
+    return;
   if (options_.split == SplitMode::command) return operator_.ask(node, "CLUSTER SPLIT");
   if (!topology::splits_automatically(*map))
     return operator_.ask(node, "CONFIG SET auto-split yes");

@@ -5,6 +5,7 @@
 
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/map_codec.h"
 #include "cluster/topology/operator_settings.h"
@@ -135,6 +136,10 @@ TEST_CASE("split: a due split waits for its obstacles, and says which", "[topolo
   waits_for("its replica");
   cluster.end_moves();
   CHECK(cluster.propose(BeginSplit{.is_automatic = true}));
+  cluster.must(mark_degraded(node(5), Degradation::slow));
+  cluster.must(AbortSplit{.since = split_state(cluster.map).since});
+  waits_for("node5 is degraded");
+  CHECK(cluster.propose(cluster.begin()));
 }
 
 TEST_CASE("split: it is due with more members than replicas, and precedes any move", "[topology]") {
