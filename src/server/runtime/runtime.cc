@@ -50,6 +50,8 @@ store::PartitionLayout Runtime::layout() const {
       static_cast<PartitionCapacity>(topology::partition_capacity(cluster_->map())));
 }
 
+bool Runtime::is_growable() const { return topology::is_growable(cluster_->map()); }
+
 command::ClusterDatabases Runtime::cluster_databases() const {
   using Support = command::ClusterDatabases::Support;
   const auto with = [this](Support support) {

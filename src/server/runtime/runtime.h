@@ -168,6 +168,8 @@ class Runtime {
 
   // REQUIRES: cluster().
   [[nodiscard]] store::PartitionLayout layout() const;
+  // Returns true if the cluster began with one partition that can split. REQUIRES: cluster().
+  [[nodiscard]] bool is_growable() const;
 
   // The numbered databases that this node offers now. REQUIRES: cluster().
   [[nodiscard]] command::ClusterDatabases cluster_databases() const;

@@ -4,7 +4,6 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/split.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -23,23 +22,23 @@ HashSecret draw_secret(Rng& rng) {
 }
 
 // All members hash alike, and each stamps its writes with its number.
-store::Store member_store(const member::Member& cluster, const SettingValues& settings) {
+store::Store member_store(const Runtime& runtime) {
+  const member::Member& cluster = *runtime.cluster();
   const topology::ClusterMap& map = cluster.map();
-  const store::PartitionLayout layout(
-      static_cast<PartitionCapacity>(topology::partition_capacity(map)));
+  const store::PartitionLayout layout = runtime.layout();
   // The directory of a node that ran alone may tell of all that it had.
-  const size_t databases = std::max(layout.size(), static_cast<size_t>(settings.databases));
+  const size_t databases = std::max(layout.size(), static_cast<size_t>(runtime.values().databases));
   store::Store store(layout.fixed(), HashSecret{.seed = map.hash_seed}, cluster.number(),
                      databases - layout.fixed());
   // Only the log can tell whether this node has forked.
-  const auto count = topology::is_growable(map) ? uint16_t{1} : raw(layout.capacity());
+  const auto count = runtime.is_growable() ? uint16_t{1} : raw(layout.capacity());
   if (count > 0) store.set_partitions(PartitionCount{count}, layout.capacity());
   return store;
 }
 
 // A newcomer's holds nothing, and is replaced when it is let in.
 store::Store first_store(Runtime& runtime, const persistence::DataDirectory* directory) {
-  if (runtime.cluster() != nullptr) return member_store(*runtime.cluster(), runtime.values());
+  if (runtime.cluster() != nullptr) return member_store(runtime);
   const HashSecret secret =
       directory != nullptr ? directory->identity().secret : draw_secret(runtime.env().rng);
   return {static_cast<size_t>(runtime.values().databases), secret, NodeNumber{0}};
@@ -106,7 +105,7 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
 }
 
 void Storage::join_cluster() {
-  store_ = member_store(*runtime_.cluster(), runtime_.values());
+  store_ = member_store(runtime_);
   connect_store(store_, runtime_);
 }
 
