@@ -135,6 +135,9 @@ TEST_CASE("split: a due split waits for its obstacles, and says which", "[topolo
   cluster.must(BeginMoves{.steps = {{.epoch = cluster.epoch(), .replicas = nodes({1, 2, 4})}}});
   waits_for("its replica");
   cluster.end_moves();
+  for (const NodeNumber number : nodes({1, 2, 3, 4, 5})) {
+    cluster.must(AnnounceBoot{.number = number, .boot = BootNumber{2}, .program = "0.4.0"});
+  }
   CHECK(cluster.propose(BeginSplit{.is_automatic = true}));
   cluster.must(mark_degraded(node(5), Degradation::slow));
   cluster.must(AbortSplit{.since = split_state(cluster.map).since});
