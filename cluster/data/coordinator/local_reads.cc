@@ -264,6 +264,7 @@ void LocalReads::on_map() {
   const topology::ClusterMap& map = context_.map();
   const bool is_supported = topology::supports(map, topology::Feature::local_reads);
   summaries_.resize(partitions_.size());
+  commits_.resize(partitions_.size());
   for (size_t i = 0; i < summaries_.size(); ++i) {
     const Partition& partition = *partitions_[i];
     const topology::Partition& entry = partition.entry();

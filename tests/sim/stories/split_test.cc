@@ -109,6 +109,18 @@ TEST_CASE("split: an open MULTI and its watched keys stay valid", "[sim][stories
   CHECK(f.client.ask("EXEC") == "nil");
 }
 
+TEST_CASE("split: a replica tracks the commits of the new partitions", "[sim][stories]") {
+  Fixture f;
+  Connection& reader = f.cluster.connect(kReplica1);
+  f.split();
+  reader.expect("MGET b x y", "1 1 1");  // makes the node record changes
+  for (int i = 0; i < 32; ++i) {
+    const std::string key = "key" + std::to_string(i);
+    f.client.expect("INCR " + key, "1");
+    CHECK(reader.ask("MGET x " + key) == "1 1");
+  }
+}
+
 TEST_CASE("split: a replica that was down forks when it returns", "[sim][stories]") {
   Fixture f;
   f.seal();
