@@ -8,6 +8,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/member/replication.h"
+#include "command/errors.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
@@ -326,12 +327,19 @@ class ReplicaReader::HeldPlan final : public Plan {
     reply.copy_to(reply_);
   }
 
-  Step start(const PlanContext& /*context*/) override { return step::Suspend{&held_.resume}; }
+  Step start(const PlanContext& context) override {
+    partition_count_ = context.partition_count();
+    return step::Suspend{&held_.resume};
+  }
 
-  Step next(const PlanContext& /*context*/, Responses responses) override {
+  Step next(const PlanContext& context, Responses responses) override {
     if (!responses.empty()) return step::Reply{responses.front().reply};
     if (held_.is_committed || QUORIS_PLANTED("reads: a held reply is sent when its wait fails")) {
       return step::Reply{std::move(reply_)};
+    }
+    // After the split, the request's partition may no longer have its keys.
+    if (partition_count_ != context.partition_count()) {
+      return step::Reply{std::string(command::errors::kNoPrimary)};
     }
     return send_one(std::move(retry_));
   }
@@ -340,6 +348,7 @@ class ReplicaReader::HeldPlan final : public Plan {
   Held& held_;  // valid until the first call of next() returns
   std::string reply_;
   Request retry_;
+  uint32_t partition_count_ = 0;
 };
 
 void ReplicaReader::run_and_hold(Session& session, const command::Command& command,

@@ -69,6 +69,9 @@ class ReplicaReader {
   // Opens a barrier for the input that has arrived while the session waits for an earlier one.
   void cover_input(Session& session);
 
+  // Returns true if a reply waits for a commit. Its read may still become a request.
+  [[nodiscard]] bool has_held_reads() const { return !held_.empty(); }
+
   // Returns true if wake_sessions() may find a session to wake.
   [[nodiscard]] bool has_work() const;
   // Wakes the sessions whose barriers are confirmed or overdue. REQUIRES: no command runs.

@@ -86,7 +86,7 @@ bool SplitProgress::has_completed_phase() const {
     case SplitPhase::holding:
       if (QUORIS_PLANTED("split: a hold ignores open requests")) return true;
       return runtime_.split_gate() == SplitGate::holding && shared_.replication().is_drained() &&
-             !shared_.router().driver().has_work();
+             !shared_.router().driver().has_work() && !shared_.router().reader().has_held_reads();
     case SplitPhase::sealed:
       return shared_.replication().is_seal_durable(state_.epoch);
   }
