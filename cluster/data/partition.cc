@@ -67,6 +67,11 @@ void Partition::enter(const topology::Partition& entry, BootNumber boot) {
   const bool is_next = raw(entry.epoch) == raw(entry_.epoch) + 1;
   entry_ = entry;
   is_primary_ = entry.primary.node == context_.self() && entry.primary.boot == boot;
+  if (!is_primary_) {
+    primary_since_ = Epoch{0};
+  } else if (!is_next || primary_since_ == Epoch{0}) {
+    primary_since_ = entry.epoch;
+  }
   is_replica_ = topology::contains(entry.replicas, context_.self()) ||
                 topology::contains(entry.future, context_.self());
   acknowledged_.reset();
@@ -103,6 +108,7 @@ void Partition::fork_from(const Partition& parent) {
   if (QUORIS_PLANTED("fork: new partitions have no earlier epoch")) return;
   entry_ = parent.entry_;
   predecessors_ = parent.predecessors_;
+  primary_since_ = parent.primary_since_;
 }
 
 void Partition::begin(Leadership* last) {

@@ -34,6 +34,11 @@ class Partition {
   // Returns true once this process has had its first lease, and so takes part in the protocol.
   [[nodiscard]] bool is_open() const { return is_open_; }
 
+  // Returns true if this process has been the primary in all epochs from `first` on.
+  [[nodiscard]] bool is_primary_since(Epoch first) const {
+    return primary_since_ != Epoch{0} && primary_since_ <= first;
+  }
+
   // Returns true if this node is the primary and serves requests.
   [[nodiscard]] bool is_led_here() const {
     return leadership_ != nullptr && leadership_->is_active();
@@ -167,6 +172,7 @@ class Partition {
   Replica replica_;
   Times times_;
   std::vector<Predecessor> predecessors_;
+  Epoch primary_since_{0};
 };
 
 }  // namespace quoris::data

@@ -169,6 +169,8 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] Position position(PartitionIndex partition) const;
   // Returns true if the history of this node's replica is known to include the position.
   [[nodiscard]] bool has_passed(PartitionIndex partition, const Position& position) const;
+  // Returns true if this process has been the partition's primary in all epochs from `first` on.
+  [[nodiscard]] bool is_primary_since(PartitionIndex partition, Epoch first) const;
   // Returns true if this node leads the partition, and knows that a quorum has passed the position.
   [[nodiscard]] bool is_committed(PartitionIndex partition, const Position& position) const;
   // Returns how many changes the replica on `node` has not acknowledged, or nothing if it is out of

@@ -26,6 +26,10 @@ bool Replication::has_passed(PartitionIndex partition, const Position& position)
   return replicator_->partition(partition).replica().state().passed(position);
 }
 
+bool Replication::is_primary_since(PartitionIndex partition, Epoch first) const {
+  return replicator_->partition(partition).is_primary_since(first);
+}
+
 bool Replication::is_committed(PartitionIndex partition, const Position& position) const {
   return is_led_here(partition) && has_passed(partition, position) &&
          replicator_->partition(partition).leadership().progress().is_on_quorum(position.count);

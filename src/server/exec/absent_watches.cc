@@ -29,6 +29,7 @@ bool ends_absence(const store::Mutation& mutation) {
     case store::MutationKind::remove_elements:
     case store::MutationKind::flush:
     case store::MutationKind::swap:
+    case store::MutationKind::split:
       return false;
     default:
       return true;
@@ -43,7 +44,9 @@ bool AbsentWatches::is_supported() const {
 }
 
 uint64_t AbsentWatches::id_of(DbIndex db, std::string_view key) const {
-  return storage_.store().db(DbIndex{0}).hashed(key).hash + raw(db);
+  // The split changes a key's keyspace, but not its database number.
+  const DbIndex number = runtime_.replication() == nullptr ? db : runtime_.layout().number_of(db);
+  return storage_.store().db(DbIndex{0}).hashed(key).hash + raw(number);
 }
 
 Epoch AbsentWatches::epoch_of(DbIndex db) const {
@@ -69,11 +72,15 @@ store::Version AbsentWatches::watch(DbIndex db, std::string_view key) {
 
 store::Version AbsentWatches::token_of(DbIndex db, std::string_view key) const {
   const uint64_t id = id_of(db, key);
+  const member::Replication* const replication = runtime_.replication();
   for (const Generation* const generation : {&young_, &old_}) {
     const auto found = generation->find(id);
-    // In another epoch, a resync may have skipped the key's changes.
-    if (found != generation->end() && found->second.epoch == epoch_of(db))
+    if (found == generation->end()) continue;
+    // Under another primary, a resync may have skipped the key's changes.
+    if (replication == nullptr ||
+        replication->is_primary_since(replication->partition_of(db), found->second.epoch)) {
       return found->second.version;
+    }
   }
   return store::kNoVersion;
 }
@@ -92,6 +99,7 @@ void AbsentWatches::on_batch(std::span<const store::Mutation> batch) {
   if (size() == 0) return;
   for (const store::Mutation& mutation : batch) {
     if (!ends_absence(mutation)) continue;
+    if (runtime_.replication() != nullptr && !runtime_.layout().holds_keys(mutation.db)) continue;
     const uint64_t id = id_of(mutation.db, mutation.key);
     if (young_.erase(id) == 0) old_.erase(id);
   }

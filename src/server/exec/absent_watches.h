@@ -1,7 +1,7 @@
 // AbsentWatches: lets WATCH notice that an absent key was created and deleted again.
 //
 // An absent key has no version, so its primary (or a standalone node) gives WATCH a *token* instead.
-// The token is valid until the key is created, or the partition's epoch ends. Tokens are versions
+// The token is valid until the key is created, or until its primary changes. Tokens are versions
 // with the expired bit, so they are unique in the cluster, and no key has one.
 //
 // No message ends a watch. Tokens live in two generations, and each rotation drops the older one,

@@ -121,6 +121,18 @@ TEST_CASE("split: a replica tracks the commits of the new partitions", "[sim][st
   }
 }
 
+TEST_CASE("split: the watch of an absent key ends only if the key is created", "[sim][stories]") {
+  const bool is_created = GENERATE(false, true);
+  Fixture f;
+  f.client.expect("WATCH absent", "OK");
+  f.split();
+  Connection& other = f.cluster.connect();
+  if (is_created) other.expect("SET absent 1", "OK");
+  other.expect("DEL absent", is_created ? "1" : "0");
+  f.client.send_pipeline({"MULTI", "INCR absent", "EXEC"});
+  CHECK(f.client.replies() == (is_created ? "OK, QUEUED, nil" : "OK, QUEUED, 1"));
+}
+
 TEST_CASE("split: a replica that was down forks when it returns", "[sim][stories]") {
   Fixture f;
   f.seal();
