@@ -106,7 +106,8 @@ class Requests {
   [[nodiscard]] uint64_t barrier_events() const;
   // Returns true if a replica has a change that only the end of the turn will write to the log.
   [[nodiscard]] bool has_unlogged_changes() const;
-  // Call it before a local read. Returns false if the primary will learn of it without note_access().
+  // Call it before a local read. Returns false if the primary will learn of it without
+  // note_access().
   [[nodiscard]] bool wants_access(PartitionIndex partition);
   // Tells the primary that a local read has changed the key's LRU or LFU clock to `access`.
   void note_access(PartitionIndex partition, DbIndex number, std::string_view key, uint32_t access);

@@ -153,8 +153,8 @@ void ConnectionOrder::extend_group(Connection& connection, const Order& next) {
 }
 
 // A write behind a held write of the same key takes that one's rank, if it is higher. Otherwise
-// each pair in LPUSH a, LTRIM a, LPUSH b, LTRIM b would wait for the pair before it. Other writes still
-// wait for it by its own rank.
+// each pair in LPUSH a, LTRIM a, LPUSH b, LTRIM b would wait for the pair before it. Other writes
+// still wait for it by its own rank.
 void ConnectionOrder::inherit_rank(Connection& connection, size_t index) {
   Order& own = connection.entries[index].work.order;
   if (own.key == 0 || own.rank == WriteRank::none || own.rank >= WriteRank::push) return;

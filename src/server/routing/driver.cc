@@ -390,7 +390,8 @@ void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSpli
 // Pipelined reads validate side by side. Only their ends are ordered.
 void Driver::validate_split_read(const RunPtr& run, Session& session, std::vector<Request> checks) {
   if (checks.empty()) return requests().note_answered(run->ticket);
-  // The node may have stored a hint since the first round. The plan then repeats the read unbatched.
+  // The node may have stored a hint since the first round. The plan then repeats the read
+  // unbatched.
   if (!checks.front().command.batched.empty() && !requests().may_batch_reads()) {
     run->responses.front().outcome = Outcome::refused;
     return requests().note_answered(run->ticket);

@@ -229,14 +229,15 @@ void add_position(std::string& reply, const member::Position& position);
 [[nodiscard]] std::optional<member::Position> take_position(std::string& reply);
 
 // Marks a complete command as one part of a snapshot read. With an empty stamp it runs, and a stamp
-// follows its reply. With that stamp it doesn't run, and gets kUnchangedReply if the reply is valid.
+// follows its reply. With that stamp it doesn't run, and gets kUnchangedReply if the reply is
+// valid.
 void stamp_request(std::string& request, ReadStamp stamp);
 void append_stamp(std::string& reply, ReadStamp stamp);
 // Removes the stamp from the end of a reply, and returns it.
 [[nodiscard]] ReadStamp take_stamp(std::string& reply);
 
-// The same for releases before 0.4.0, which notice only transactions. If its partition has applied a batch of
-// transactions that is newer than `known`, the reply is newer_batch_reply().
+// The same for releases before 0.4.0, which notice only transactions. If its partition has applied
+// a batch of transactions that is newer than `known`, the reply is newer_batch_reply().
 void add_known_batch(std::string& request, member::BatchId known);
 [[nodiscard]] std::string newer_batch_reply(member::BatchId applied);
 // Returns the batch in such a reply, or nothing for a RESP reply.

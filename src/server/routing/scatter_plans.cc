@@ -139,7 +139,8 @@ class SplitPlan final : public Plan {
       read.validation = [this](std::span<Response> responses) { return validation_of(responses); };
       for (Request& part : read.requests) {
         stamp_request(part.command.content, {});
-        // This saves a map check. The one of the validation covers both rounds, whatever the clocks do.
+        // This saves a map check. The one of the validation covers both rounds, whatever the clocks
+        // do.
         if (part.command.read == Level::quorum) part.command.read = Level::strong;
       }
     }

@@ -1,7 +1,7 @@
 // The plans of commands that concern several partitions, chosen by CommandSpec::split. Pure.
 //
-// Each partition runs its part as one command: a part is atomic, the whole only if it is a snapshot read. If a part fails,
-// the reply is an error, never a result with keys missing.
+// Each partition runs its part as one command: a part is atomic, the whole only if it is a snapshot
+// read. If a part fails, the reply is an error, never a result with keys missing.
 #pragma once
 
 #include <cstdint>
