@@ -318,7 +318,9 @@ class Restorer {
       const uint64_t hash = loaded.store->db(db).hashed(write.key).hash;
       if (!share.partitions[raw(write.partition)] || !share.has(hash)) continue;
       if (store::Version{stamp} <= loaded.removed_at(write, hash)) continue;
-      const bool is_good = data::take_writes(*loaded.store, nullptr, db, hints.batch_of(write));
+      data::HintStore::Write stored = write;  // in partition 0, if the directory has not split
+      stored.partition = store::PartitionLayout(loaded.store->capacity()).partition_of(db);
+      const bool is_good = data::take_writes(*loaded.store, nullptr, db, hints.batch_of(stored));
       QUORIS_ASSERT(is_good);
     }
   }
