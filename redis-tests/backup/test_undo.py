@@ -10,24 +10,15 @@ import unittest
 from support.datasets.all_types import fill
 from support.datasets.contents import contents
 from support.datasets.stored_data import LIBRARY, fill_with_types, save, unpack
-from support.fixtures.restoring import Restoring
+from support.fixtures.restoring import CLUSTER_GAP_S, Restoring, moment
 from support.harness import QUORIS, quoris_is_oracle, start_quoris, wait_until
 
 KEYS = 100
-# More than the members' clocks differ, with the tolerance of a restore.
-CLUSTER_GAP_S = 0.3
 
 
 def setUpModule():
     if quoris_is_oracle():
         raise unittest.SkipTest("Redis has no such command")
-
-
-def moment(gap_s=0.003):
-    """Returns a time that is apart from all earlier and all later writes."""
-    middle = time.time() + gap_s
-    wait_until(lambda: time.time() > middle + gap_s, "the clock advances")
-    return f"{middle:.3f}"
 
 
 def earliest(client):

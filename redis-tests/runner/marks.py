@@ -76,6 +76,8 @@ MARKS = {
         "test_slots_port.Changes.*_tls_*",
         "test_slots_port.FiveNodes.*",
         "test_slots_port.UnderLoad.*",
+        "test_split_tools.*_supplies_only_*",
+        "test_split_tools.Running.*",
         "test_undo_history.*more_seeds",
         "test_web.*",
     ),

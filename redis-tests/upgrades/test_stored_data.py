@@ -116,6 +116,20 @@ class StoredData(ClusterTest):
             restored = {key.decode(): client.call("GET", key) for key in client.call("KEYS", "*")}
         self.assertTrue(restored == wanted, sorted(restored))
 
+    def test_members_of_format_9_before_their_split(self):
+        cluster = self.check_shared("format9-unsplit", range(16))
+        node = cluster.nodes[0]
+        with open(os.path.join(node.data, "quoris.identity"), encoding="ascii") as identity:
+            self.assertEqual(identity.readline().split()[-1], "9")
+        self.assertEqual(node.ask("CLUSTER", "PLAN")["partitions"], 1)
+        with node.client() as client:
+            wanted = contents(client)
+            cluster.wait(lambda: node.ask("CLUSTER", "SPLIT"), "it splits", JOIN_S)
+            self.check_same(client, wanted)
+
+    def test_members_of_format_9_after_a_split_that_one_has_missed(self):
+        self.check_shared("format9-split", range(16)).wait_settled(2 * JOIN_S)
+
     def check_shared(self, name, databases=(0,)):
         cluster, wanted = self.members(name)
         for node in cluster.nodes:

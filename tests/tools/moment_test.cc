@@ -3,8 +3,12 @@
 
 #include <array>
 #include <catch2/catch.hpp>
+#include <string>
 #include <vector>
 
+#include "base/field_codec.h"
+#include "store/write/split.h"
+#include "tests/fails_with.h"
 #include "tools/restore/flush_choice.h"
 #include "tools/restore/lineage.h"
 
@@ -185,6 +189,40 @@ TEST_CASE("moment: the parts of two flushes are not mixed", "[restore]") {
   const auto flush = choose_flush({part_at(0, 10), part_at(1, 11), part_at(0, 9'000)}, 2, {});
   REQUIRE_FALSE(flush);
   CHECK(flush.error().code == Errc::invalid_argument);
+}
+
+TEST_CASE("timeline: a change before the split counts for all partitions", "[tools]") {
+  fails_with("restore: a stop before the split holds for partition 0 only");
+  const bool forks = GENERATE(true, false);
+  const Bound bound{.time_ms = kStartMs + 15};
+  TimelineScanner scanner({.others = bound, .partitions = {bound, bound}}, true);
+  const auto put = [](uint16_t db, std::string_view key, std::string_view value, int64_t ms) {
+    return store::Mutation{
+        .db = DbIndex{db}, .version = version_at(ms), .key = key, .value = value};
+  };
+  const std::string first = encode_fields(state_at(1, 0, {}));
+  const std::string last = encode_fields(state_at(1, 2, {}));
+  const store::Mutation split = store::split_mutation(PartitionCapacity{2}, version_at(30));
+  scanner.on_batch(std::array{put(2, "0", first, 0)}, false);
+  scanner.on_batch(std::array{put(0, "early", "", 10)}, false);
+  scanner.on_batch(std::array{put(0, "late", "", 20)}, false);
+  if (forks)
+    scanner.on_batch(std::array{split, put(2, "0", last, 30), put(2, "1", last, 30)}, false);
+  const std::array timelines{scanner.finish()};
+  CHECK(timelines[0].stops.partitions == std::vector<uint64_t>{2, 2});
+  CHECK(timelines[0].stops.excludes(split, 3));
+  CHECK(Lineage(timelines, 1).is_up_to_date(state_at(1, 1, {})));
+  CHECK_FALSE(Lineage(timelines, 1).is_up_to_date(state_at(1, 0, {})));
+}
+
+TEST_CASE("flush choice: a flush before the split is no part of a later one", "[tools]") {
+  FlushPart whole = part_at(0, 10);
+  whole.is_whole = true;
+  const Result<ChosenFlush> later = choose_flush({whole, part_at(1, 20), part_at(2, 40)}, 4, {});
+  REQUIRE(later);
+  CHECK(later->time_ms == kStartMs + 20);
+  CHECK(later->missed == 2);
+  CHECK(choose_flush({whole}, 4, {})->missed == 0);
 }
 
 }  // namespace quoris::tools::restore

@@ -1,19 +1,21 @@
 """Data directories that earlier programs wrote, packed into tests/data.
 
     redis-tests/isolate python3 -m support.datasets.stored_data \\
-        PROGRAM alone|members|transaction|producers|renames|json|installation NAME
+        PROGRAM alone|members|transaction|producers|renames|json|installation|unsplit|split NAME
 
 lets PROGRAM write them anew: `alone` the directory of a node that runs alone, `members` those of a
 cluster of three, `transaction` those of a cluster that was killed before it had applied a committed
 transaction, `producers` that of a node with idempotent producers, `renames` that of a node whose
 log has rename mutations, `json` that of a node with JSON documents and Bloom filters,
-`installation` that of a member that was killed while it installed a resync from a file.
+`installation` that of a member that was killed while it installed a resync from a file,
+`unsplit` and `split` those of a growable cluster before and after its split.
 It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
 """
 
 import ast
+import functools
 import glob
 import os
 import subprocess
@@ -236,6 +238,55 @@ def make_installation(program, name):
         nodes.remove()
 
 
+def fill_two_databases(node, owner):
+    with node.client() as client:
+        for database in (0, 3):
+            client.call("SELECT", database)
+            fill_with_types(client, 0, KEYS // 4, owner)
+            client.call("DEL", "key:2")
+
+
+def split_without_one(nodes):
+    """Kills a node in the sealed epoch, so that it never forks."""
+    nodes.wait_settled()
+    primary = nodes.sequencer()
+    victim = nodes.others(primary, nodes.leader())[0]
+    for node in nodes.others(primary):
+        node.call("FAULT", "DELAY", 100, "TO", primary.name)
+    with primary.client() as client:
+        client.send("CLUSTER", "SPLIT")
+        while victim.info("cluster")["cluster_split_state"] != "sealed":
+            assert client.silent(), f"try again: {client.read()}\n{nodes.describe()}"
+        victim.kill()
+        assert client.read().raw == b"+OK\r\n", "try again"
+    for node in nodes.up:
+        node.call("FAULT", "CLEAR")
+
+
+def make_growable(program, name, splits=False):
+    """After a split, one node has it in a snapshot, one in its log, and one not at all."""
+    cluster.QUORIS = program
+    nodes = cluster.Cluster("--appendfsync", "always")
+    try:
+        nodes.start(MEMBERS)
+        nodes.wait_takes_streams()
+        fill_two_databases(nodes.up[0], "the snapshot")
+        for node in nodes.up:
+            save(node.client())
+        fill_two_databases(nodes.up[0], "the log")
+        if splits:
+            split_without_one(nodes)
+            save(nodes.up[0].client())
+            fill_two_databases(nodes.up[0], "the partitions")
+        found = contents(nodes.up[0].client())
+        for node in nodes.nodes:
+            node.kill()
+        pack(name, {node.name: node.data for node in nodes.nodes},
+             {node.name: found for node in nodes.nodes})
+    finally:
+        nodes.remove()
+
+
 def make_producers(program, name):
     """One stream with producers is in the snapshot, and every kind of their records in the log."""
     server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
@@ -288,7 +339,8 @@ def make_json(program, name):
 
 MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
           "producers": make_producers, "renames": make_renames, "json": make_json,
-          "installation": make_installation}
+          "installation": make_installation, "unsplit": make_growable,
+          "split": functools.partial(make_growable, splits=True)}
 
 if __name__ == "__main__":
     if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:
