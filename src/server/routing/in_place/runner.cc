@@ -226,6 +226,7 @@ void InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChai
   if (!call.command.has(command::runs_queue)) {
     return dispatcher.run_for(caller, call.command, call.arguments, writer, call.key);
   }
+  caller.consistency.write = exec_write_level(session.consistency, *session.transaction());
   WatchedKeys watched;
   if (session.is_watching()) {
     session.watched().for_each(
