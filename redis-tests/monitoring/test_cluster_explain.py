@@ -2,7 +2,7 @@
 
 import unittest
 
-from support.cluster import DOWN_S, RETURN_S, SHARDED, Cluster, ClusterTest
+from support.cluster import DOWN_S, JOIN_S, RETURN_S, SHARDED, Cluster, ClusterTest
 from support.harness import quoris_is_oracle
 
 SILENT_S = 1.0  # a node that doesn't answer holds EXPLAIN up for half of this
@@ -21,6 +21,9 @@ class Explained(ClusterTest):
         cls.shared = Cluster(*cls.SHAPE)
         cls.addClassCleanup(cls.shared.remove)
         cls.shared.start(3)
+        cls.shared.wait(lambda: all(replica["answered"] for node in cls.shared.nodes
+                                    for replica in node.ask("EXPLAIN", "key")["replicas"]),
+                        "the replicas reach each other", JOIN_S)
 
     def number_of(self, node):
         return next(number for number, member in self.shared.nodes[0].members().items()
