@@ -64,6 +64,13 @@ std::optional<PartitionIndex> unconfirmed_partition(const ReplicaReader::Parts& 
   return std::nullopt;
 }
 
+// Such a read is never worth a barrier, and that is known without looking at its keys.
+bool is_lone_read_at_only_primary(const ReplicaReader::Parts& parts, Session& session) {
+  return parts.runtime.partitions() == 1 && !session.has_read_barrier() &&
+         session.input_end() == session.next_command() + 1 &&
+         parts.replication.requests().read_role(PartitionIndex{0}) == ReadRole::primary;
+}
+
 }  // namespace
 
 // --- which reads --------------------------------------------------------------------------------
@@ -121,6 +128,7 @@ bool ReplicaReader::find_keys(const command::Command& command, Arguments argumen
 
 const ReadBarriers::Entry* ReplicaReader::prepare(Session& session, const command::Command& command,
                                                   Arguments arguments, PlannedKey key) {
+  if (is_lone_read_at_only_primary(parts_, session)) return nullptr;
   if (!parts_.runtime.values().replica_reads || !is_suitable(command) || !is_suitable(session) ||
       !find_keys(command, arguments, key)) {
     return nullptr;
