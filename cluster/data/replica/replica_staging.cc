@@ -166,7 +166,10 @@ Replica::Worked Replica::continue_installation(NodeNumber primary) {
     context_.replica_store().end();
     tombstones_.reset();
   }
-  if (progress == Installation::State::going_on) return {.lookups = kLookupsPerBatch};
+  if (progress == Installation::State::going_on) {
+    // A batch has fewer keys than bytes, so a turn can take several under a small limit.
+    return {.lookups = std::clamp<size_t>(context_.staging().limit(), 1, kLookupsPerBatch)};
+  }
   if (!std::exchange(installation_, nullptr)->is_promised()) {
     retry_later();
     return {.lookups = kLookupsPerBatch};
