@@ -112,12 +112,23 @@ class LivenessScenario final : public OutageScenario {
     });
   }
 
+  // A spare's thin link shows only once the split gives that node work, so the 10 s begin again.
+  void notice_split() {
+    Machine* const leader = leader_of(world());
+    if (leader == nullptr || partitions_on(*leader) <= partitions_) return;
+    partitions_ = partitions_on(*leader);
+    split_us_ = world().now_us();
+    after_.clear();
+    direct_replies_ = slow_replies_ = 0;
+  }
+
   void record(const Reply& reply) {
+    notice_split();
     const uint64_t latency_us = reply.ended_us - reply.sent_us;
     if (began_us_ == kNotYet) return before_.push_back(latency_us);
     if (!fault_.is_in_core(reply.node) || fault_.waits_for_slow_link(reply.node)) return;
     // Only the part of a wait that falls into the judged period counts.
-    const uint64_t from_us = std::max(reply.sent_us, began_us_ + kRecoveryUs);
+    const uint64_t from_us = std::max(reply.sent_us, std::max(began_us_, split_us_) + kRecoveryUs);
     const uint64_t to_us = std::min(reply.ended_us, ends_us_);
     if (from_us >= to_us) return;
     after_.push_back(to_us - from_us);
@@ -149,7 +160,8 @@ class LivenessScenario final : public OutageScenario {
   }
 
   void audit() override {
-    if (!is_only_fault() || after_.empty()) return;
+    if (!is_only_fault() || after_.empty() || split_us_ + kRecoveryUs + kJudgedMinUs > ends_us_)
+      return;
     QUORIS_REACHED("sim: a healthy core is judged beside a lasting fault");
     const uint64_t rate_percent = 100 * cycle_us(before_) / cycle_us(after_);
     const bool has_few_slow = 100 * slow_replies_ <= kSlowPercentMax * direct_replies_;
@@ -166,6 +178,8 @@ class LivenessScenario final : public OutageScenario {
   LastingFault fault_;
   uint64_t formed_us_ = kNotYet;
   uint64_t began_us_ = kNotYet;
+  size_t partitions_ = 1;
+  uint64_t split_us_ = 0;
   uint64_t slow_us_ = 0;       // a reply that takes longer is slow
   Latencies before_;           // in the healthy cluster
   Latencies after_;            // in the core, once the cluster has had time to recover
