@@ -89,8 +89,8 @@ class Requests {
   // if the original reply is still valid, or the new reply if the command ran again after a
   // failover. A command without `content` is never run again.
   void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
-  // Returns true if this node serves the partition, but the connection's commands can't run in place
-  // before its open requests have ended.
+  // Returns true if this node serves the partition, but the connection's commands can't run in
+  // place before its open requests have ended.
   [[nodiscard]] bool is_behind_request(PartitionIndex partition, uint64_t connection);
 
   // --- segments (contract/segment.h) -------------------------------------------------------------

@@ -4,7 +4,6 @@ import json
 import os
 import re
 import subprocess
-import time
 import unittest
 
 from support.datasets.all_types import fill
