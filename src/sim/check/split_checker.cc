@@ -9,6 +9,7 @@
 #include "cluster/topology/split_policy.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::sim {
 
@@ -83,6 +84,7 @@ void SplitChecker::check_keys(Machine& machine) {
           layout.keyspace(PartitionIndex{i}, DbIndex{number}));
       if (keyspace == nullptr) continue;
       keyspace->for_each([&](store::Entry& entry) {
+        if (entry.key() == store::kLinkMarkerKey) return true;  // every partition has one
         if (raw(topology::partition_of(topology::slot_of(entry.key()), count)) == i) return true;
         complain(fmt::format("{} us: {} has the foreign key {} in partition {}", world().now_us(),
                              machine.name(), entry.key(), i));
