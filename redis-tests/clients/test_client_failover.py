@@ -118,7 +118,7 @@ class Libraries(ClusterTest):
         self.master.call("CONFIG", "SET", "cluster-client-mode", "slots")
         self.assertIn("needs cluster-client-mode any", refusal())
         self.master = self.cluster(0, "--partitions", "1").start(1)
-        self.assertIn("with one partition", refusal())
+        self.assertEqual(refusal(), "-NOGOODSLAVE No suitable replica to promote")
 
 
 class Sharded(Libraries):

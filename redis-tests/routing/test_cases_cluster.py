@@ -27,6 +27,8 @@ ABOUT_A_NODE = {"config", "connection", "protocol", "pubsub_resp3", "server", "t
 
 # Sections that no cluster passes. docs/upstream-tests.md and docs/compatibility.md say why.
 NOT_IN_A_CLUSTER = {
+    # They wait for their write to commit, and then follow the reply, as in Redis 7.2.
+    "pubsub_resp3": {"events of one's own commands come before the reply"},
     "tracking": {"messages go to another connection", "a transaction sees its own changes first",
                  "a client that is closed keeps nothing"},
     "tracking_resp3": {"messages come between replies", "a command that waits is answered first"},
@@ -41,7 +43,6 @@ NOT_WITH_PARTITIONS = {
     "blocking": {"one that waits for many keys gets the one that was filled first",
                  # Each primary sends its own events and invalidations.
                  "keyspace events of those who are served"},
-    "pubsub_resp3": {"events of one's own commands come before the reply"},
     "tracking": {"messages to prefixes", "one's own changes are left out on demand",
                  "what was asked for key by key", "scripts", "a client that is away"},
     "tracking_resp3": {"one's own changes come behind the reply", "prefixes",

@@ -183,13 +183,13 @@ class FirstSwap(ClusterTest):
         self.assertEqual((zero.call("DBSIZE"), one.call("DBSIZE")), (0, KEYS))
 
 
-class Unconfirmed(ClusterTest):
-    def test_a_transaction_that_needs_another_database_is_refused_as_a_whole(self):
+class Restarted(ClusterTest):
+    def test_a_transaction_may_use_another_database_while_a_member_is_absent(self):
         cluster = start_cluster(self.cluster(0, "--partitions", "8"))
         *living, absent = cluster.nodes
         living[0].call("SET", "{t}a", "1")
         absent.kill()
-        for node in living:  # after a restart a node doesn't know the absent member's release
+        for node in living:
             node.terminate()
             node.begin()
         cluster.wait(lambda: all(node.call("GET", "{t}a") == b"1" for node in living),
@@ -201,10 +201,7 @@ class Unconfirmed(ClusterTest):
                     client.call(*words)
                 return client.ask("EXEC").raw
 
-        for command in (("COPY", "{t}a", "{t}b", "DB", 1), ("MOVE", "{t}a", 1)):
-            self.assertRegex(run(*command), b"^-TRYAGAIN")
-            self.assertEqual(living[0].call("GET", "{t}a"), b"1")
-        self.assertEqual(run("COPY", "{t}a", "{t}b", "DB", 0), b"*2\r\n:1\r\n:1\r\n")
+        self.assertEqual(run("COPY", "{t}a", "{t}b", "DB", 1), b"*2\r\n:1\r\n:1\r\n")
 
 
 class Faults(Restoring):
