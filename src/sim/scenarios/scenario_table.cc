@@ -77,78 +77,81 @@ extern const ScenarioRow kWriteRanksScenario;
 
 // NOLINTEND(readability-identifier-naming)
 
-std::span<const ScenarioRow* const> scenario_rows() {
-  static constexpr std::array kScenarios = {
-      &kAccessClocksScenario,          //
-      &kBankScenario,                  //
-      &kBatchedReadsScenario,          //
-      &kBootstrapScenario,             //
-      &kDamagedValuesScenario,         //
-      &kDegradedNodesScenario,         //
-      &kEvictionScenario,              //
-      &kFailoverScenario,              //
-      &kFlushesScenario,               //
-      &kFullNodeScenario,              //
-      &kHangUpsScenario,               //
-      &kIdempotentProducersScenario,   //
-      &kKeyChainScenario,              //
-      &kLargeRenamesScenario,          //
-      &kLargeTransfersScenario,        //
-      &kLargeValuesScenario,           //
-      &kLivenessScenario,              //
-      &kLivenessDiskScenario,          //
-      &kLivenessFlapScenario,          //
-      &kLivenessLinksScenario,         //
-      &kLivenessMtuScenario,           //
-      &kLivenessPairsScenario,         //
-      &kLivenessRackScenario,          //
-      &kLivenessSlowScenario,          //
-      &kLocalReadsScenario,            //
-      &kLongScriptsScenario,           //
-      &kMinReplicasScenario,           //
-      &kMixedLevelsScenario,           //
-      &kNewRacksScenario,              //
-      &kOutOfMemoryScenario,           //
-      &kOverloadScenario,              //
-      &kOwnKeysScenario,               //
-      &kPinExpiryScenario,             //
-      &kPipelinesScenario,             //
-      &kQueuesScenario,                //
-      &kQuickRestartsScenario,         //
-      &kReadyNodesScenario,            //
-      &kRenamesScenario,               //
-      &kRenewedTtlsScenario,           //
-      &kReplicaofScenario,             //
-      &kRoundTripsScenario,            //
-      &kSameSeedsScenario,             //
-      &kRollingRestartScenario,        //
-      &kSecondFounderScenario,         //
-      &kShortLivedKeysScenario,        //
-      &kSlotOrderScenario,             //
-      &kSlowReadersScenario,           //
-      &kSnapshotReadsScenario,         //
-      &kSplitCommandsScenario,         //
-      &kStrangerScenario,              //
-      &kStreamsScenario,               //
-      &kStrictOrderScenario,           //
-      &kStuckClientsScenario,          //
-      &kTransactionGroupsScenario,     //
-      &kTransactionListsScenario,      //
-      &kTransactionMemoryScenario,     //
-      &kTransactionOrderScenario,      //
-      &kTransactionQueuesScenario,     //
-      &kTransactionTransfersScenario,  //
-      &kTransactionTtlsScenario,       //
-      &kTransactionValuesScenario,     //
-      &kUniqueKeysScenario,            //
-      &kValueTypesScenario,            //
-      &kVisitorsScenario,              //
-      &kWaiterOrderScenario,           //
-      &kWorkerHangUpsScenario,         //
-      &kWriteRanksScenario,            //
-  };
-  return kScenarios;
-}
+namespace {
+
+constexpr std::array kScenarioRows = {
+    &kAccessClocksScenario,          //
+    &kBankScenario,                  //
+    &kBatchedReadsScenario,          //
+    &kBootstrapScenario,             //
+    &kDamagedValuesScenario,         //
+    &kDegradedNodesScenario,         //
+    &kEvictionScenario,              //
+    &kFailoverScenario,              //
+    &kFlushesScenario,               //
+    &kFullNodeScenario,              //
+    &kHangUpsScenario,               //
+    &kIdempotentProducersScenario,   //
+    &kKeyChainScenario,              //
+    &kLargeRenamesScenario,          //
+    &kLargeTransfersScenario,        //
+    &kLargeValuesScenario,           //
+    &kLivenessScenario,              //
+    &kLivenessDiskScenario,          //
+    &kLivenessFlapScenario,          //
+    &kLivenessLinksScenario,         //
+    &kLivenessMtuScenario,           //
+    &kLivenessPairsScenario,         //
+    &kLivenessRackScenario,          //
+    &kLivenessSlowScenario,          //
+    &kLocalReadsScenario,            //
+    &kLongScriptsScenario,           //
+    &kMinReplicasScenario,           //
+    &kMixedLevelsScenario,           //
+    &kNewRacksScenario,              //
+    &kOutOfMemoryScenario,           //
+    &kOverloadScenario,              //
+    &kOwnKeysScenario,               //
+    &kPinExpiryScenario,             //
+    &kPipelinesScenario,             //
+    &kQueuesScenario,                //
+    &kQuickRestartsScenario,         //
+    &kReadyNodesScenario,            //
+    &kRenamesScenario,               //
+    &kRenewedTtlsScenario,           //
+    &kReplicaofScenario,             //
+    &kRoundTripsScenario,            //
+    &kSameSeedsScenario,             //
+    &kRollingRestartScenario,        //
+    &kSecondFounderScenario,         //
+    &kShortLivedKeysScenario,        //
+    &kSlotOrderScenario,             //
+    &kSlowReadersScenario,           //
+    &kSnapshotReadsScenario,         //
+    &kSplitCommandsScenario,         //
+    &kStrangerScenario,              //
+    &kStreamsScenario,               //
+    &kStrictOrderScenario,           //
+    &kStuckClientsScenario,          //
+    &kTransactionGroupsScenario,     //
+    &kTransactionListsScenario,      //
+    &kTransactionMemoryScenario,     //
+    &kTransactionOrderScenario,      //
+    &kTransactionQueuesScenario,     //
+    &kTransactionTransfersScenario,  //
+    &kTransactionTtlsScenario,       //
+    &kTransactionValuesScenario,     //
+    &kUniqueKeysScenario,            //
+    &kValueTypesScenario,            //
+    &kVisitorsScenario,              //
+    &kWaiterOrderScenario,           //
+    &kWorkerHangUpsScenario,         //
+    &kWriteRanksScenario,            //
+};
+
+}  // namespace
+
+std::span<const ScenarioRow* const> scenario_rows() { return kScenarioRows; }
 
 const ScenarioRow* find_scenario(std::string_view name) {
   const std::span<const ScenarioRow* const> rows = scenario_rows();
