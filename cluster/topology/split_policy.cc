@@ -53,6 +53,12 @@ std::string member_obstacle(const Member& member) {
 
 std::string why_unsplit(const ClusterMap& map) {
   if (has_outgrown_partition(map)) return "auto-split is off; CLUSTER SPLIT spreads the data";
+  for (const Replacement& pair : split_state(map).replacements) {
+    const Member& replaced = *map.find(pair.replaced);
+    if (replaced.state != MemberState::down || replaced.departs) continue;
+    return fmt::format("{} replaces {}, which is down; finish that with CLUSTER REMOVE {}",
+                       map.find(pair.newcomer)->name, replaced.name, replaced.name);
+  }
   const std::vector<Replacement> doubled = doubled_members(map);
   if (doubled.empty() || map.members.size() <= map.replication_wanted) return {};
   return fmt::format(
@@ -132,7 +138,7 @@ SplitStatus split_status(const ClusterMap& map) {
   std::string detail = split_obstacle(map, true);
   if (!detail.empty()) return {"due", std::move(detail)};
   if (state.failures > 0) return {"due", "it will be retried; last time, " + state.failure};
-  return {"due", "it begins when all nodes respond and have loaded their data"};
+  return {"due", "it begins when all nodes respond, have loaded their data, and can write to disk"};
 }
 
 std::vector<SplitEvent> split_events(const ClusterMap& before, const ClusterMap& after) {

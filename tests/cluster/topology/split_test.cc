@@ -189,6 +189,9 @@ TEST_CASE("split: replacing a node splits nothing, even if the dead one returns"
   if (is_removed_first) cluster.depart(node(3));
   cluster.join();
   CHECK_FALSE(is_split_due(cluster.map));
+  if (!is_removed_first) {
+    CHECK_THAT(split_status(cluster.map).detail, Catch::Contains("CLUSTER REMOVE"));
+  }
   cluster.set_state(node(3), MemberState::up);
   CHECK_FALSE(is_split_due(cluster.map));
   cluster.depart(node(3));
