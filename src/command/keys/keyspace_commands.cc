@@ -200,7 +200,8 @@ void handle_swapdb(DataContext& context) {
   const Databases databases(context);
   // With several partitions the client's node decides for all of them. A primary that refused its
   // part would leave the databases half swapped.
-  const bool is_part = databases.cluster() && raw(context.store().partitions()) > 1;
+  const bool is_part = databases.cluster() && raw(databases.cluster()->layout.capacity()) > 1 &&
+                       raw(context.store().partitions()) > 1;
   const size_t count = is_part ? databases.cluster()->layout.databases() : databases.count();
   const std::string refusal = is_part ? std::string() : databases.refusal("SWAPDB");
   if (!refusal.empty()) return context.reply().error(refusal);
