@@ -17,7 +17,7 @@ SimOptions three_nodes_with(const std::string& scenarios, const std::string& fau
 TEST_CASE("order: pipelines stay within their limits of round trips", "[sim]") {
   const std::string nodes = GENERATE("3", "5");
   const SimReport report =
-      run_simulation(options_of({"--scenario", "round-trips", "--nodes", nodes}), 1);
+      run_simulation(options_of({"--search", "--scenario", "round-trips", "--nodes", nodes}), 1);
   INFO(complaints_of(report));
   CHECK(report.passed());
   CHECK(report.measurements.size() == 13);
