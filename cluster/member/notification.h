@@ -42,6 +42,8 @@ struct Notification {
     client_action = 27,  // unblocks or closes a connection
     // `text` is the status of the REPLICAOF link. Needs Feature::shared_link.
     link_status = 36,
+    // Asks the link's holder to store no more for a moment. Needs Feature::journal.
+    link_hold = 48,
     // These need Feature::directed_messages.
     messages_skipped = 40,  // see message_order.h
     filter_lease = 41,      // see src/server/routing/message_filter.h

@@ -46,6 +46,8 @@ inline constexpr std::string_view kMinReplicasSetting = "min-replicas-to-write";
 
 // server/runtime/source_setting.h has the format.
 inline constexpr std::string_view kSourceSetting = "replicaof";
+// Is set while a full sync replaces the data.
+inline constexpr std::string_view kSourceLoadingSetting = "replicaof-loading";
 
 [[nodiscard]] bool follows_source(const ClusterMap& map);
 

@@ -102,8 +102,8 @@ class DataContext {
     Blocker* blocker = nullptr;  // null where nobody may wait (EXEC): time is up at once
     bool no_touch = false;       // CLIENT NO-TOUCH
     ScriptRunner* scripts = nullptr;
-    bool is_log = false;     // the command stands in a log, of which the clock knows nothing
-    bool is_source = false;  // the command comes from the server that REPLICAOF follows
+    bool is_log = false;       // the command stands in a log, of which the clock knows nothing
+    bool is_replayed = false;  // another server has run the command
     // The caller may read keys that no argument names (BY and GET of SORT).
     bool may_read_all = true;
     // For a fast read that covers several partitions at once: the database of each key, or, for a
@@ -151,7 +151,7 @@ class DataContext {
   [[nodiscard]] bool may_read_all() const { return parts_.may_read_all; }
 
   // Returns true if another server has run the command, and this one repeats its effect.
-  [[nodiscard]] bool is_replayed() const { return parts_.is_log || parts_.is_source; }
+  [[nodiscard]] bool is_replayed() const { return parts_.is_log || parts_.is_replayed; }
 
   // Returns false while a member of the cluster may be unable to read a type of this format.
   [[nodiscard]] bool allows_format(store::DataFormat format) const {

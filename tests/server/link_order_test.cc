@@ -39,7 +39,8 @@ struct Follower {
     request.partition = partition;
     request.content = encode_command(ForwardedCaller("", ""), words);
     static_cast<void>(link.stamp(request, {}));
-    link.end_command(std::nullopt);
+    ByteChain reply;
+    link.end_command(resp::ReplyWriter(reply, resp::Protocol::resp2));
     return request.content;
   }
 

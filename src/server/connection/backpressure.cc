@@ -71,7 +71,7 @@ void Backpressure::enforce_window(Session& session) {
   if (used < kWindowShareMin || window_used_ + used < request_window_bytes()) [[likely]]
     return;
   // The REPLICAOF link can't slow its source down, and would only fall behind.
-  if (session.is_waiting() || session.is_source) return;
+  if (session.is_waiting() || session.policy.is_preadmitted) return;
   if (QUORIS_PLANTED("overload: a full window pauses no client")) return;
   QUORIS_REACHED("server: the window pauses a client");
   ++pauses_;

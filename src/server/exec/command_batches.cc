@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/planted.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
@@ -49,18 +50,19 @@ bool CommandBatches::gather() {
     }
     if (!may_run || planned == commands.size()) ++position_;
   }
-  Dispatcher& dispatcher = exec_.dispatcher();
-  for (Planned& planned : batch_) dispatcher.plan(planned);
-  prefetch_keys();
+  plan(batch_);
   return !batch_.empty();
 }
 
 // Each loop follows one pointer for all keys, so that their cache misses overlap.
-void CommandBatches::prefetch_keys() {
+void CommandBatches::plan(std::span<Planned> batch) {
+  QUORIS_ASSERT(batch.size() <= kBatch);
+  Dispatcher& dispatcher = exec_.dispatcher();
+  for (Planned& planned : batch) dispatcher.plan(planned);
   store::Store& store = storage_.store();
   CommandRouter* const routing = exec_.routing();
   local_.clear();
-  for (const Planned& planned : batch_) {
+  for (const Planned& planned : batch) {
     if (planned.key.argument == 0) continue;
     if (routing == nullptr) {
       local_.push_back(&planned);

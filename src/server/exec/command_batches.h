@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "server/exec/dispatcher.h"
@@ -24,6 +25,8 @@ class Storage;
 
 class CommandBatches {
  public:
+  static constexpr size_t kBatch = 64;
+
   CommandBatches(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec);
 
   // True if no session has commands to run.
@@ -31,6 +34,9 @@ class CommandBatches {
 
   // Runs the commands of a turn.
   void run();
+
+  // Looks the commands up, and prefetches their keys. REQUIRES: at most kBatch commands.
+  void plan(std::span<Planned> batch);
 
   // Answers other clients while a script holds the loop, except those whose earlier replies can't
   // leave before the turn ends. REQUIRES: a command runs.
@@ -40,7 +46,6 @@ class CommandBatches {
   void serve_monitoring();
 
  private:
-  static constexpr size_t kBatch = 64;
   // Less lets others come sooner beside a deep pipeline, more costs fewer turns for it.
   static constexpr uint64_t kShareNs = 1'000'000;
 
@@ -50,7 +55,6 @@ class CommandBatches {
 
   // False: no command is left that may run in this turn.
   [[nodiscard]] bool gather();
-  void prefetch_keys();
   void prefetch_elements();
   void execute();
   void finish_reading();

@@ -28,7 +28,7 @@ bool is_monitoring(std::string_view name) {
 }  // namespace
 
 bool CommandBatches::may_answer_while_busy(Session& session) const {
-  return !session.closing() && !session.is_waiting() && !session.is_source &&
+  return !session.closing() && !session.is_waiting() && !session.policy.is_preadmitted &&
          &session != running_ && !awaits_end_of_turn(session);
 }
 

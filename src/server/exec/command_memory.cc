@@ -111,7 +111,7 @@ uint64_t CommandMemory::peak_of_reply(uint64_t more_bytes) const {
 // The interpreter limits a script's reply. The output may also be sent while a script runs.
 bool CommandMemory::allows_more(size_t count) const {
   return parts_.command.spec->group == command::CommandGroup::scripting ||
-         parts_.caller.is_source || has_room(peak_of_reply(count));
+         parts_.caller.policy.ignores_replies || has_room(peak_of_reply(count));
 }
 
 // In a script, the interpreter's cap may drop the reply first.

@@ -238,7 +238,7 @@ bool Dispatcher::run(const Planned& planned) {
       if (routed == Routed::here) {
         run_batch(session, [&] {
           call(session, command, planned.arguments, planned.key, reply);
-          if (session.is_source && is_flush(command)) [[unlikely]]
+          if (session.policy.is_replayed && is_flush(command)) [[unlikely]]
             mark_node_as_loading(runtime_, storage_);
         });
       }
@@ -248,8 +248,8 @@ bool Dispatcher::run(const Planned& planned) {
     }
   }
 
-  if (session.is_source && runtime_.upstream().link != nullptr) [[unlikely]]
-    runtime_.upstream().link->end_command(reply);
+  if (session.link != nullptr) [[unlikely]]
+    session.link->end_command(reply);
   if (muted) {
     // CLIENT REPLY ON answers although it came in while replies were off.
     if (session.reply_mode == ReplyMode::on) session.out().splice(std::move(discarded_));
@@ -679,7 +679,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .blocker = blocker,
                                 .no_touch = caller.no_touch,
                                 .scripts = &scripts,
-                                .is_source = caller.is_source,
+                                .is_replayed = caller.policy.is_replayed,
                                 .may_read_all = may_read_all(caller, command, arguments),
                                 .databases = caller.databases,
                                 .memory = &memory},

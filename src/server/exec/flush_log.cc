@@ -16,7 +16,7 @@ void log_flush(Runtime& runtime, CommandReporter& reporter, const Caller& caller
   // A forwarded request names its user only if that user has restrictions.
   const Session* const session = caller.session();
   const access::User* const user = session != nullptr ? session->user : caller.bound_by;
-  std::string who = caller.is_source ? "the REPLICAOF link" : "an unrestricted user";
+  std::string who = caller.policy.is_replayed ? "the REPLICAOF link" : "an unrestricted user";
   if (user != nullptr) who = "user " + quote_for_display(user->name());
   const std::string line =
       fmt::format("{} {} by {} from {}", command.spec->name, how, who, caller.address());

@@ -205,7 +205,8 @@ void unmark_loaded_node(Runtime& runtime, Storage& storage) {
 }
 
 bool is_partition_incomplete(Runtime& runtime, Storage& storage, const Caller& caller) {
-  if (caller.is_source || QUORIS_PLANTED("server: readers see a full copy in progress")) {
+  if (caller.policy.is_preadmitted ||
+      QUORIS_PLANTED("server: readers see a full copy in progress")) {
     return false;
   }
   // A node without a lease answers reads at ONE although its map may lack the source.

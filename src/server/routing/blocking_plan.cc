@@ -48,8 +48,8 @@ Step BlockingPlan::start(const PlanContext& context) {
   const bool reads_streams = first_.request.command->spec->group == command::CommandGroup::stream;
   if (reads_streams || !waits_.spans_partitions(first_)) return attempt(context);
   // Another client's attempt would not wait for this connection's earlier requests and hints.
-  const bool is_independent =
-      session_.open_slots() == 1 && context.levels.write != Level::any && !session_.is_source;
+  const bool is_independent = session_.open_slots() == 1 && context.levels.write != Level::any &&
+                              !session_.policy.has_fixed_routes;
   if (!is_independent || session_.is_leaving()) return attempt(context);
   first_.pool = &waits_.pools_.join(pool_name(first_, context.levels));
   std::function<void()>* const resume = waits_.pools_.enqueue(*first_.pool, ticket_);
@@ -85,7 +85,7 @@ Step BlockingPlan::leave(std::string reply) {
 
 int64_t BlockingPlan::next_deadline_ms(const Wait& wait) {
   Runtime& runtime = waits_.runtime_;
-  if (wait.is_read() || session_.is_source || !runtime.knows_time() ||
+  if (wait.is_read() || session_.policy.has_fixed_routes || !runtime.knows_time() ||
       !runtime.replication()->supports(topology::Feature::pop_deadlines) ||
       QUORIS_PLANTED("server: a worker that has hung up pops")) {
     return 0;

@@ -45,7 +45,7 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
     return level == Level::quorum || level == Level::strong;
   };
   const Consistency levels = session.consistency;
-  if (session.is_source || !is_quorum(levels.read) ||
+  if (session.policy.has_fixed_routes || !is_quorum(levels.read) ||
       (command.may_change_data() && !is_quorum(levels.write))) {
     return Sequencing::never;
   }
@@ -67,7 +67,7 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
 
 Work work_of(Session& session, const command::Command* command) {
   // The REPLICAOF link's stamps keep its order. Waiting would make it fall behind its source.
-  if (session.is_source) return Work::command;
+  if (session.policy.orders_itself) return Work::command;
   if (command == nullptr) return Work::local_command;
   const command::CommandSpec& spec = *command->spec;
   if (session.in_multi() && spec.has(command::runs_queue | command::traces)) {
@@ -83,7 +83,7 @@ Work work_of(Session& session, const command::Command* command) {
 
 WriteRank rank_of(const Session& session, const command::Command& command) {
   if (!command.may_change_data()) return WriteRank::none;
-  return session.is_source ? WriteRank::plain : command.spec->rank;
+  return session.policy.orders_itself ? WriteRank::plain : command.spec->rank;
 }
 
 WriteRank rank_of_queue(Session& session) {

@@ -144,7 +144,7 @@ void Driver::submit(Session& session, Request&& request, Callback callback, uint
   command.order.is_strict = session.strict_order && request.is_ordered;
   if (began_ns == 0) began_ns = runtime_.env().clock.monotonic_ns();
   command.now_us = began_ns / kNsPerUs;
-  LinkStamper* const link = runtime_.upstream().link;
+  LinkHooks* const link = request.is_ordered ? session.link : nullptr;
   member::Ended ended;
   if (link == nullptr && !shared_.tracer().is_between()) [[likely]] {
     ended = track(session, request, began_ns, std::move(callback));
@@ -162,7 +162,7 @@ void Driver::submit(Session& session, Request&& request, Callback callback, uint
 
 void Driver::prepare_script(const Session& session, member::Command& command,
                             member::Ended& ended) {
-  if (session.is_source) return;
+  if (session.policy.ignores_replies) return;
   const ScriptOptions options{.reports_reads = exec_.tracking().needs_script_reads(session),
                               .ignores_cache = exec_.scripts().was_flushed()};
   set_script_options(command.content, options);

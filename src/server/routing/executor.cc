@@ -338,7 +338,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
                    bool is_from_link) {
   if (is_stamped(request.kind())) return run_from_link(request, partition, reply);
   ForwardedCaller caller(request.address(), request.name());
-  caller.is_source = is_from_link;
+  if (is_from_link) caller.policy = kLinkPolicy;
   begin(request, partition, caller);
   if (request.kind() == RemoteRequestKind::empty || validates(request, {&caller.db, 1}, reply))
     return;

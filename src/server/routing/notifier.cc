@@ -51,6 +51,7 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::keyspace:
       case Notification::Kind::client_action:
       case Notification::Kind::link_status:
+      case Notification::Kind::link_hold:
         observer.on_cluster_wide(notification);
         break;
       case Notification::Kind::fsync:

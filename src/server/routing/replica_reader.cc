@@ -92,8 +92,8 @@ bool ReplicaReader::is_suitable(const command::Command& command) {
 bool ReplicaReader::is_suitable(const Session& session) const {
   // Only the primary sends invalidations, compares replicas, or knows how far REPLICAOF has got.
   const bool is_tracking = session.tracking() != nullptr && session.tracking()->is_on;
-  return !is_tracking && session.consistency.read != Level::all && !session.is_source &&
-         !parts_.runtime.upstream().is_active();
+  return !is_tracking && session.consistency.read != Level::all &&
+         !session.policy.has_fixed_routes && !parts_.runtime.upstream().is_active();
 }
 
 bool ReplicaReader::prefetch(const command::Command& command, PartitionIndex partition) {

@@ -11,7 +11,7 @@ namespace {
 // Returns true if `strict-order` or `atomic-multi-key-commands yes` forbids splitting the command.
 bool is_kept_whole(const command::Command& command, const ConnectionPolicy& policy) {
   const command::Split split = command.spec->split;
-  if (split == command::Split::none || split == command::Split::scan || policy.is_source ||
+  if (split == command::Split::none || split == command::Split::scan || policy.has_fixed_routes ||
       !policy.has_transactions) {
     return false;
   }
@@ -31,7 +31,7 @@ bool is_split_up(const command::Command& command, const ConnectionPolicy& policy
   }
   if (split != command::Split::by_key) return true;
   if (policy.routes_itself) return false;
-  if (policy.is_source || placement.spread == KeySpread::malformed) return true;
+  if (policy.has_fixed_routes || placement.spread == KeySpread::malformed) return true;
   // Even a read of one key may have to follow the connection's other split reads.
   if (!command.may_change_data()) return !placement.is_interleaved;
   if (placement.spread == KeySpread::one_key) return false;
@@ -66,7 +66,7 @@ Route choose_route(const command::Command& command, const ConnectionPolicy& poli
   const KeySpread spread = placement.spread;
   const bool is_read = command.has(command::readonly);
   const bool is_local = is_read && placement.has_replica && spread != KeySpread::no_keys &&
-                        policy.levels.read != Level::all && !policy.is_source;
+                        policy.levels.read != Level::all && !policy.has_fixed_routes;
   if (is_split_up(command, policy, placement)) {
     if (is_local) return Route::local_replica;
     const bool is_snapshot = is_read && spread == KeySpread::several_slots &&

@@ -33,9 +33,9 @@ enum class Route : uint8_t {
 struct ConnectionPolicy {
   Consistency levels = {};
   bool is_strict = false;
-  bool routes_itself = false;  // client mode `slots`
-  bool is_source = false;      // the REPLICAOF link
-  bool is_debugged = false;    // the command is a script under SCRIPT DEBUG
+  bool routes_itself = false;     // client mode `slots`
+  bool has_fixed_routes = false;  // see CallerPolicy
+  bool is_debugged = false;       // the command is a script under SCRIPT DEBUG
   // These matter only for a command that may have several keys or none.
   bool has_transactions = false;
   bool has_atomic_writes = false;    // `atomic-multi-key-commands` is `writes` or `yes`

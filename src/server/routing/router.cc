@@ -128,7 +128,7 @@ bool Router::holds_back(Session& session, const command::Command* command) {
 
 // A subscriber gets its own message before the reply.
 bool Router::may_hold_message(const Session& session) const {
-  return !session.in_multi() && !session.is_subscribed() && !session.is_source;
+  return !session.in_multi() && !session.is_subscribed() && !session.policy.orders_itself;
 }
 
 Routed Router::route_message(Session& session, const command::Command& command,
@@ -208,9 +208,10 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
     if (is_limited_before_split(runtime_, session) &&
         !transaction_partition(session, topology::kSlots))
       partition.reset();
-    if (session.is_source && partition && is_exec_sequenced_for_link(session)) partition.reset();
+    if (session.link != nullptr && partition && is_exec_sequenced_for_link(session))
+      partition.reset();
     if (partition && in_place_.run_exec(session, *partition)) return Routed::away;
-    const bool may_redirect = may_span && partition && !session.is_source;
+    const bool may_redirect = may_span && partition && !session.policy.has_fixed_routes;
     if (partition || may_span) {
       if (shared_.tracer().is_between()) [[unlikely]] {
         shared_.tracer().note_route(route_name(partition ? Route::primary : Route::sequencer));
@@ -323,7 +324,7 @@ bool Router::may_batch(const Session& session, const command::Command& command) 
   const Level level = session.consistency.read;
   if (level != Level::quorum && level != Level::strong) return false;
   if (!is_batchable(command) || driver_.routes_itself(session)) return false;
-  return !session.is_source && !session.strict_order &&
+  return !session.policy.has_fixed_routes && !session.strict_order &&
          driver_.may_start(session, Work::batched_read) && !shared_.tracer().is_between() &&
          replication_.requests().may_batch_reads();
 }
@@ -332,7 +333,7 @@ ConnectionPolicy Router::policy_of(const Session& session, const command::Comman
   ConnectionPolicy policy{.levels = session.consistency,
                           .is_strict = session.strict_order,
                           .routes_itself = driver_.routes_itself(session),
-                          .is_source = session.is_source};
+                          .has_fixed_routes = session.policy.has_fixed_routes};
   if (has_one_key(command)) [[likely]]
     return policy;
   const AtomicCommands atomic = runtime_.values().atomic_multi_key_commands;
@@ -440,7 +441,7 @@ uint32_t Router::partitions() const { return runtime_.partitions(); }
 
 bool Router::has_transactions(const Session& session) const {
   // Every holder of a fenced link must route alike, so this node's settings don't count for it.
-  if (session.is_source) return partitions() > 1 && runtime_.upstream().link != nullptr;
+  if (session.policy.has_fixed_routes) return partitions() > 1 && session.link != nullptr;
   return partitions() > 1 && runtime_.client_mode(session.port) != ClusterClientMode::slots &&
          runtime_.cluster_databases().support != command::ClusterDatabases::Support::none;
 }
@@ -450,7 +451,7 @@ bool Router::is_sequenced_for_link(const Session& session, const command::Comman
   if (!has_transactions(session) || needs_rules(command) || command.has(command::blocking)) {
     return false;
   }
-  LinkStamper& link = *runtime_.upstream().link;
+  LinkHooks& link = *session.link;
   if (command.spec->split != command::Split::by_key) {
     return has_one_key(command) && link.joins_transactions();
   }
@@ -464,14 +465,14 @@ bool Router::is_exec_sequenced_for_link(Session& session) const {
   const auto is_open_ended = [](const QueuedCommand& one) { return needs_rules(*one.command); };
   return has_transactions(session) &&
          std::ranges::none_of(session.transaction()->queue, is_open_ended) &&
-         runtime_.upstream().link->joins_transactions();
+         session.link->joins_transactions();
 }
 
 uint64_t Router::redirectable_script(const Session& session, const command::Command& command,
                                      Arguments arguments) const {
   const uint64_t script = script_id(command, arguments);
   // The link can't be redirected: its later commands may have run in the other partitions.
-  return script != 0 && !session.is_source && has_transactions(session) &&
+  return script != 0 && !session.policy.has_fixed_routes && has_transactions(session) &&
                  !Scripts::is_debugged(session, command)
              ? script
              : 0;
@@ -504,7 +505,7 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
   const command::Split split = policy.has_transactions ? command.spec->split : command::Split::none;
   if (split == command::Split::scan) {
     placement.is_sequenced = command::is_transaction_cursor(parse_uint64(arguments[1]).value_or(0));
-  } else if (policy.is_source) {
+  } else if (policy.has_fixed_routes) {
     placement.is_sequenced =
         !placement.is_cut_off && is_sequenced_for_link(session, command, arguments);
   } else if (split == command::Split::by_key && command.may_change_data()) {
@@ -550,7 +551,7 @@ bool Router::lies_apart(const Session& session, const command::Command& command,
 bool Router::lacks_memory_for(const Session& session, const command::Command& command,
                               Arguments arguments) {
   // The REPLICAOF link retries a transaction that its primary refuses, but not a broken one.
-  if (session.is_source) return false;
+  if (session.policy.is_preadmitted) return false;
   if ((exec_.scripts().flags_of(command, arguments) & command::denyoom) == 0) return false;
   MemoryLimit& memory = storage_.memory_limit();
   const auto is_full = [&](std::string_view key) {

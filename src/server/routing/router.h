@@ -110,7 +110,7 @@ class Router final : public CommandRouter {
   [[nodiscard]] bool has_transactions(const Session& session) const;
 
   // Returns true if a command or EXEC of the REPLICAOF link goes to the sequencer, although it
-  // could be split or sent to one primary. REQUIRES: session.is_source.
+  // could be split or sent to one primary. REQUIRES: the session has fixed routes.
   [[nodiscard]] bool is_sequenced_for_link(const Session& session, const command::Command& command,
                                            Arguments arguments) const;
   [[nodiscard]] bool is_exec_sequenced_for_link(Session& session) const;

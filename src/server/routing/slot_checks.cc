@@ -20,8 +20,8 @@ std::optional<Slot> only_slot_of(const command::Command& command,
 }
 
 bool is_limited_before_split(const Runtime& runtime, const Session& session) {
-  return runtime.client_mode(session.port) == ClusterClientMode::slots && !session.is_source &&
-         runtime.partitions() < raw(runtime.layout().capacity());
+  return runtime.client_mode(session.port) == ClusterClientMode::slots &&
+         !session.policy.is_preadmitted && runtime.partitions() < raw(runtime.layout().capacity());
 }
 
 bool refuse_cross_slot(const Session& session, const command::Command& command,

@@ -47,7 +47,7 @@ bool publishes_at_primary(Runtime& runtime, Session& session) {
            !PubSub::published_by(*one.command);
   };
   const Transaction& transaction = *session.transaction();
-  return !session.is_source && has_data_command(transaction, true) &&
+  return !session.policy.orders_itself && has_data_command(transaction, true) &&
          std::ranges::none_of(transaction.queue, is_other_pubsub) &&
          runtime.replication()->supports(topology::Feature::message_order);
 }
@@ -117,7 +117,7 @@ class ExecPlan final : public Plan {
   // their stamps. But none may start before the local commands have run, or overtake a redirect.
   [[nodiscard]] bool holds_connection() const override {
     const bool is_ordered =
-        session_.is_source ? runtime_.upstream().link != nullptr : script_ == 0 || !may_redirect_;
+        session_.policy.orders_itself ? session_.link != nullptr : script_ == 0 || !may_redirect_;
     return !is_ordered || changes_session_ || !refused_.empty();
   }
 

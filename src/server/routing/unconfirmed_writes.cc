@@ -30,7 +30,7 @@ void remember_write(Session& session, PartitionIndex partition, const member::Po
 }
 
 bool records_positions(Runtime& runtime, const Session& session) {
-  return !session.is_source &&
+  return !session.policy.ignores_replies &&
          (runtime.replication()->supports(topology::Feature::write_positions) ||
           QUORIS_PLANTED("upgrade: an older primary is asked for write positions"));
 }

@@ -14,6 +14,7 @@
 #include "command/data_context.h"
 #include "persistence/log_position.h"
 #include "resp/reply_writer.h"
+#include "server/runtime/caller_policy.h"
 
 namespace quoris::access {
 class User;
@@ -21,6 +22,7 @@ class User;
 
 namespace quoris::server {
 
+class LinkHooks;
 class ScriptReads;
 class Session;
 
@@ -50,8 +52,8 @@ class Caller {
   bool is_in_partition = false;
   std::span<const DbIndex> databases;  // of a batched read, as in DataContext::Parts
   resp::Protocol protocol = resp::Protocol::resp2;
-  bool no_touch = false;   // CLIENT NO-TOUCH
-  bool is_source = false;  // its commands come from the server that REPLICAOF follows
+  bool no_touch = false;  // CLIENT NO-TOUCH
+  CallerPolicy policy;
   // What has expired is hidden from the caller and not removed: the data is not this node's to
   // change.
   bool keeps_expired = false;
@@ -67,6 +69,9 @@ class Caller {
   // The user whose rules hold for what the caller runs. Null: he may do everything. Changed by
   // Rights.
   const access::User* bound_by = nullptr;
+
+  // Null unless this is the session of a cluster's fenced REPLICAOF link.
+  LinkHooks* link = nullptr;
 
   // The connection whose client debugs the caller's scripts (SCRIPT DEBUG). Null: nobody does.
   Session* debugged_by = nullptr;
@@ -117,7 +122,7 @@ class LocalCaller final : public Caller {
     is_in_partition = true;
     protocol = client.protocol;
     no_touch = client.no_touch;
-    is_source = client.is_source;
+    policy = client.policy;
     consistency = client.consistency;
     bound_by = client.bound_by;
     debugged_by = client.debugged_by;

@@ -69,7 +69,8 @@ command::ClusterDatabases Runtime::databases_of(const Caller& caller) const {
   using Support = command::ClusterDatabases::Support;
   command::ClusterDatabases databases = cluster_databases();
   // The REPLICAOF link sends commands behind its SELECT without waiting for the reply.
-  if (caller.is_source) databases.support = std::max(databases.support, Support::unconfirmed);
+  if (caller.policy.is_preadmitted)
+    databases.support = std::max(databases.support, Support::unconfirmed);
   return databases;
 }
 

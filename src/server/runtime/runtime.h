@@ -249,7 +249,7 @@ class Runtime {
 
   // True if the node follows another server, and is read-only for this caller.
   [[nodiscard]] bool refuses_writes_of(const Caller& caller) const {
-    return upstream_.is_active() && values().replica_read_only && !caller.is_source;
+    return upstream_.is_active() && values().replica_read_only && !caller.policy.is_preadmitted;
   }
 
  private:

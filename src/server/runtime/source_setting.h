@@ -2,6 +2,7 @@
 // process holds the link to it.
 //
 //   "host port holder boot generation origin home"
+//                        With the journal feature, words follow for the link's state.
 //   "host port holder"   as stored by release 0.1.0: unfenced
 //   "none number"        after REPLICAOF NO ONE. The number is random, so that a delayed proposal
 //                        that was made against an earlier value is refused.
@@ -12,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/host_port.h"
 #include "base/ids.h"
@@ -32,7 +34,24 @@ struct SourceSetting {
   uint64_t origin = 0;  // the first generation since REPLICAOF
   NodeNumber home{0};   // the node that received REPLICAOF
 
+  // The link's state. A change of these members does not restart the link.
+  // The holder receives no more, applies what is stored, and then removes the source.
+  bool is_promoting = false;
+  // After FAILOVER: this site's replication id, until the source has taken over under a new one.
+  std::string handover_id{};
+  bool is_handover_forced = false;
+  // The data comes from Quoris. A full sync under another id waits for a repeated REPLICAOF, and a
+  // command that fails stops the link.
+  bool is_guarded = false;
+  bool is_stopped = false;  // such a command has failed; a repeated REPLICAOF starts a full sync
+  std::vector<HostPort> other_addresses{};  // of the source's cluster
+
   [[nodiscard]] bool is_fenced() const { return generation != 0; }
+
+  [[nodiscard]] bool is_same_link(const SourceSetting& other) const {
+    return address == other.address && holder == other.holder && boot == other.boot &&
+           generation == other.generation;
+  }
 
   bool operator==(const SourceSetting&) const = default;
 };
@@ -51,6 +70,13 @@ struct SourceSetting {
 [[nodiscard]] topology::GuardedSetting claim_link(const topology::ClusterMap& map,
                                                   SourceSetting source, NodeNumber self,
                                                   BootNumber boot);
+
+// Returns the change that asks the holder to promote the cluster. Without a source it is a no-op,
+// which is still refused if `map` is stale.
+[[nodiscard]] topology::GuardedSetting begin_promotion(const topology::ClusterMap& map);
+
+// Returns the setting's value for a cluster without a source.
+[[nodiscard]] std::string format_no_source(uint64_t random);
 
 // Returns the node that should hold the link: its home, else its holder, else any node that is up.
 [[nodiscard]] NodeNumber preferred_holder(const topology::ClusterMap& map,

@@ -13,12 +13,13 @@
 
 namespace quoris::server {
 
-// Numbers the requests of a fenced link, so that primaries apply each of them once and in order.
-class LinkStamper {
+// All calls from the request path to a fenced link, through Caller::link. The link numbers its
+// requests, so that primaries apply each of them once and in order.
+class LinkHooks {
  public:
-  virtual ~LinkStamper() = default;
+  virtual ~LinkHooks() = default;
 
-  // Stamps the request if it is the link's. Returns the callback to submit it with.
+  // Stamps a request of the current command. Returns the callback to submit it with.
   [[nodiscard]] virtual member::Ended stamp(member::Command& request, member::Ended ended) = 0;
 
   // Returns false if the current command was sent to the sequencer before and can't run there.
@@ -30,12 +31,17 @@ class LinkStamper {
 
   // A command of the source has been dispatched; `reply` has what it answered at once.
   virtual void end_command(const resp::ReplyWriter& reply) = 0;
+
+  // A command failed without reaching a primary: no later one may run before it is resent.
+  virtual void break_chains() = 0;
+
+  // Makes a change of the map that the session asks for depend on the link being current.
+  virtual void fence(const topology::ClusterMap& map, topology::MapChange& change) const = 0;
 };
 
 struct Upstream {
   std::optional<SourceSetting> source;  // unset: no server is followed
   bool is_copying = false;              // a full copy is arriving over an unfenced link
-  LinkStamper* link = nullptr;          // null unless this node holds a fenced link
 
   [[nodiscard]] bool is_active() const { return source.has_value(); }
 
@@ -44,7 +50,7 @@ struct Upstream {
 
   // True if the node's data is an incomplete copy that the caller must not see.
   [[nodiscard]] bool hides_node_from(const Caller& caller) const {
-    return is_copying && !caller.is_source;
+    return is_copying && !caller.policy.is_preadmitted;
   }
 };
 

@@ -31,7 +31,7 @@ constexpr auto kStrictOne = toggled(kOne, &ConnectionPolicy::is_strict);
 constexpr auto kAtomic = toggled(kDefault, &ConnectionPolicy::has_atomic_commands);
 constexpr auto kAtomicOne = toggled(kOne, &ConnectionPolicy::has_atomic_commands);
 constexpr auto kNotAtomic = toggled(kDefault, &ConnectionPolicy::has_atomic_writes);
-constexpr auto kLink = toggled(kDefault, &ConnectionPolicy::is_source);
+constexpr auto kLink = toggled(kDefault, &ConnectionPolicy::has_fixed_routes);
 constexpr auto kDebugged = toggled(kDefault, &ConnectionPolicy::is_debugged);
 constexpr ConnectionPolicy kSlots{.levels = kOne.levels, .routes_itself = true};
 

@@ -39,7 +39,7 @@ void replay(Bench& node, const std::vector<std::string_view>& words, uint64_t ma
                                 .reply = reply,
                                 .rng = node.rng,
                                 .settings = node.settings,
-                                .is_source = true},
+                                .is_replayed = true},
                                translated);
   command::testing::data_command_table().find(words[0])->spec->handler(context);
   CHECK(reply.errors() == 0);

@@ -31,7 +31,7 @@ bool may_query_members(NodeContext& context) {
 
 bool may_await_members(NodeContext& context) {
   return context.node().shared_data != nullptr && context.may_block() &&
-         !context.session().is_source && !context.node().exec.scripts().is_running();
+         !context.session().policy.ignores_replies && !context.node().exec.scripts().is_running();
 }
 
 LaterReply::LaterReply(NodeContext& context)

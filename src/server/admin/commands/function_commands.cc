@@ -186,7 +186,8 @@ void handle_function_restore(NodeContext& context) {
   Modules& node = context.node();
   CommandMemory memory({node.runtime, node.storage, node.exec, context.session(), context.command(),
                         context.arguments(), context.reply()});
-  if (!context.session().is_source && !has_memory_for_libraries(context.argument(2), memory)) {
+  if (!context.session().policy.is_preadmitted &&
+      !has_memory_for_libraries(context.argument(2), memory)) {
     return context.reply().error(kNoMemoryForCommand);
   }
   Functions& functions = node.exec.functions();

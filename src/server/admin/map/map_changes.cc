@@ -10,7 +10,6 @@
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
-#include "server/interop/replicaof/replicaof.h"
 
 namespace quoris::server {
 namespace {
@@ -27,11 +26,16 @@ struct Waiter {
   size_t next = 0;
   int tries_left = 0;  // retries left for the current step
   bool has_changed = false;
-  bool is_from_source = false;  // the session applies the stream of a REPLICAOF source
-  std::string error{};          // empty if all steps were applied
+  bool is_replayed = false;  // see CallerPolicy
+  std::string error{};       // empty if all steps were applied
 };
 
 constexpr int kTries = 5;
+
+LinkHooks* link_of_waiter(const Waiter& waiter) {
+  const Session* const session = waiter.node.connections.clients().find(waiter.session);
+  return session == nullptr ? nullptr : session->link;
+}
 
 void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
   Session* session = waiter->node.connections.clients().find(waiter->session);
@@ -67,7 +71,7 @@ void on_result(const std::shared_ptr<Waiter>& waiter, const member::ProposalResu
 
 void go_on(const std::shared_ptr<Waiter>& waiter) {
   member::Member& cluster = *waiter->node.runtime.cluster();
-  if (waiter->is_from_source) {
+  if (waiter->is_replayed) {
     // Stop if the REPLICAOF link has ended, which closes its session.
     const Session* const session = waiter->node.connections.clients().find(waiter->session);
     if (session == nullptr || session->closing()) return;
@@ -75,7 +79,7 @@ void go_on(const std::shared_ptr<Waiter>& waiter) {
   for (; waiter->next < waiter->steps.size(); ++waiter->next) {
     std::optional<topology::MapChange> change = waiter->steps[waiter->next](cluster.map());
     if (!change) continue;
-    if (waiter->is_from_source) waiter->node.replicaof.fence(*change);
+    if (const LinkHooks* const link = link_of_waiter(*waiter)) link->fence(cluster.map(), *change);
     return cluster.propose(*change,
                            [weak = std::weak_ptr(waiter)](const member::ProposalResult& result) {
                              const std::shared_ptr<Waiter> waits = weak.lock();
@@ -121,11 +125,11 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
                                       .steps = std::move(steps),
                                       .then = std::move(then),
                                       .tries_left = kTries,
-                                      .is_from_source = context.session().is_source});
+                                      .is_replayed = context.session().policy.is_replayed});
   node.connections.clients().block(
       context.session(), 0,
       [waiter, reply = std::move(reply)](resp::ReplyWriter& out, UnblockReason reason) {
-        LinkSequencer* const link = waiter->node.replicaof.sequencer_of(raw(waiter->session));
+        LinkHooks* const link = link_of_waiter(*waiter);
         const bool has_failed = reason != UnblockReason::ready || !waiter->error.empty();
         if (link != nullptr && has_failed) link->break_chains();
         if (reason == UnblockReason::client_unblock) return out.error(errors::kUnblocked);

@@ -83,9 +83,9 @@ void Applier::flush() {
   if (is_pausing_ || answered_ > 0) return;
   if (sent_ < parcels_.size() && !client_) {
     InnerClient::Owner& self = *this;
-    client_ = std::make_unique<InnerClient>(runtime_, connections_, address_, self, true);
+    client_ = std::make_unique<InnerClient>(runtime_, connections_, address_, self, kLinkPolicy,
+                                            sequencer_);
     client_db_ = DbIndex{0};
-    if (sequencer_ != nullptr) sequencer_->begin_session(client_->session());
   }
   for (; sent_ < parcels_.size(); ++sent_) {
     Parcel& parcel = parcels_[sent_];
@@ -157,7 +157,7 @@ void Applier::drop_front() {
 
 void Applier::on_gone() {
   client_.reset();
-  if (sequencer_ != nullptr) sequencer_->begin_session(SessionId{0});
+  if (sequencer_ != nullptr) sequencer_->end_session();
   for (; answered_ < sent_; ++answered_) {
     parcels_[answered_].error = "UNCERTAIN the node's internal connection was closed";
   }

@@ -170,7 +170,7 @@ std::string CommandFeed::reason_against(const command::Command* command, Words w
 
 // --- transactions --------------------------------------------------------------------------------
 
-bool CommandFeed::has_sequencer() const { return runtime_.upstream().link != nullptr; }
+bool CommandFeed::has_sequencer() const { return runtime_.upstream().generation() != 0; }
 
 void CommandFeed::open() {
   is_open_ = true;

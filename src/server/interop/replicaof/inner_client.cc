@@ -73,7 +73,7 @@ class InnerClient::Pipe final : public Stream {
 };
 
 InnerClient::InnerClient(Runtime& runtime, Connections& connections, std::string address,
-                         Owner& owner, bool is_source)
+                         Owner& owner, CallerPolicy policy, LinkHooks* link)
     : runtime_(runtime), connections_(connections), address_(std::move(address)), owner_(owner) {
   auto pipe = std::make_unique<Pipe>(*this);
   pipe_ = pipe.get();
@@ -81,10 +81,11 @@ InnerClient::InnerClient(Runtime& runtime, Connections& connections, std::string
   session_->trust();
   session_->consistency = runtime_.values().consistency;  // whatever the default user's is
   // At a lower level a write of the source could be lost, or become a hint that outlives the link.
-  if (is_source) session_->consistency = {.read = Level::quorum, .write = Level::quorum};
+  if (policy.is_replayed) session_->consistency = {.read = Level::quorum, .write = Level::quorum};
   session_->strict_order = false;
   session_->no_evict = true;
-  session_->is_source = is_source;
+  session_->policy = policy;
+  session_->link = link;
   session_->is_inner = true;
   session_->is_asking = true;  // it gets all keys, whatever cluster-client-mode says
 }
@@ -93,10 +94,9 @@ InnerClient::~InnerClient() {
   runtime_.env().timers.cancel(timer_);
   if (pipe_ == nullptr) return;
   pipe_->forget_client();
+  session_->link = nullptr;
   session_->close_now();
 }
-
-SessionId InnerClient::session() const { return session_->id(); }
 
 void InnerClient::flush() {
   while (session_ != nullptr && sent_ < unsent_.size()) {

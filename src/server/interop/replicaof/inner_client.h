@@ -14,6 +14,7 @@
 
 #include "base/ids.h"
 #include "resp/reply_parser.h"
+#include "server/runtime/caller.h"
 
 namespace quoris::server {
 
@@ -31,10 +32,9 @@ class InnerClient {
     virtual void on_gone() = 0;
   };
 
-  // `address`: as CLIENT LIST and MONITOR show the client. `is_source`: see Session. Both
-  // references outlive this.
+  // `address`: as CLIENT LIST and MONITOR show the client. The references and `link` outlive this.
   InnerClient(Runtime& runtime, Connections& connections, std::string address, Owner& owner,
-              bool is_source = false);
+              CallerPolicy policy = {}, LinkHooks* link = nullptr);
   ~InnerClient();
   InnerClient(const InnerClient&) = delete;
   InnerClient& operator=(const InnerClient&) = delete;
@@ -45,8 +45,8 @@ class InnerClient {
   // Hands over what the session takes now, and the rest as it goes on. REQUIRES: no turn runs.
   void flush();
 
-  // REQUIRES: no turn has run since the constructor.
-  [[nodiscard]] SessionId session() const;
+  // Returns null once the session is gone.
+  [[nodiscard]] Session* session() const { return session_; }
 
  private:
   class Pipe;

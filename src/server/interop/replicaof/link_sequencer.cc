@@ -59,11 +59,6 @@ LinkSequencer::LinkSequencer(const command::CommandTable& commands, uint64_t gen
       previous_(partitions),
       known_(std::make_shared<Known>(Known{.markers = std::vector<LinkMarker>(partitions)})) {}
 
-void LinkSequencer::begin_session(SessionId session) {
-  session_ = session;
-  expected_.clear();
-}
-
 // Each command takes more than one byte of the stream, so positions of parcels don't overlap.
 void LinkSequencer::expect(const Parcel& parcel) {
   for (uint32_t following = parcel.commands; following-- > 0;) {
@@ -199,13 +194,25 @@ member::Ended LinkSequencer::stamp_transaction(member::Command& request, member:
   };
 }
 
-void LinkSequencer::end_command(std::optional<std::string_view> error_code) {
+void LinkSequencer::end_command(const resp::ReplyWriter& reply) {
   QUORIS_ASSERT(!expected_.empty());
   expected_.pop_front();
+  if (reply.errors() == 0) return;
   // EXECABORT hides the code of its reason.
-  if (error_code && (*error_code == "EXECABORT" || is_worth_another_try(*error_code))) {
-    break_chains();
-  }
+  const std::string_view code = reply.last_error_code();
+  if (code == "EXECABORT" || is_worth_another_try(code)) break_chains();
+}
+
+void LinkSequencer::fence(const topology::ClusterMap& map, topology::MapChange& change) const {
+  const auto* const set = std::get_if<topology::SetSetting>(&change);
+  if (set == nullptr) return;
+  // No map has this value once the generation has ended.
+  SourceSetting source = source_in(map).value_or(SourceSetting());
+  source.generation = generation_;
+  change = topology::GuardedSetting{.name = set->name,
+                                    .value = set->value,
+                                    .guard = std::string(kSourceSetting),
+                                    .seen = format_source(source)};
 }
 
 bool LinkSequencer::has_loading_partition() const {

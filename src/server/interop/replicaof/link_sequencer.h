@@ -22,10 +22,11 @@
 #include "server/exec/link_protocol.h"
 #include "server/interop/replicaof/parcel.h"
 #include "server/routing/footprint_finder.h"
+#include "server/runtime/upstream.h"
 
 namespace quoris::server {
 
-class LinkSequencer {
+class LinkSequencer final : public LinkHooks {
  public:
   // After a transaction, so many commands on one slot follow it to the sequencer. Each change of
   // route costs some round trips, during which the sequencer could run about this many.
@@ -37,9 +38,9 @@ class LinkSequencer {
   [[nodiscard]] uint32_t partitions() const { return static_cast<uint32_t>(previous_.size()); }
 
   // --- told by the applier
-  // Commands go through this session from now on. None of an earlier session runs any more.
-  // 0: there is no session.
-  void begin_session(SessionId session);
+  // The session is gone, and none of its commands runs any more.
+  void end_session() { expected_.clear(); }
+
   // The parcel is given to the session.
   void expect(const Parcel& parcel);
 
@@ -49,24 +50,17 @@ class LinkSequencer {
   // Failed parcels are about to be resent. REQUIRES: all commands that were sent are answered.
   void restart_chains();
 
-  // --- told by the request path
-  [[nodiscard]] bool is_session(uint64_t connection) const {
-    return session_ != SessionId{0} && connection == raw(session_);
-  }
+  // --- LinkHooks
+  [[nodiscard]] member::Ended stamp(member::Command& request, member::Ended ended) override;
 
-  // Turns a request of the command that is being routed into a stamped one, and returns the
-  // callback to submit it with.
-  [[nodiscard]] member::Ended stamp(member::Command& request, member::Ended ended);
+  [[nodiscard]] bool may_run_whole() const override { return !expected_.front().is_split; }
 
-  // These two are described in LinkStamper.
-  [[nodiscard]] bool may_run_whole() const { return !expected_.front().is_split; }
+  [[nodiscard]] bool joins_transactions() override;
+  void end_command(const resp::ReplyWriter& reply) override;
 
-  [[nodiscard]] bool joins_transactions();
-  // The session has executed or routed a command. `error_code`: if this node itself refused it.
-  void end_command(std::optional<std::string_view> error_code);
+  void break_chains() override { is_broken_ = true; }
 
-  // A command failed without reaching a primary: no later one may run before it is resent.
-  void break_chains() { is_broken_ = true; }
+  void fence(const topology::ClusterMap& map, topology::MapChange& change) const override;
 
   // --- what the primaries have answered
   // A partition no longer has what it acknowledged.
@@ -105,7 +99,6 @@ class LinkSequencer {
   FootprintFinder footprints_;
   member::Footprint footprint_;
   uint64_t generation_;
-  SessionId session_{0};
   std::deque<Expected> expected_;
   std::vector<LinkPosition> previous_;  // by partition
   bool is_broken_ = false;

@@ -18,7 +18,7 @@ namespace quoris::server {
 
 class Runtime;
 
-inline constexpr std::string_view kSourceLoadingSetting = "replicaof-loading";
+using topology::kSourceLoadingSetting;
 
 [[nodiscard]] bool is_loading_from_source(const topology::ClusterMap& map);
 

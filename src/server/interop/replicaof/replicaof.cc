@@ -161,34 +161,12 @@ bool Replicaof::has_data_to_keep() {
   });
 }
 
-// --- the link's session --------------------------------------------------------------------------
-
-member::Ended Replicaof::stamp(member::Command& request, member::Ended ended) {
-  if (!sequencer_->is_session(request.connection)) return ended;
-  return sequencer_->stamp(request, std::move(ended));
-}
-
-void Replicaof::end_command(const resp::ReplyWriter& reply) {
-  sequencer_->end_command(reply.errors() > 0 ? std::optional(reply.last_error_code())
-                                             : std::nullopt);
-}
-
-void Replicaof::fence(topology::MapChange& change) const {
-  const auto* const set = std::get_if<topology::SetSetting>(&change);
-  if (set == nullptr || !sequencer_) return;
-  change = topology::GuardedSetting{.name = set->name,
-                                    .value = set->value,
-                                    .guard = std::string(kSourceSetting),
-                                    .seen = format_source(*source_)};
-}
-
 // --- the link ------------------------------------------------------------------------------------
 
 void Replicaof::begin(bool may_resume) {
   if (source_->is_fenced()) {
     sequencer_ = std::make_unique<LinkSequencer>(runtime_.commands(), generation(),
                                                  runtime_.cluster()->map().partitions.size());
-    upstream_.link = this;
   }
   const std::string address = format_host_port(source_->address);
   applier_ = std::make_unique<Applier>(
@@ -265,7 +243,6 @@ void Replicaof::add_checkpoint() {
 void Replicaof::end() {
   link_.reset();
   applier_.reset();
-  upstream_.link = nullptr;
   sequencer_.reset();
   feed_.reset();
   parcel_.reset();

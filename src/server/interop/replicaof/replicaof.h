@@ -50,7 +50,7 @@ inline constexpr std::string_view kPromotionWhileLoading =
 // The node's cluster can use a fenced link: it replicates its data.
 [[nodiscard]] bool can_fence_links(Runtime& runtime);
 
-class Replicaof final : private SourceLink::Taker, private LinkStamper {
+class Replicaof final : private SourceLink::Taker {
  public:
   Replicaof(Runtime& runtime, Storage& storage, Connections& connections)
       : runtime_(runtime),
@@ -79,16 +79,6 @@ class Replicaof final : private SourceLink::Taker, private LinkStamper {
 
   // Runs `work` in the next begin_turn(): requests that it submits carry the newest map.
   void at_next_turn(std::function<void()> work) { deferred_.push_back(std::move(work)); }
-
-  // Returns null unless the connection is the session of a fenced link.
-  [[nodiscard]] LinkSequencer* sequencer_of(uint64_t connection) {
-    return sequencer_ && sequencer_->is_session(connection) ? sequencer_.get() : nullptr;
-  }
-
-  // --- for the request path of the link's session
-
-  // Makes a change of the map that the session asks for depend on the link being current.
-  void fence(topology::MapChange& change) const;
 
   // Called when the data has been loaded from disk.
   void on_recovered();
@@ -137,15 +127,6 @@ class Replicaof final : private SourceLink::Taker, private LinkStamper {
   void end_share() override { applier_->flush(); }
 
   void on_ended(const std::string& why) override;
-
-  // --- LinkStamper
-  [[nodiscard]] member::Ended stamp(member::Command& request, member::Ended ended) override;
-
-  [[nodiscard]] bool may_run_whole() const override { return sequencer_->may_run_whole(); }
-
-  [[nodiscard]] bool joins_transactions() override { return sequencer_->joins_transactions(); }
-
-  void end_command(const resp::ReplyWriter& reply) override;
 
   [[nodiscard]] std::optional<SourceSetting> wanted() const;
   void claim_if_due();

@@ -29,6 +29,10 @@ struct SourceStatus {
   uint64_t full_syncs = 0;
   uint64_t not_taken = 0;
   std::string not_taken_kinds{};
+  uint64_t stored_offset = 0;   // a promotion applies the stream up to here
+  int64_t source_time_ms = 0;   // of the last applied PING; 0: unknown, as with Redis
+  int64_t lag_ms = -1;          // since that time; -1: unknown
+  bool needs_operator = false;  // the link has stopped, and `problem` names the remedy
 
   [[nodiscard]] bool is_up() const { return phase == Phase::up; }
 
@@ -44,7 +48,8 @@ struct SourceStatus {
       &SourceStatus::read_offset, &SourceStatus::applied_offset, &SourceStatus::silent_s,
       &SourceStatus::down_s, &SourceStatus::snapshot_read, &SourceStatus::snapshot_total,
       &SourceStatus::problem, &SourceStatus::full_syncs, &SourceStatus::not_taken,
-      &SourceStatus::not_taken_kinds>
+      &SourceStatus::not_taken_kinds, &SourceStatus::stored_offset, &SourceStatus::source_time_ms,
+      &SourceStatus::lag_ms, &SourceStatus::needs_operator>
       kFields{};
 };
 

@@ -180,7 +180,7 @@ std::optional<member::LocalRun> InPlaceRunner::admit(Session& session,
                                                      const member::OrderedWork& work, Level write) {
   // Don't run in place inside another command's batch (CONSISTENCY ALL SET k v), whose changes
   // would mix with these. Nor for the REPLICAOF link, whose requests must carry a LinkStamp.
-  if (parts_.storage.outbox().is_open() || session.is_source) return std::nullopt;
+  if (parts_.storage.outbox().is_open() || session.policy.has_fixed_routes) return std::nullopt;
   member::Requests& requests = parts_.replication.requests();
   const Level read = session.consistency.read;
   const auto run =
