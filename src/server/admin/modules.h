@@ -13,6 +13,7 @@ namespace quoris::server {
 
 class ClusterAdmin;
 class ClusterReplies;
+class Failover;
 class Jobs;
 class Recorder;
 class Replicaof;
@@ -60,6 +61,7 @@ struct Modules {
   ClusterReplies& cluster_replies;
   NodeControl& control;
   const Recorder* recorder = nullptr;     // never null once the node is built
+  Failover* failover = nullptr;           // the same
   MapWatch* map_watch = nullptr;          // null: the node runs alone
   ClusterAdmin* cluster_admin = nullptr;  // the same
   SharedData* shared_data = nullptr;      // null until the node serves replicated data

@@ -50,6 +50,7 @@ enum class UnblockReason : uint8_t {
   client_timeout,  // CLIENT UNBLOCK TIMEOUT: as if its time were up
   client_unblock,  // CLIENT UNBLOCK ERROR
   isolated,        // the node is cut off from the majority of its cluster
+  demoted,         // FAILOVER has made the node a replica
 };
 
 // What a blocked session waits for. `on_end` writes the reply; it is not called when the client

@@ -33,6 +33,7 @@ namespace quoris::server {
 // Writes the reply of a command that has got nothing.
 inline void write_unserved(resp::ReplyWriter& reply, UnblockReason reason) {
   if (reason == UnblockReason::client_unblock) return reply.error(command::errors::kUnblocked);
+  if (reason == UnblockReason::demoted) return reply.error(command::errors::kUnblockedByDemotion);
   reply.null_array();
 }
 

@@ -54,6 +54,10 @@ enum class StopPhase : uint8_t {
 // What CLIENT PAUSE holds back. `data`, reads and writes, is the effect of another node's ALL.
 enum class Pause : uint8_t { none, write, data, all };
 
+// The phases of FAILOVER before the demotion. Clients' writes wait in both. While sealed, primaries
+// also refuse the writes that are already on their way, and the journal does not grow.
+enum class Switchover : uint8_t { none, pausing, sealed };
+
 class Runtime {
  public:
   // All of these outlive the runtime.
@@ -243,7 +247,14 @@ class Runtime {
   // For ClientPause only.
   void set_pause(Pause pause) { pause_ = pause; }
 
-  [[nodiscard]] bool is_paused() const { return pause_ != Pause::none; }
+  [[nodiscard]] Switchover switchover() const { return switchover_; }
+
+  // For Failover only.
+  void set_switchover(Switchover phase) { switchover_ = phase; }
+
+  [[nodiscard]] bool is_paused() const {
+    return pause_ != Pause::none || switchover_ != Switchover::none;
+  }
 
   [[nodiscard]] Upstream& upstream() { return upstream_; }
 
@@ -264,6 +275,7 @@ class Runtime {
   DataPhase data_phase_;
   StopPhase stop_phase_ = StopPhase::running;
   Pause pause_ = Pause::none;
+  Switchover switchover_ = Switchover::none;
   SplitGate split_gate_ = SplitGate::open;
   bool knows_time_ = false;
   int64_t now_us_ = 0;

@@ -74,7 +74,8 @@ void write_clients(Modules& node, InfoWriter& out) {
   out.add("blocked_clients", node.connections.clients().blocked_count());
   out.add("tracking_clients", node.exec.tracking().clients());
   out.add("clients_in_timeout_table", with_timeout);
-  const Pause pause = node.runtime.pause();
+  const Pause pause =
+      std::max(node.runtime.pause(), node.runtime.is_paused() ? Pause::write : Pause::none);
   out.add("paused_actions", pause == Pause::none    ? "none"
                             : pause == Pause::write ? "write"
                                                     : "all");
