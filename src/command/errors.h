@@ -171,7 +171,7 @@ inline constexpr std::string_view kNoSaveBesideRewrite =
 inline constexpr std::string_view kReadOnlyReplica =
     "READONLY You can't write against a read only replica.";
 inline constexpr std::string_view kNoReplicas =
-    "ERR replicating from Quoris is not supported: it sends snapshots, but no stream of changes";
+    "ERR SYNC sends only a snapshot: a follower must use PSYNC";
 inline constexpr std::string_view kNeedsEof =
     "ERR the snapshot's length isn't known in advance: send REPLCONF capa eof first";
 inline constexpr std::string_view kMigrateKeys =

@@ -44,18 +44,25 @@ std::string_view failure_in(std::string_view last_bytes) {
 
 FileWriter::FileWriter(std::string_view version) : bytes_("REDIS0010") {
   static_assert(kVersionWritten == 10);
-  for (const auto& [name, value] :
-       {std::pair<std::string_view, std::string_view>{"redis-ver", version},
-        {"redis-bits", "64"}}) {
-    bytes_ += static_cast<char>(about_the_file);
-    append_string(bytes_, name);
-    append_string(bytes_, value);
-  }
+  add_field("redis-ver", version);
+  add_field("redis-bits", "64");
 }
 
-void FileWriter::set_rdb_version(unsigned version) {
+void FileWriter::add_field(std::string_view name, std::string_view value) {
+  bytes_ += static_cast<char>(about_the_file);
+  append_string(bytes_, name);
+  append_string(bytes_, value);
+}
+
+void FileWriter::add_library(std::string_view code) {
+  bytes_ += static_cast<char>(function);
+  append_string(bytes_, code);
+}
+
+void FileWriter::set_rdb_version(unsigned version, Dialect dialect) {
   QUORIS_ASSERT(checksum_ == 0);
-  const std::string header = fmt::format("REDIS{:04}", version);
+  const bool needs_valkey = dialect == Dialect::valkey && version > kVersionWritten;
+  const std::string header = needs_valkey ? "VALKEY080" : fmt::format("REDIS{:04}", version);
   bytes_.replace(0, header.size(), header);
 }
 
@@ -74,11 +81,7 @@ void FileWriter::add_encoded(DbIndex db, std::string_view keys) {
   bytes_ += keys;
 }
 
-void FileWriter::fail(std::string_view error) {
-  bytes_ += static_cast<char>(about_the_file);
-  append_string(bytes_, kFailureField);
-  append_string(bytes_, error);
-}
+void FileWriter::fail(std::string_view error) { add_field(kFailureField, error); }
 
 void FileWriter::end() {
   bytes_ += static_cast<char>(end_of_file);

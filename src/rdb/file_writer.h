@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "rdb/dialect.h"
 
 namespace quoris::rdb {
 
@@ -22,7 +23,11 @@ class FileWriter {
   explicit FileWriter(std::string_view version);
 
   // Replaces kVersionWritten in the header. REQUIRES: nothing was taken yet.
-  void set_rdb_version(unsigned version);
+  void set_rdb_version(unsigned version, Dialect dialect = Dialect::redis);
+
+  // These add an auxiliary field, such as repl-stream-db, and the code of a function library.
+  void add_field(std::string_view name, std::string_view value);
+  void add_library(std::string_view code);
 
   // `value`: its type's byte and the bytes behind it, as DUMP has them. `expire_at_ms` -1: it
   // stays. REQUIRES: the keys of a database come together.

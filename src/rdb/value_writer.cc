@@ -24,10 +24,11 @@ bool has_expiring_field(const store::Entry& entry) {
          store::HashView(entry, kEndOfTimeMs).size() < store::HashView(entry).size();
 }
 
-// A hash whose fields may expire. `is_timed`: at least one does.
-void append_timed_hash(std::string& out, const store::HashView& hash, bool is_timed,
+// A hash whose fields may expire.
+void append_timed_hash(std::string& out, const store::HashView& hash, ValueType type,
                        const std::function<void(size_t)>& step) {
   using store::StringView;
+  const bool is_timed = type == ValueType::hash_timed;
   int64_t earliest = kEndOfTimeMs;
   hash.for_each([&](const StringView&, const StringView&, int64_t expire_at_ms) {
     if (expire_at_ms != store::kNoExpiry) earliest = std::min(earliest, expire_at_ms);
@@ -39,6 +40,7 @@ void append_timed_hash(std::string& out, const store::HashView& hash, bool is_ti
     if (is_timed) append_field_time(out, expire_at_ms, earliest);
     append_text(out, field);
     append_text(out, value);
+    if (type == ValueType::hash_valkey) append_valkey_field_time(out, expire_at_ms);
     step(1);
     return true;
   });
@@ -113,6 +115,11 @@ void append_field_time(std::string& out, int64_t expire_at_ms, int64_t base_ms) 
   append_length(out, stays ? 0 : static_cast<uint64_t>(expire_at_ms - base_ms) + 1);
 }
 
+void append_valkey_field_time(std::string& out, int64_t expire_at_ms) {
+  static_assert(store::kNoExpiry == -1);
+  append_little(out, static_cast<uint64_t>(expire_at_ms), sizeof expire_at_ms);
+}
+
 ValueType value_type_of(const store::Entry& entry) {
   switch (entry.type()) {
     case store::Type::string:
@@ -136,11 +143,13 @@ unsigned version_for(ValueType type) {
   constexpr unsigned kOfRedis74 = 12;
   constexpr unsigned kOfRedis86 = 13;
   if (type == ValueType::stream_4) return kOfRedis86;
-  return type == ValueType::hash_timed ? kOfRedis74 : kVersionWritten;
+  return type == ValueType::hash_timed || type == ValueType::hash_valkey ? kOfRedis74
+                                                                         : kVersionWritten;
 }
 
-ValueType append_type(std::string& out, const store::Entry& entry) {
-  const ValueType type = value_type_of(entry);
+ValueType append_type(std::string& out, const store::Entry& entry, Dialect dialect) {
+  ValueType type = value_type_of(entry);
+  if (type == ValueType::hash_timed && dialect == Dialect::valkey) type = ValueType::hash_valkey;
   out += static_cast<char>(type);
   if (type == ValueType::module) {
     const ModuleCodec& codec = find_type_codec(entry.type())->module;
@@ -150,13 +159,13 @@ ValueType append_type(std::string& out, const store::Entry& entry) {
 }
 
 void append_value(std::string& out, const store::Entry& entry,
-                  const std::function<void(size_t)>& step) {
+                  const std::function<void(size_t)>& step, Dialect dialect) {
   constexpr size_t kPieceBytes = size_t{64} * 1024;
   const store::Type type = entry.type();
-  const bool is_timed = append_type(out, entry) == ValueType::hash_timed;
+  const ValueType written = append_type(out, entry, dialect);
   if (store::is_record_type(type)) return append_record_value(out, entry, step);
   if (entry.has_field_times()) {
-    return append_timed_hash(out, store::HashView(entry), is_timed, step);
+    return append_timed_hash(out, store::HashView(entry), written, step);
   }
   if (type == store::Type::string) return append_text(out, entry.string());
   append_length(out, store::collection_size(entry));

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "rdb/dialect.h"
 #include "rdb/value_types.h"
 #include "store/entry.h"
 
@@ -24,16 +25,19 @@ void append_text(std::string& out, const store::StringView& text);
 void append_real(std::string& out, double number);
 // The time in front of a field of a ValueType::hash_timed. No field expires before `base_ms`.
 void append_field_time(std::string& out, int64_t expire_at_ms, int64_t base_ms);
+// The time behind a value of a ValueType::hash_valkey.
+void append_valkey_field_time(std::string& out, int64_t expire_at_ms);
 
 [[nodiscard]] ValueType value_type_of(const store::Entry& entry);
-// Returns the version that a file needs for a result of value_type_of().
+// Returns the version of Redis's format that has the features of a result of append_type().
 [[nodiscard]] unsigned version_for(ValueType type);
 // Appends the type's byte, and the id of a module's type.
-ValueType append_type(std::string& out, const store::Entry& entry);
+ValueType append_type(std::string& out, const store::Entry& entry,
+                      Dialect dialect = Dialect::redis);
 
 // The type's byte and the value. `step` is called now and then with the number of elements that
 // were written.
 void append_value(std::string& out, const store::Entry& entry,
-                  const std::function<void(size_t)>& step);
+                  const std::function<void(size_t)>& step, Dialect dialect = Dialect::redis);
 
 }  // namespace quoris::rdb

@@ -23,10 +23,12 @@ unsigned version_bound(const store::Store& store) {
   return kVersionWritten;
 }
 
-KeyspaceSnapshot::KeyspaceSnapshot(store::Store& store, DbIndex db, int64_t now_ms, Spool& spool)
+KeyspaceSnapshot::KeyspaceSnapshot(store::Store& store, DbIndex db, int64_t now_ms, Spool& spool,
+                                   Dialect dialect)
     : keyspace_(store.db(db)),
       now_ms_(now_ms),
       spool_(spool),
+      dialect_(dialect),
       scan_(keyspace_.size(), keyspace_.memory(), spool),
       saved_(spool),
       version_max_(version_bound(store)) {
@@ -116,7 +118,7 @@ void KeyspaceSnapshot::visit(PositionRange range, std::string& out) {
   range.for_each(keyspace_, hash_of, [&](const store::Entry& entry) {
     if (!is_included(entry)) return;
     value.clear();
-    std::unique_ptr<ValueEncoder> encoder = begin_value(entry, spool_, value);
+    std::unique_ptr<ValueEncoder> encoder = begin_value(entry, spool_, value, dialect_);
     version_ = std::max(version_, version_for(static_cast<ValueType>(value.front())));
     if (encoder == nullptr) return append_key(out, entry.key(), entry.expire_at_ms(), value);
     large_.push_back({.key = std::string(entry.key()),

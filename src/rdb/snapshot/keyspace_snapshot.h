@@ -27,7 +27,8 @@ namespace quoris::rdb {
 class KeyspaceSnapshot {
  public:
   // Keys that have expired at `now_ms` are left out.
-  KeyspaceSnapshot(store::Store& store, DbIndex db, int64_t now_ms, Spool& spool);
+  KeyspaceSnapshot(store::Store& store, DbIndex db, int64_t now_ms, Spool& spool,
+                   Dialect dialect = Dialect::redis);
 
   // --- reading: each call does up to about a piece of work --------------------------------------
   // Returns the RDB version that the keys need, or nothing if it must be called again.
@@ -78,6 +79,7 @@ class KeyspaceSnapshot {
   store::Keyspace& keyspace_;
   int64_t now_ms_;
   Spool& spool_;
+  Dialect dialect_;
   CellScan scan_;
   Spool::Queue saved_;                       // small keys
   std::list<Large> large_;                   // the first may be partly read

@@ -146,8 +146,8 @@ class ListEncoder final : public IndexedEncoder {
 template <class Table>
 class MemberEncoder final : public ValueEncoder {
  public:
-  MemberEncoder(const store::LargeValue& value, Spool& spool, bool has_times = false)
-      : scan_(value.size(), value.memory(), spool), saved_(spool), has_times_(has_times) {}
+  MemberEncoder(const store::LargeValue& value, Spool& spool, ValueType type)
+      : scan_(value.size(), value.memory(), spool), saved_(spool), type_(type) {}
 
   [[nodiscard]] bool read(const store::Entry& entry, std::string& out) override {
     if (saved_.empty()) {
@@ -185,16 +185,17 @@ class MemberEncoder final : public ValueEncoder {
   void encode(const Table& table, PositionRange range, std::string& out) const {
     const auto hash_of = [&table](const auto& item) { return table.hash_of(item.member()); };
     range.for_each(table, hash_of, [&](const auto& item) {
-      if (has_times_) append_field_time(out, item.expire_at_ms(), 0);
+      if (type_ == ValueType::hash_timed) append_field_time(out, item.expire_at_ms(), 0);
       append_string(out, item.member());
       if constexpr (kHasValues) append_string(out, item.value());
       if constexpr (kHasScores) append_real(out, item.score());
+      if (type_ == ValueType::hash_valkey) append_valkey_field_time(out, item.expire_at_ms());
     });
   }
 
   CellScan scan_;
   Spool::Queue saved_;
-  bool has_times_;
+  ValueType type_;
 };
 
 bool needs_encoder(const store::Entry& entry, const Spool& spool) {
@@ -204,13 +205,14 @@ bool needs_encoder(const store::Entry& entry, const Spool& spool) {
 
 }  // namespace
 
-std::unique_ptr<ValueEncoder> begin_value(const store::Entry& entry, Spool& spool,
-                                          std::string& out) {
+std::unique_ptr<ValueEncoder> begin_value(const store::Entry& entry, Spool& spool, std::string& out,
+                                          Dialect dialect) {
   if (!needs_encoder(entry, spool)) {
-    append_value(out, entry, [](size_t /*count*/) {});
+    append_value(
+        out, entry, [](size_t /*count*/) {}, dialect);
     return nullptr;
   }
-  const ValueType type = append_type(out, entry);
+  const ValueType type = append_type(out, entry, dialect);
   if (store::is_record_type(entry.type())) {
     return find_type_codec(entry.type())->begin_encoding(entry, spool, out);
   }
@@ -219,19 +221,18 @@ std::unique_ptr<ValueEncoder> begin_value(const store::Entry& entry, Spool& spoo
     return std::make_unique<StringEncoder>(entry.string().size(), spool);
   }
   // The times of fields count from 0, because finding the earliest would take a pass over all.
-  const bool has_times = type == ValueType::hash_timed;
-  if (has_times) append_little(out, 0, sizeof(int64_t));
+  if (type == ValueType::hash_timed) append_little(out, 0, sizeof(int64_t));
   const store::LargeValue& value = entry.large();
   append_length(out, value.size());
   switch (entry.type()) {
     case store::Type::list:
       return std::make_unique<ListEncoder>(value, spool);
     case store::Type::set:
-      return std::make_unique<MemberEncoder<store::SetTable>>(value, spool);
+      return std::make_unique<MemberEncoder<store::SetTable>>(value, spool, type);
     case store::Type::zset:
-      return std::make_unique<MemberEncoder<store::ScoreTable>>(value, spool);
+      return std::make_unique<MemberEncoder<store::ScoreTable>>(value, spool, type);
     default:
-      return std::make_unique<MemberEncoder<store::HashTable>>(value, spool, has_times);
+      return std::make_unique<MemberEncoder<store::HashTable>>(value, spool, type);
   }
 }
 

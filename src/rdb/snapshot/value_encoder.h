@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "rdb/dialect.h"
 #include "rdb/snapshot/spool.h"
 #include "store/entry.h"
 #include "store/write/change_observer.h"
@@ -39,6 +40,6 @@ class ValueEncoder {
 // Appends the beginning of the value, from its type byte on, and returns the encoder of the rest.
 // Appends all of a value that fits into a piece, and returns null.
 [[nodiscard]] std::unique_ptr<ValueEncoder> begin_value(const store::Entry& entry, Spool& spool,
-                                                        std::string& out);
+                                                        std::string& out, Dialect dialect);
 
 }  // namespace quoris::rdb

@@ -14,6 +14,7 @@ namespace quoris::server {
 class ClusterAdmin;
 class ClusterReplies;
 class Failover;
+class Followers;
 class Jobs;
 class Recorder;
 class Replicaof;
@@ -62,6 +63,7 @@ struct Modules {
   NodeControl& control;
   const Recorder* recorder = nullptr;     // never null once the node is built
   Failover* failover = nullptr;           // the same
+  Followers* followers = nullptr;         // the same
   MapWatch* map_watch = nullptr;          // null: the node runs alone
   ClusterAdmin* cluster_admin = nullptr;  // the same
   SharedData* shared_data = nullptr;      // null until the node serves replicated data

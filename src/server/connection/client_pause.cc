@@ -56,6 +56,7 @@ void ClientPause::set_awaits_map(bool awaits_map) {
 
 bool ClientPause::holds_back(const Session& session, const command::Command& command,
                              std::span<const std::string_view> arguments, uint32_t flags) const {
+  if (session.is_follower && command.full_name == "replconf") return false;
   if (holds_back(flags)) return true;
   if (runtime_.pause() == Pause::data) {
     return command.spec->handler != nullptr || (flags & command::readonly) != 0;

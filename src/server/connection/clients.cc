@@ -172,7 +172,7 @@ void Clients::check(Session& session) {
   if (idle_ms > kShrinkAfterMs) session.reader().shrink();
   const int64_t timeout_ms = runtime_.values().timeout_s * 1000;
   const bool exempt = session.is_inner || session.is_waiting() || session.output().queue ||
-                      session.monitor || session.is_subscribed();
+                      session.monitor || session.is_follower || session.is_subscribed();
   if (timeout_ms == 0 || exempt || idle_ms <= timeout_ms) return;
   runtime_.log().write(LogLevel::verbose, "closing client id={}: idle for more than `timeout`",
                        raw(session.id()));

@@ -246,6 +246,7 @@ void Session::close_now() {
 std::string Session::flags_text(bool watched_changed) const {
   std::string flags;
   if (monitor) flags += 'O';
+  if (is_follower) flags += 'S';
   if (is_source) flags += 'M';
   if (is_subscribed()) flags += 'P';
   if (is_waiting()) flags += 'b';

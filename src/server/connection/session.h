@@ -139,6 +139,7 @@ class Session final : public StreamHandler, public Caller {
   bool no_evict = false;
   bool follows_redirects = false;  // CLIENT CAPA redirect
   bool is_inner = false;           // an InnerClient's: no connection, and never idle
+  bool is_follower = false;        // it has sent PSYNC, and gets the journal instead of replies
   // Said by REPLCONF before SYNC.
   bool takes_unknown_lengths = false;
   bool wants_to_follow = false;  // it is a server that wants changes, too

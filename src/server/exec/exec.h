@@ -38,7 +38,7 @@ class Exec {
         rights_(runtime, connections, *this),
         scripts_(runtime, storage, connections, *this),
         functions_(runtime, storage),
-        exports_(runtime, storage),
+        exports_(runtime, storage, functions_),
         command_batches_(runtime, storage, connections, *this) {}
 
   Exec(const Exec&) = delete;

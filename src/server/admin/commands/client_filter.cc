@@ -165,7 +165,8 @@ bool ClientFilter::holds(const Condition& condition, Modules& node, Session& ses
     case Part::id:
       return std::ranges::find(condition.ids, session.id()) != condition.ids.end();
     case Part::type: {
-      const ClientType type = session.is_subscribed() ? ClientType::pubsub : ClientType::normal;
+      ClientType type = session.is_subscribed() ? ClientType::pubsub : ClientType::normal;
+      if (session.is_follower) type = ClientType::replica;
       return condition.number == static_cast<int64_t>(type);
     }
     case Part::address:

@@ -16,7 +16,7 @@
 #include "server/exec/node_context.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/jobs/migration.h"
-#include "server/interop/jobs/snapshot_export.h"
+#include "server/interop/jobs/snapshot_sender.h"
 #include "server/interop/replicaof/replicaof.h"
 
 namespace quoris::server {
@@ -87,7 +87,7 @@ void handle_sync(NodeContext& context) {
   if (session.wants_to_follow) return context.reply().error(errors::kNoReplicas);
   if (!session.takes_unknown_lengths) return context.reply().error(errors::kNeedsEof);
   Modules& node = context.node();
-  node.jobs.add(std::make_unique<SnapshotExport>(node.runtime, node.connections,
+  node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,
                                                  node.exec.exports(), session));
 }
 

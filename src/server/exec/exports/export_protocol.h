@@ -26,7 +26,15 @@ struct ExportRequest {
     // Looks for the RDB version that the export's snapshots on the node need. It is repeated until
     // `is_last_page`; `keys` is then the number. Releases before 0.4.0 answer kNotKnownThere.
     find_version = 7,
+    // Like `begin`, for a follower's full copy. `keys` in the answer is a CutNote.
+    begin_copy = 8,
+    begin_valkey_copy = 9,
   };
+
+  [[nodiscard]] bool is_begin() const {
+    return action == Action::begin || action == Action::begin_copy ||
+           action == Action::begin_valkey_copy;
+  }
 
   Action action = Action::begin;
   uint64_t id = 0;       // random, and the same in all requests of an export

@@ -30,6 +30,8 @@ ExportSnapshots::ExportSnapshots(const Env& env, store::Store& store, const Expo
       store_(store),
       id_(request.id),
       attempt_(request.attempt),
+      dialect_(request.action == ExportRequest::Action::begin_valkey_copy ? rdb::Dialect::valkey
+                                                                          : rdb::Dialect::redis),
       used_ns_(env.clock.monotonic_ns()),
       slice_end_cpu_ns_(env.clock.thread_cpu_ns()),
       page_end_ns_(used_ns_),
@@ -61,7 +63,7 @@ void ExportSnapshots::run_slice(uint64_t min_ns, const Step& step) {
 // --- requests -----------------------------------------------------------------------------------
 
 void ExportSnapshots::begin(DbIndex db, Epoch epoch, int64_t now_ms) {
-  if (spool_.status()) parts_.try_emplace(db, store_, db, now_ms, spool_, epoch);
+  if (spool_.status()) parts_.try_emplace(db, store_, db, now_ms, spool_, epoch, dialect_);
 }
 
 void ExportSnapshots::drop(DbIndex db) {

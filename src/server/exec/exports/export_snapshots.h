@@ -68,8 +68,9 @@ class ExportSnapshots final : private rdb::SpoolFile {
 
  private:
   struct Part {
-    Part(store::Store& store, DbIndex db, int64_t now_ms, rdb::Spool& spool, Epoch began_in)
-        : snapshot(store, db, now_ms, spool), epoch(began_in) {}
+    Part(store::Store& store, DbIndex db, int64_t now_ms, rdb::Spool& spool, Epoch began_in,
+         rdb::Dialect dialect)
+        : snapshot(store, db, now_ms, spool, dialect), epoch(began_in) {}
 
     rdb::KeyspaceSnapshot snapshot;
     Epoch epoch;
@@ -91,6 +92,7 @@ class ExportSnapshots final : private rdb::SpoolFile {
   store::Store& store_;
   uint64_t id_;
   uint32_t attempt_;
+  rdb::Dialect dialect_;
   uint64_t used_ns_;
   uint64_t slice_end_cpu_ns_;
   uint64_t page_end_ns_;

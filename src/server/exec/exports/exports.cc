@@ -5,10 +5,13 @@
 #include <string_view>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "cluster/member/replication.h"
 #include "command/export_errors.h"
+#include "server/exec/exports/cut_note.h"
 #include "server/exec/exports/export_snapshots.h"
 #include "server/exec/link_gate.h"
+#include "server/exec/scripts/functions.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -33,7 +36,8 @@ uint64_t key_memory_limit(Runtime& runtime) {
 
 }  // namespace
 
-Exports::Exports(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
+Exports::Exports(Runtime& runtime, Storage& storage, const Functions& functions)
+    : runtime_(runtime), storage_(storage), functions_(functions) {}
 
 Exports::~Exports() { storage_.store().set_change_observer(nullptr); }
 
@@ -45,6 +49,8 @@ ExportAnswer Exports::serve(PartitionIndex partition, const ExportRequest& reque
   if (known != nullptr) known->renew();
   switch (request.action) {
     case begin:
+    case begin_copy:
+    case begin_valkey_copy:
       return this->begin(partition, request);
     case read:
       return this->read(partition, request);
@@ -94,13 +100,26 @@ ExportAnswer Exports::begin(PartitionIndex partition, const ExportRequest& reque
     reconfigure();
   }
   ExportAnswer answer;
+  const bool is_copy = request.action != ExportRequest::Action::begin;
+  if (is_copy) answer.keys = encoded_cut_note(partition);
+  // A follower gets expired keys too, because only the journal decides when they are removed.
+  const int64_t now_ms = is_copy ? 0 : runtime_.data_time_ms();
   for (const DbIndex db : keyspaces_of(partition)) {
     one->drop(db);
     if (storage_.store().db(db).size() == 0) continue;
-    one->begin(db, epoch_of(partition), runtime_.data_time_ms());
+    one->begin(db, epoch_of(partition), now_ms);
     answer.databases.push_back(storage_.number_of(db));
   }
   return answer;
+}
+
+std::string Exports::encoded_cut_note(PartitionIndex partition) {
+  CutNote note = cut_note(runtime_, storage_, partition);
+  const script::Libraries* const libraries = functions_.libraries_if_any();
+  if (partition == PartitionIndex{0} && libraries != nullptr) {
+    for (const auto& [name, library] : libraries->all()) note.libraries.push_back(library->code);
+  }
+  return encode_fields(note);
 }
 
 ExportAnswer Exports::read(PartitionIndex partition, const ExportRequest& request) {

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "server/exec/exports/export_protocol.h"
@@ -15,12 +16,13 @@
 namespace quoris::server {
 
 class ExportSnapshots;
+class Functions;
 class Runtime;
 class Storage;
 
 class Exports final : private store::ChangeObserver {
  public:
-  Exports(Runtime& runtime, Storage& storage);
+  Exports(Runtime& runtime, Storage& storage, const Functions& functions);
   ~Exports() override;
   Exports(const Exports&) = delete;
   Exports& operator=(const Exports&) = delete;
@@ -49,6 +51,7 @@ class Exports final : private store::ChangeObserver {
 
   [[nodiscard]] ExportAnswer begin(PartitionIndex partition, const ExportRequest& request);
   [[nodiscard]] ExportAnswer read(PartitionIndex partition, const ExportRequest& request);
+  [[nodiscard]] std::string encoded_cut_note(PartitionIndex partition);
   [[nodiscard]] ExportSnapshots* find(uint64_t id);
   [[nodiscard]] std::vector<DbIndex> keyspaces_of(PartitionIndex partition) const;
   [[nodiscard]] Epoch epoch_of(PartitionIndex partition) const;
@@ -60,6 +63,7 @@ class Exports final : private store::ChangeObserver {
 
   Runtime& runtime_;
   Storage& storage_;
+  const Functions& functions_;
   std::vector<std::unique_ptr<ExportSnapshots>> exports_;
 };
 

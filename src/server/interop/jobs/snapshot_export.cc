@@ -9,10 +9,12 @@
 #include "cluster/member/replication.h"
 #include "command/export_errors.h"
 #include "rdb/payload.h"
-#include "server/connection/session.h"
+#include "rdb/value_writer.h"
+#include "resp/refusals.h"
 #include "server/exec/exports/exports.h"
 #include "server/routing/remote_request.h"
 #include "server/runtime/runtime.h"
+#include "server/settings/versions.h"
 
 namespace quoris::server {
 
@@ -23,6 +25,9 @@ constexpr PartitionIndex kPausedPartition{0};
 // Attempts with a paused sequencer. Up to three are usual, because a running batch still commits.
 constexpr uint32_t kPausesMax = 10;
 constexpr uint64_t kRenewalUs = kExportIdleUs / 6;
+constexpr uint64_t kLookUs = 4'000;     // at a sink that takes the file slowly
+constexpr uint64_t kRetryUs = 200'000;  // after a failure
+constexpr uint64_t kFailingUsMax = 30'000'000;
 
 ExportAnswer export_answer_of(member::Outcome outcome, std::string_view reply) {
   if (outcome != member::Outcome::done) {
@@ -35,13 +40,53 @@ ExportAnswer export_answer_of(member::Outcome outcome, std::string_view reply) {
 
 }  // namespace
 
-SnapshotExport::SnapshotExport(Runtime& runtime, Connections& connections, Exports& exports,
-                               Session& session)
-    : SnapshotSender(runtime, connections, session),
+SnapshotExport::SnapshotExport(Runtime& runtime, Exports& exports, Sink& sink, Options options)
+    : runtime_(runtime),
       exports_(exports),
+      sink_(sink),
+      options_(std::move(options)),
+      file_(kRedisVersion),
       id_(runtime.env().rng.next()),
-      connection_(~raw(session.id())),
-      renewed_us_(now_us()) {}
+      renewed_us_(now_us()) {
+  later(0, [this] { options_.cut ? prepare_cut() : go_on(); });
+}
+
+SnapshotExport::~SnapshotExport() { runtime_.env().timers.cancel(timer_); }
+
+uint64_t SnapshotExport::now_us() const { return runtime_.env().clock.monotonic_ns() / 1000; }
+
+void SnapshotExport::later(uint64_t delay_us, std::function<void()> what) {
+  runtime_.env().timers.cancel(timer_);
+  timer_ = runtime_.env().timers.schedule(delay_us, std::move(what));
+}
+
+void SnapshotExport::go_on() {
+  failing_since_us_.reset();
+  step_when_ready();
+}
+
+void SnapshotExport::step_when_ready() {
+  const Sink::Demand demand = sink_.demand();
+  if (demand == Sink::Demand::cancel) return end("ERR the export was cancelled");
+  keep_alive();
+  if (demand == Sink::Demand::wait) return later(kLookUs, [this] { step_when_ready(); });
+  step();
+}
+
+void SnapshotExport::retry(std::string_view error) {
+  if (!failing_since_us_) failing_since_us_ = now_us();
+  if (!resp::passes(error) || now_us() > *failing_since_us_ + kFailingUsMax) return end(error);
+  later(kRetryUs, [this] { step_when_ready(); });
+}
+
+void SnapshotExport::end(std::string_view error) {
+  error.empty() ? file_.end() : file_.fail(error);
+  if (error.empty() || has_written_) sink_.write(file_.take());
+  options_.cut.reset();
+  resume_sequencer();
+  request(Action::end, one_per_primary());
+  sink_.on_end(error);
+}
 
 void SnapshotExport::step() {
   if (has_version_) return unread_.empty() ? end() : read();
@@ -50,7 +95,7 @@ void SnapshotExport::step() {
                    [this](const Responses& responses) { on_versions(responses); });
   }
   if (!is_pausing_) return begin();
-  if (++pauses_ > kPausesMax) return fail(command::errors::kExportOvertaken);
+  if (++pauses_ > kPausesMax) return end(command::errors::kExportOvertaken);
   request(Action::pause, {kPausedPartition}, [this](const Responses& /*responses*/) { begin(); });
 }
 
@@ -58,10 +103,13 @@ void SnapshotExport::step() {
 
 void SnapshotExport::begin() {
   ++attempt_;
-  const uint16_t count = runtime().replication() == nullptr ? 1 : runtime().partitions();
+  const uint16_t count = runtime_.replication() == nullptr ? 1 : runtime_.partitions();
   std::vector<PartitionIndex> partitions;
   for (uint16_t i = 0; i < count; ++i) partitions.push_back(PartitionIndex{i});
-  request(Action::begin, partitions, [this](const Responses& responses) { on_begun(responses); });
+  const Action for_copy =
+      options_.dialect == rdb::Dialect::valkey ? Action::begin_valkey_copy : Action::begin_copy;
+  request(options_.cut ? for_copy : Action::begin, partitions,
+          [this](const Responses& responses) { on_begun(responses); });
 }
 
 void SnapshotExport::on_begun(const Responses& responses) {
@@ -69,10 +117,10 @@ void SnapshotExport::on_begun(const Responses& responses) {
     if (response.answer.error.empty()) continue;
     // Transactions must not wait for a partition that only the export needs.
     resume_sequencer();
-    return retry(response.answer.error);
+    return options_.cut ? end(response.answer.error) : retry(response.answer.error);
   }
   // After a split, partition 0 has only some of the keys.
-  if (runtime().replication() != nullptr && responses.size() != runtime().partitions())
+  if (runtime_.replication() != nullptr && responses.size() != runtime_.partitions())
     return go_on();
   if (std::ranges::any_of(responses, &Response::has_newer_batch)) {
     is_pausing_ = true;
@@ -85,6 +133,37 @@ void SnapshotExport::on_begun(const Responses& responses) {
     }
   }
   has_snapshots_ = true;
+  options_.cut ? finish_cut(responses) : go_on();
+}
+
+void SnapshotExport::prepare_cut() {
+  options_.cut->prepare([this](Status status) {
+    later(0, [this, status = std::move(status)] {
+      status ? go_on() : end("ERR " + status.error().message);
+    });
+  });
+}
+
+void SnapshotExport::finish_cut(const Responses& responses) {
+  for (const Response& response : responses) {
+    std::optional<CutNote> note = decode_fields<CutNote>(response.answer.keys);
+    if (!note) return end(command::errors::kNotKnownThere);
+    notes_.push_back(*std::move(note));
+  }
+  options_.cut->finish(notes_, [this](Result<CopyPoint> point) {
+    later(0, [this, point = std::move(point)] { on_cut(point); });
+  });
+}
+
+void SnapshotExport::on_cut(const Result<CopyPoint>& point) {
+  if (!point) return end("ERR " + point.error().message);
+  options_.cut.reset();
+  file_.add_field("repl-stream-db", std::to_string(raw(point->db)));
+  file_.add_field("repl-id", point->id);
+  file_.add_field("repl-offset", std::to_string(point->offset));
+  for (const std::string& code : notes_.front().libraries) file_.add_library(code);
+  notes_.clear();
+  sink_.on_cut(*point);
   go_on();
 }
 
@@ -105,7 +184,12 @@ void SnapshotExport::on_versions(const Responses& responses) {
     if (!is_older && !answer.is_last_page) return go_on();
     version = std::max(version, parse_uint64(answer.keys).value_or(exports_.version_bound()));
   }
-  file().set_rdb_version(static_cast<unsigned>(std::min<uint64_t>(version, rdb::kNewestOfRedis)));
+  if (options_.dialect == rdb::Dialect::valkey &&
+      version > rdb::version_for(rdb::ValueType::hash_timed)) {
+    return end("ERR Valkey can't load a stream with idempotent producers (XADD IDMP, XCFGSET)");
+  }
+  file_.set_rdb_version(static_cast<unsigned>(std::min<uint64_t>(version, rdb::kNewestOfRedis)),
+                        options_.dialect);
   has_version_ = true;
   go_on();
 }
@@ -117,8 +201,9 @@ void SnapshotExport::read() {
 
 void SnapshotExport::on_page(const ExportAnswer& answer) {
   if (!answer.error.empty()) return retry(answer.error);
-  file().add_encoded(unread_.begin()->first, answer.keys);
-  flush();
+  file_.add_encoded(unread_.begin()->first, answer.keys);
+  has_written_ = true;
+  sink_.write(file_.take());
   ++page_;
   if (answer.is_last_page) {
     unread_.erase(unread_.begin());
@@ -130,23 +215,18 @@ void SnapshotExport::on_page(const ExportAnswer& answer) {
 void SnapshotExport::keep_alive() {
   if (now_us() < renewed_us_ + kRenewalUs) return;
   renewed_us_ = now_us();
-  if (has_snapshots_) send_heartbeat();
+  if (has_snapshots_) sink_.heartbeat();
   request(Action::keep_alive, one_per_primary());
-}
-
-void SnapshotExport::release() {
-  resume_sequencer();
-  request(Action::end, one_per_primary());
 }
 
 // --- requests -----------------------------------------------------------------------------------
 
 std::vector<PartitionIndex> SnapshotExport::one_per_primary() {
-  if (runtime().replication() == nullptr) return {PartitionIndex{0}};
+  if (runtime_.replication() == nullptr) return {PartitionIndex{0}};
   std::set<NodeNumber> primaries;
   std::vector<PartitionIndex> partitions;
-  for (uint16_t i = 0; i < runtime().partitions(); ++i) {
-    const NodeNumber primary = runtime().cluster()->map().partitions[i].primary.node;
+  for (uint16_t i = 0; i < runtime_.partitions(); ++i) {
+    const NodeNumber primary = runtime_.cluster()->map().partitions[i].primary.node;
     if (primaries.insert(primary).second) partitions.push_back(PartitionIndex{i});
   }
   return partitions;
@@ -180,15 +260,15 @@ void SnapshotExport::request(Action action, const std::vector<PartitionIndex>& p
 // Responses arrive in later turns, so all requests of a round name the same batch.
 void SnapshotExport::submit(const ExportRequest& request, PartitionIndex partition,
                             std::function<void(Response&&)> ended) {
-  if (runtime().replication() == nullptr) {
+  if (runtime_.replication() == nullptr) {
     return ended({.answer = exports_.serve(partition, request)});
   }
   RemoteRequestWriter writer(RemoteRequestKind::export_step, ForwardedCaller("", ""));
   writer.word(encode_fields(request));
   std::string content = writer.take();
-  member::Requests& requests = runtime().replication()->requests();
-  if (request.action == Action::begin) add_known_batch(content, requests.newest_committed());
-  requests.submit({.connection = connection_,
+  member::Requests& requests = runtime_.replication()->requests();
+  if (request.is_begin()) add_known_batch(content, requests.newest_committed());
+  requests.submit({.connection = ~raw(options_.client),
                    .partition = partition,
                    .is_read = true,
                    .content = std::move(content)},
