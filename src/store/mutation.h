@@ -98,12 +98,23 @@ struct Mutation {
   std::string_view value;
 };
 
+class CommandText;
+
 // Listens to effects. One batch is applied wholly or not at all (a command's effects, or all
 // of an EXEC's); the dispatcher opens and ends it.
 class MutationSink {
  public:
   virtual ~MutationSink() = default;
   virtual void emit(const Mutation& mutation) = 0;
+
+  // Null unless whoever causes an effect must also render it (store/render).
+  [[nodiscard]] CommandText* text() const { return rendered_text_; }
+
+ protected:
+  void set_text(CommandText* text) { rendered_text_ = text; }
+
+ private:
+  CommandText* rendered_text_ = nullptr;
 };
 
 }  // namespace quoris::store

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/assert.h"
+#include "base/command_sink.h"
 #include "store/data_format.h"
 #include "store/entry.h"
 #include "store/events.h"
@@ -38,6 +39,14 @@ struct TypeInfo {
   // apply or to read. `is_block` is null if the type has no small form.
   bool (*are_records)(std::string_view bytes) = nullptr;
   bool (*is_block)(std::string_view bytes) = nullptr;
+
+  // Writes the commands that build the entry's value, without its expiry, at an absent key.
+  void (*render_value)(const Entry& entry, Breath& breath, CommandSink& out) = nullptr;
+  // Writes the commands for records that are about to be applied to the entry, which has no version
+  // if the key is new. If this is null or returns false, the whole value is rendered afterwards,
+  // unless the handler has a Substitution (store/render/scopes.h).
+  bool (*render_change)(const Entry& entry, std::string_view records, Breath& breath,
+                        CommandSink& out) = nullptr;
 };
 
 // Returns null for the five built-in types, and for an ordinal that this program does not know.

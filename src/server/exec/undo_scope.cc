@@ -21,6 +21,7 @@ UndoScope::Savepoint UndoScope::begin(size_t memory_max) {
 UndoScope::Savepoint UndoScope::savepoint() {
   return {.log = log_.savepoint(),
           .mutations = storage_.outbox().open_batch().size(),
+          .text = storage_.outbox().open_text().mark(),
           .messages = exec_.pubsub().held(),
           .stats = runtime_.stats().keyspace};
 }
@@ -28,6 +29,7 @@ UndoScope::Savepoint UndoScope::savepoint() {
 void UndoScope::roll_back(const Savepoint& savepoint) {
   log_.roll_back(savepoint.log);
   storage_.outbox().truncate(savepoint.mutations);
+  storage_.outbox().open_text().truncate(savepoint.text);
   exec_.tracking().note_truncated(savepoint.mutations);
   exec_.pubsub().drop_held(savepoint.messages);
   store::KeyspaceStats& stats = runtime_.stats().keyspace;

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 
+#include "store/render/command_text.h"
 #include "store/write/undo_log.h"
 #include "store/write/writer.h"
 
@@ -23,6 +24,7 @@ class UndoScope {
   struct Savepoint {
     store::UndoLog::Savepoint log = store::UndoLog::kStart;
     size_t mutations = 0;  // later ones follow at this index of Outbox::open_batch()
+    store::CommandText::Mark text = {};
     size_t messages = 0;
     store::KeyspaceStats stats;
   };

@@ -14,12 +14,31 @@ size_t bytes_of(const Mutation& mutation) {
 
 }  // namespace
 
+void Outbox::set_text_listener(TextListener* listener, std::optional<PartitionLayout> layout) {
+  text_listener_ = listener;
+  text_.set_layout(layout);
+  set_text(listener == nullptr ? nullptr : &text_);
+}
+
+void Outbox::hand_on_text() {
+  const size_t units = text_.end_unit();
+  for (size_t i = 0; i < units && text_listener_ != nullptr; ++i) {
+    text_listener_->on_text(text_.unit(i));
+  }
+}
+
 void Outbox::begin() { ++depth_; }
 
 void Outbox::end() {
   QUORIS_ASSERT(depth_ > 0);
+  const bool has_text = text_.bytes() > 0 && depth_ == 1;
+  if (has_text) hand_on_text();
   const bool is_inner = --depth_ > 0 && !QUORIS_PLANTED("store: a transaction is many batches");
-  if (is_inner || batch_.empty()) return;
+  if (!is_inner && !batch_.empty()) hand_on_batch();
+  if (has_text) text_.clear();
+}
+
+void Outbox::hand_on_batch() {
   ++batches_;
   breath_.copied(batch_bytes_);
   for (BatchListener* listener : listeners_) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "base/byte_arena.h"
 #include "base/large_bytes.h"
 #include "store/mutation.h"
+#include "store/render/command_text.h"
 
 namespace quoris::store {
 
@@ -25,6 +27,14 @@ class BatchListener {
   virtual void on_batch(std::span<const Mutation> batch) = 0;
   // The turn is over: write, send, before any of its replies leave.
   virtual void on_turn_end() = 0;
+};
+
+class TextListener {
+ public:
+  virtual ~TextListener() = default;
+  // Called for each unit at the end of a batch, which is still open: what the listener emits
+  // becomes part of it, and may borrow the text. The listener must not use a Writer on clients' keys.
+  virtual void on_text(const TextUnit& unit) = 0;
 };
 
 class Outbox final : public MutationSink {
@@ -56,6 +66,13 @@ class Outbox final : public MutationSink {
   // REQUIRES: no batch is open.
   void remove_listener(BatchListener& listener) { std::erase(listeners_, &listener); }
 
+  // Starts rendering effects as commands, or stops it if `listener` is null. A standalone node has
+  // no layout. REQUIRES: no command is running.
+  void set_text_listener(TextListener* listener, std::optional<PartitionLayout> layout = {});
+
+  // The text of the open batch. It is empty while nothing is rendered.
+  [[nodiscard]] CommandText& open_text() { return text_; }
+
   // How many were handed on so far: a command that leaves this as it was has changed nothing.
   [[nodiscard]] uint64_t batches() const { return batches_; }
 
@@ -63,7 +80,9 @@ class Outbox final : public MutationSink {
   Breath& breath() { return breath_; }
 
   // Null while nobody listens.
-  [[nodiscard]] MutationSink* sink() { return listeners_.empty() ? nullptr : this; }
+  [[nodiscard]] MutationSink* sink() {
+    return listeners_.empty() && text() == nullptr ? nullptr : this;
+  }
 
   [[nodiscard]] bool is_open() const { return depth_ > 0; }
 
@@ -93,6 +112,9 @@ class Outbox final : public MutationSink {
   [[nodiscard]] std::string_view& encoded_body() { return encoded_body_; }
 
  private:
+  void hand_on_text();
+  void hand_on_batch();
+
   std::vector<BatchListener*> listeners_;
   std::vector<Mutation> batch_;
   ByteArena bytes_;  // keys and values of the batch
@@ -103,6 +125,8 @@ class Outbox final : public MutationSink {
   uint32_t depth_ = 0;
   uint64_t batches_ = 0;
   Breath breath_;
+  TextListener* text_listener_ = nullptr;
+  CommandText text_;
 };
 
 }  // namespace quoris::store

@@ -7,6 +7,8 @@
 #include "base/large_bytes.h"
 #include "store/flush_cause.h"
 #include "store/link_marker_key.h"
+#include "store/render/render.h"
+#include "store/render/scopes.h"
 #include "store/write/key_observer.h"
 #include "store/write/undo_log.h"
 
@@ -31,6 +33,8 @@ Entry* Writer::find_live(const HashedKey& key) {
   expire_found(key, *entry);
   return nullptr;
 }
+
+void Writer::render(const Mutation& mutation) { render_mutation(store_, mutation, *text()); }
 
 void Writer::touch(Entry& entry) {
   entry.set_access(touched_access(store_.access(), entry.access(), now_ms_, rng_));
@@ -227,6 +231,7 @@ void Writer::expire(Entry& entry) {
 }
 
 void Writer::expire_found(const HashedKey& key, Entry& entry) {
+  const ExpiryScope expiry(text());
   tell_of_end(&entry);
   emit({.kind = MutationKind::expire,
         .base_version = entry.version(),
@@ -241,6 +246,7 @@ void Writer::expire_found(const HashedKey& key, Entry& entry) {
 }
 
 void Writer::evict(Entry& entry) {
+  const ExpiryScope eviction(text());
   const HashedKey key = keyspace_.hashed(entry.key());
   tell_of_end(&entry);
   emit({.kind = MutationKind::remove,

@@ -104,6 +104,9 @@ class Writer {
 
   [[nodiscard]] int64_t now_ms() const { return now_ms_; }
 
+  // Null unless effects are rendered as commands, for the journal (store/render).
+  [[nodiscard]] CommandText* text() const { return sink_ == nullptr ? nullptr : sink_->text(); }
+
   // A key that expires at this time is gone already.
   [[nodiscard]] bool is_over(int64_t expire_at_ms) const {
     return expire_at_ms <= now_ms_ && expired_keys_ != ExpiredKeys::keep;
@@ -376,6 +379,10 @@ class Writer {
   void rewrite_all();
   // `cause` is a FlushCause.
   void swap_by_record(DbIndex other_db, int64_t cause);
+  // Does the work of swap_in_partition().
+  void exchange_keys(DbIndex other_db);
+  // Does the work of move(), and emits a rename.
+  void move_by_record(const HashedKey& from, Entry& entry, const HashedKey& to);
   // Does the work of move(), and emits the whole value.
   void move_value(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to);
   void notify_replaced(const HashedKey& key);
@@ -388,9 +395,13 @@ class Writer {
 
   [[nodiscard]] Version stamp() { return store_.versions().next(now_ms_); }
 
-  void emit(Mutation mutation) {
+  void render(const Mutation& mutation);
+
+  // `is_rendered`: the caller has rendered the effect in another way.
+  void emit(Mutation mutation, bool is_rendered = false) {
     if (sink_ == nullptr) return;
     mutation.db = db_;
+    if (sink_->text() != nullptr && !is_rendered) render(mutation);
     sink_->emit(mutation);
     store_.breath().copied(mutation.value.size());
   }

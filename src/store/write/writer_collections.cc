@@ -7,6 +7,8 @@
 #include "store/collections/hash/hash_value.h"
 #include "store/collections/set/set_value.h"
 #include "store/collections/zset/zset_value.h"
+#include "store/render/render.h"
+#include "store/render/scopes.h"
 #include "store/type_info.h"
 #include "store/write/renames.h"
 #include "store/write/undo_log.h"
@@ -242,6 +244,7 @@ size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
 }
 
 Entry* Writer::expire_fields(const HashedKey& key, Entry& entry, size_t work_max) {
+  const ExpiryScope expiry(text());
   const Version base = entry.version();
   const bool goes = HashView(entry, now_ms_).is_empty();
   store_.before_change(db_, key, ValueChange::of_members({}));
@@ -314,6 +317,7 @@ size_t Writer::zset_remove(const HashedKey& key, Entry& entry,
 void Writer::emit_whole(Entry& entry, Version base) {
   tell_waiters(entry);
   if (sink_ == nullptr) return;
+  if (text() != nullptr) render_value(store_, db_, entry, base != kNoVersion, *text());
   Mutation mutation{.kind = MutationKind::put_collection,
                     .type = entry.type(),
                     .encoding = entry.encoding(),
@@ -332,7 +336,7 @@ void Writer::emit_whole(Entry& entry, Version base) {
     }
     mutation.offset = done;
     mutation.value = elements;
-    emit(mutation);
+    emit(mutation, true);
     store_.breath().work(count);
     done += count;
   });
@@ -394,13 +398,26 @@ Entry& Writer::put_large(const HashedKey& key, Type type, std::unique_ptr<LargeV
 }
 
 void Writer::move(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to) {
+  const bool has_command =
+      text() != nullptr &&
+      (target.db_ == db_ || (from.bytes == to.bytes && target.keyspace_.find(to) == nullptr));
+  Substitution substitution(has_command ? text() : nullptr, db_);
   if (sink_ == nullptr || &target != this || !emits_rename(store_, db_, entry)) {
-    return move_value(from, entry, target, to);
+    move_value(from, entry, target, to);
+  } else {
+    move_by_record(from, entry, to);
   }
+  CommandText* const out = substitution.finish();
+  if (out == nullptr) return;
+  if (target.db_ == db_) return out->command({"RENAME", from.bytes, to.bytes});
+  out->command({"MOVE", from.bytes, std::to_string(raw(out->number_of(target.db_)))});
+}
+
+void Writer::move_by_record(const HashedKey& from, Entry& entry, const HashedKey& to) {
   store_.need_format(DataFormat::renames);
   const Version base = entry.version();
   MutationSink* const sink = std::exchange(sink_, nullptr);
-  move_value(from, entry, target, to);
+  move_value(from, entry, *this, to);
   sink_ = sink;
   emit({.kind = MutationKind::rename,
         .base_version = base,

@@ -4,6 +4,7 @@
 
 #include "store/flush_cause.h"
 #include "store/link_marker_key.h"
+#include "store/render/scopes.h"
 #include "store/write/undo_log.h"
 #include "store/write/writer.h"
 
@@ -13,10 +14,19 @@ void Writer::flush_other(DbIndex db, bool lazily, const std::function<void()>& s
   if (store_.find(db) != nullptr) return in(db).flush(lazily, step);
   if (sink_ == nullptr) return;
   // An older hint for this database may still arrive.
-  sink_->emit(flush_mutation(db, stamp(), FlushCause::command));
+  const Mutation flush = flush_mutation(db, stamp(), FlushCause::command);
+  if (text() != nullptr) render(flush);
+  sink_->emit(flush);
 }
 
 void Writer::swap_in_partition(DbIndex other_db) {
+  Substitution substitution(text(), db_);
+  exchange_keys(other_db);
+  if (substitution.finish() == nullptr) return;
+  render({.kind = MutationKind::swap, .db = db_, .other_db = other_db, .key = {}, .value = {}});
+}
+
+void Writer::exchange_keys(DbIndex other_db) {
   Writer other = in(other_db);
   const bool is_recorded =
       store_.swap_gate_ && store_.swap_gate_(db_, keyspace_.memory() + other.keyspace_.memory());

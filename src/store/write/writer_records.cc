@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "store/render/scopes.h"
 #include "store/type_info.h"
 #include "store/write/record_change.h"
 #include "store/write/undo_log.h"
@@ -23,6 +24,9 @@ Entry& Writer::change(const HashedKey& key, Entry* entry, const RecordChange& ch
                                  access_of_new(nullptr), nullptr);
     notify(EventClass::new_key, "new", key.bytes);
   }
+  const auto render_change = text() == nullptr ? nullptr : type_info(change.type).render_change;
+  const bool is_rendered = render_change != nullptr && text()->begin_effect(db_) &&
+                           render_change(*entry, change.records, store_.breath(), *text());
   const bool fits = change_record_value(store_, keyspace_, key, *entry, change.records, inverse,
                                         inverse == nullptr ? 0 : undo->room());
   QUORIS_ASSERT(fits);
@@ -39,7 +43,8 @@ Entry& Writer::change(const HashedKey& key, Entry* entry, const RecordChange& ch
         .version = entry->version(),
         .expire_at_ms = entry->expire_at_ms(),
         .key = entry->key(),
-        .value = change.records});
+        .value = change.records},
+       is_rendered);
   return *entry;
 }
 
@@ -63,6 +68,7 @@ void Writer::notify_of_type(Type type, std::string_view event, const HashedKey& 
 }
 
 void Writer::expire_parts(Entry& entry) {
+  const ExpiryScope expiry(text());
   const HashedKey key = keyspace_.hashed(entry.key());
   std::string records;
   record_value(entry).record_expired(now_ms_, records);

@@ -1,0 +1,112 @@
+// CommandText: the effects of the open batch as Redis commands, which the journal stores.
+//
+// The text is divided into units. A unit holds what one request did to one partition, or to the
+// sequencer's workspace, and is ready to be sent: several commands stand between MULTI and EXEC,
+// unless all of them are expiries or evictions. Only the SELECT of its first database is left out.
+//
+// Hints, records and other hidden keyspaces have no text.
+// Limit: the text is as large as its request made it. CommandMemory counts it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/command_sink.h"
+#include "base/ids.h"
+#include "store/partition_layout.h"
+
+namespace quoris::store {
+
+struct TextUnit {
+  std::string_view text = {};
+  // 0 on a standalone node, and the layout's capacity for the workspace.
+  PartitionIndex partition{0};
+  DbIndex first_db{0};      // must be selected before the text; as clients number it
+  DbIndex last_db{0};       // is selected after the text
+  bool is_global = false;   // has a flush or SWAPDB, which a follower applies to all partitions
+  uint32_t unportable = 0;  // the number of commands that Redis 7.0 without modules lacks
+};
+
+// Returns the text of SELECT.
+[[nodiscard]] std::string select_command(DbIndex number);
+
+class CommandText final : public CommandSink {
+  struct OpenUnit {
+    TextUnit unit = {};
+    size_t begin = 0;  // of the MULTI that every unit has in bytes_, in case it needs one
+    size_t commands = 0;
+    bool is_atomic = false;
+  };
+
+ public:
+  // A position between two commands.
+  struct Mark {
+    size_t bytes = 0;
+    size_t units = 0;
+    OpenUnit open = {};
+  };
+
+  // A standalone node has no layout.
+  void set_layout(std::optional<PartitionLayout> layout) { layout_ = layout; }
+
+  // --- reading ----------------------------------------------------------------------------------
+
+  [[nodiscard]] size_t bytes() const { return size_; }
+
+  // Ends the current unit, so that the next request gets its own. Returns the number of units.
+  size_t end_unit();
+
+  // The view is valid until the next change. REQUIRES: index < end_unit().
+  [[nodiscard]] TextUnit unit(size_t index) const;
+
+  [[nodiscard]] Mark mark() const { return {size_, ended_.size(), open_}; }
+
+  // Drops the text behind a mark, after its effects were undone.
+  void truncate(const Mark& mark);
+  void clear();
+
+  // --- writing ----------------------------------------------------------------------------------
+
+  // Announces an effect on a keyspace. Its commands follow if this returns true.
+  [[nodiscard]] bool begin_effect(DbIndex keyspace);
+
+  void begin(std::string_view name, size_t arguments) override;
+  void word(std::string_view word) override;
+
+  // Returns the number by which clients know the keyspace's database.
+  [[nodiscard]] DbIndex number_of(DbIndex keyspace) const {
+    return layout_ ? layout_->number_of(keyspace) : keyspace;
+  }
+
+ private:
+  friend class ExpiryScope;
+  friend class Substitution;
+
+  struct EndedUnit {
+    TextUnit unit = {};
+    size_t begin = 0;
+    size_t end = 0;
+  };
+
+  // Returns the end of the text, behind which `bytes` fit.
+  [[nodiscard]] char* reserve(size_t bytes);
+  void append(std::string_view bytes);
+
+  std::optional<PartitionLayout> layout_;
+  std::string bytes_;  // the first size_ are in use
+  size_t size_ = 0;
+  std::vector<EndedUnit> ended_;
+  OpenUnit open_;                // exists if it has commands
+  PartitionIndex partition_{0};  // of the current effect
+  DbIndex db_{0};
+  bool is_expiring_ = false;
+  uint32_t substitutions_ = 0;
+  uint64_t substituted_effects_ = 0;
+};
+
+}  // namespace quoris::store
