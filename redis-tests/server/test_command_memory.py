@@ -248,11 +248,15 @@ class OneNode(Limited):
     def test_a_cache_evicts_first_but_not_in_vain_or_inside_a_transaction(self):
         client = self.start("--maxmemory", "60mb", "--maxmemory-policy", "allkeys-lru")
         client.call("SET", "k", "oldest")
+        client.call("SET", 0, b"x" * 220_000)
+        filler = client.call("DUMP", 0)
+        # The LRU clock counts seconds. Among keys of one age, k could be evicted after its write.
         for number in range(220):
-            client.call("SET", number, b"x" * 220_000)
+            client.call("RESTORE", number, 0, filler, "REPLACE", "IDLETIME", 100)
         self.refused("SETRANGE", "k", 70 * MIB, "x")
         self.assertRegex(in_multi(client, ("SETRANGE", "k", 30 * MIB, "x")).raw, REFUSED)
         self.assertEqual(client.call("DBSIZE"), 221)
+        client.call("RESTORE", "k", 0, client.call("DUMP", "k"), "REPLACE", "IDLETIME", 1000)
         self.assertEqual(client.call("SETRANGE", "k", 30 * MIB, "x"), 30 * MIB + 1)
         self.assertEqual(client.call("GETRANGE", "k", 0, 5), b"oldest")
         self.check_memory()
