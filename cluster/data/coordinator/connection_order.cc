@@ -21,6 +21,12 @@ constexpr size_t kRedirectedScriptsMax = 10'000;
 // this many. With more, one node would do work that all could share.
 constexpr size_t kJoinedMax = 128;
 
+OrderedWork work_in_partition(const Command& command) {
+  return {.kind = command.runs_script ? Work::script : Work::request,
+          .partition = command.partition,
+          .order = command.order};
+}
+
 }  // namespace
 
 // --- the lists ----------------------------------------------------------------------------------
@@ -45,9 +51,9 @@ ConnectionOrder::Entry& ConnectionOrder::entry_of(Connection& connection, uint64
 
 OrderedWork ConnectionOrder::work_of(const Command& command) const {
   if (is_for_sequencer(command)) return {.kind = Work::transaction};
-  return {.kind = command.runs_script ? Work::script : Work::request,
-          .partition = command.partition,
-          .order = command.order};
+  OrderedWork work = work_in_partition(command);
+  work.order.is_voted = command.is_read && command.read == Level::all;
+  return work;
 }
 
 // Returns the number of the entry's ticket.
@@ -97,9 +103,7 @@ void ConnectionOrder::submit(Command&& command, Ended&& ended) {
 }
 
 void ConnectionOrder::add_started(Command& command) {
-  const OrderedWork work{.kind = command.runs_script ? Work::script : Work::request,
-                         .partition = command.partition,
-                         .order = command.order};
+  const OrderedWork work = work_in_partition(command);
   command.ticket = append(at(command.connection), {.work = work, .state = State::started});
 }
 

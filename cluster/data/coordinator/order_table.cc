@@ -89,6 +89,7 @@ void OpenWork::add(const OrderedWork& work, bool is_held) {
     if (is_held) held_kinds_ |= set_of(work.kind);
     return;
   }
+  has_voted_read_ = has_voted_read_ || work.order.is_voted;
   by_rank_[raw(work.order.rank)].add(work, is_held);
   if (work.order.lower_rank != WriteRank::none &&
       !QUORIS_PLANTED("order: a MULTI has only its highest rank")) {
@@ -103,7 +104,7 @@ void OpenWork::add(const OrderedWork& work, bool is_held) {
   if (!is_held || has(Work::transaction)) return;
   if (held_ == nullptr) held_ = std::make_unique<HeldRequests>();
   held_->partitions.set(raw(work.partition));
-  if (work.order.slot) {
+  if (work.order.slot && !has_voted_read_) {
     held_->slots.set(raw(*work.order.slot));
   } else {
     held_->whole_partitions.set(raw(work.partition));
@@ -151,6 +152,9 @@ bool OpenWork::may_start(const OrderedWork& work) const {
       !QUORIS_PLANTED("order: a strict request overtakes another partition's")) {
     return false;
   }
+  // A read whose vote ends with its epoch must run again, which it can't behind a later write.
+  if (has_voted_read_ && work.is_for_partition() && work.order.rank != WriteRank::none)
+    return false;
   return !awaits_lower_rank(work) && !is_slot_held(work);
 }
 

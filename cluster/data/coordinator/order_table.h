@@ -58,6 +58,7 @@ class OpenWork {
 
   uint32_t kinds_ = 0;       // a bit for each kind of Work
   uint32_t held_kinds_ = 0;  // the same for work that has not started
+  bool has_voted_read_ = false;
   std::array<Spread, raw(WriteRank::message) + 1> by_rank_;
   std::array<Spread, raw(WriteRank::message) + 1> by_lower_rank_;
   std::array<Spread, raw(WriteRank::message) + 1> by_own_rank_;

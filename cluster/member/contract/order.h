@@ -47,6 +47,7 @@ struct Order {
   // Set by the coordinator if writes of a lower rank to the same key follow directly: their lowest.
   WriteRank group_rank = WriteRank::none;
   bool is_strict = false;  // strict-order: it follows all earlier work of its connection
+  bool is_voted = false;   // set by the coordinator for a read at ALL, on which replicas vote
   Sequencing sequencing = Sequencing::never;
   std::optional<Slot> slot = {};  // empty if the request may use any key of its partition
   uint64_t key = 0;               // a hash of its only key and its database; else 0

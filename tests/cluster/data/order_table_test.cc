@@ -48,6 +48,17 @@ TEST_CASE("order table: writes wait for the lowest rank in a MULTI, but its like
   CHECK_FALSE(open.may_start(block(WriteRank::push, 32)));
 }
 
+TEST_CASE("order table: a write waits for a read at ALL, and holds its partition", "[data]") {
+  OrderedWork read = request(WriteRank::none, 0);
+  read.order.is_voted = true;
+  OpenWork open;
+  open.add(read, kStarted);
+  CHECK(open.may_start(read));
+  CHECK_FALSE(open.may_start(request(WriteRank::plain, 1)));
+  open.add(request(WriteRank::plain, 1), kHeld);
+  CHECK_FALSE(open.may_start(read));
+}
+
 TEST_CASE("order table: a held write is not ahead in its lane", "[data]") {
   OpenWork open;
   open.add(request(WriteRank::remove, 0), kHeld);
