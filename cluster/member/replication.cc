@@ -23,6 +23,7 @@
 #include "cluster/member/replica_recovery.h"
 #include "cluster/member/routes.h"
 #include "cluster/topology/node_numbers.h"
+#include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split.h"
 
 namespace quoris::member {
@@ -387,7 +388,11 @@ void Replication::hand_over() {
     is_disk_failing_ = false;
     parts_.log.write(LogLevel::notice, "the disk has recovered: this node can be a primary again");
   }
-  primary_transfers_->give_all(is_leaving_ || is_disk_failing_);
+  // Otherwise the partitions and clients that a draining node gives away would return to its rack.
+  const bool leaves_rack =
+      is_stopping_ && topology::contains(topology::preferred_primaries(parts_.member.map()),
+                                         parts_.member.number());
+  primary_transfers_->give_all(is_leaving_ || is_disk_failing_ || leaves_rack);
   if (!awaits_fork()) primary_transfers_->check(*replicator_, now_us);
   primary_transfers_->propose();
   if (left_ == nullptr || (now_us < leave_by_us_ && !primary_transfers_->is_through())) return;

@@ -208,6 +208,10 @@ class Replication final : public DataPath, public store::BatchListener {
   // from receive() once all possible transfers are complete, or after a second.
   // REQUIRES: has_begun().
   void leave(std::function<void()> done);
+
+  // Says whether a shutdown has been requested, which may be long before leave().
+  void set_stopping(bool is_stopping) { is_stopping_ = is_stopping; }
+
   // Cancels a leave() in progress, without calling its `done` callback.
   void stay();
 
@@ -360,6 +364,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   Readiness readiness_;
   std::unique_ptr<PrimaryTransfers> primary_transfers_;
+  bool is_stopping_ = false;
   bool is_leaving_ = false;
   std::function<void()> left_;  // the callback of leave(), until it is called
   uint64_t leave_by_us_ = 0;

@@ -42,6 +42,7 @@ enum class Feature : uint8_t {
   host_ids,           // members announce the machine that they run on
   shared_link,        // every node knows the status of the REPLICAOF link
   snapshot_reads,     // a read of several partitions validates its parts against all writes
+  primary_rack,       // primaries are preferred in one rack
   pop_deadlines,      // a delayed blocking pop takes nothing that was pushed after it was sent
   absent_watches,     // WATCH gets a token for an absent key, and grants carry the valid tokens
   handover_requests,  // the primary of the only partition hands over when the map asks for it

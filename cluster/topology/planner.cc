@@ -7,6 +7,7 @@
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/placement.h"
 #include "cluster/topology/primaries.h"
+#include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
 
@@ -23,11 +24,18 @@ class PrimaryPlacement {
         placement_(placement),
         limit_(limit),
         primaries_(map.partitions.size(), Placement::kNone) {
-    take_shares();
+    loads_.resize(placement.nodes().size());
+    size_t in_rack = 0;
+    for (size_t partition = 0; partition < primaries_.size(); ++partition) {
+      if (has_preferred_holder(partition)) ++in_rack;
+    }
+    take_shares(true, in_rack);
+    take_shares(false, primaries_.size() - in_rack);
     take_table();
     for (size_t partition = 0; partition < primaries_.size(); ++partition) {
       if (has_lost_primary(partition)) choose(partition);
     }
+    follow_primary_rack();
     balance_loads();
   }
 
@@ -43,20 +51,32 @@ class PrimaryPlacement {
     return node.takes && !is_degraded(map_, node.number);
   }
 
-  // No more than the copies that a node holds.
-  void take_shares() {
+  [[nodiscard]] bool is_preferred(size_t node) const {
+    return contains(preferred_, placement_.nodes()[node].number);
+  }
+
+  [[nodiscard]] bool has_preferred_holder(size_t partition) const {
+    return std::ranges::any_of(placement_.holders(partition), [this](size_t node) {
+      return is_preferred(node) && takes_primaries(node);
+    });
+  }
+
+  // Divides `partitions` among the nodes inside or outside the primary rack. A node's share is at
+  // most the number of its replicas.
+  void take_shares(bool are_preferred, size_t partitions) {
     std::vector<Claim> claims;
     for (size_t i = 0; i < placement_.nodes().size(); ++i) {
-      const Placement::Node& node = placement_.nodes()[i];
-      const uint64_t high = takes_primaries(i) ? placement_.loads()[i].items * kShareUnit : 0;
-      claims.push_back({.weight = node.weight, .low = 0, .high = high});
+      const bool claims_some = is_preferred(i) == are_preferred && takes_primaries(i);
+      const uint64_t high = claims_some ? placement_.loads()[i].items * kShareUnit : 0;
+      claims.push_back({.weight = placement_.nodes()[i].weight, .low = 0, .high = high});
     }
-    const auto shares = divide(map_.partitions.size() * kShareUnit, claims);
+    const auto shares = divide(partitions * kShareUnit, claims);
     for (size_t i = 0; i < shares.size(); ++i) {
-      loads_.push_back({.items = 0,
-                        .share = shares[i],
-                        .bounds = bounds_of(shares[i], kPrimarySlack),
-                        .takes = takes_primaries(i)});
+      if (is_preferred(i) != are_preferred) continue;
+      loads_[i] = {.items = 0,
+                   .share = shares[i],
+                   .bounds = bounds_of(shares[i], kPrimarySlack),
+                   .takes = takes_primaries(i)};
     }
   }
 
@@ -76,8 +96,9 @@ class PrimaryPlacement {
 
   void choose(size_t partition) {
     size_t best = Placement::kNone;
+    const bool needs_preferred = has_preferred_holder(partition);
     for (const size_t node : placement_.holders(partition)) {
-      if (!loads_[node].takes) continue;
+      if (!loads_[node].takes || is_preferred(node) != needs_preferred) continue;
       if (best == Placement::kNone || is_less_loaded(loads_[node], loads_[best])) best = node;
     }
     if (best == Placement::kNone) return;
@@ -85,15 +106,29 @@ class PrimaryPlacement {
     ++loads_[best].items;
   }
 
+  void follow_primary_rack() {
+    for (size_t partition = 0; partition < primaries_.size() && changed_ < limit_; ++partition) {
+      const size_t present = primaries_[partition];
+      if (present == Placement::kNone || !loads_[present].takes || is_preferred(present) ||
+          map_.partitions[partition].is_moving() || !has_preferred_holder(partition)) {
+        continue;
+      }
+      --loads_[present].items;
+      choose(partition);
+      ++changed_;
+    }
+  }
+
   void balance_loads() {
     Exchange exchange;
     exchange.items = static_cast<uint32_t>(primaries_.size());
     exchange.cost = [this](size_t from, size_t to, uint32_t partition) -> std::optional<uint64_t> {
       if (primaries_[partition] != from || !loads_[from].takes || !loads_[to].takes ||
-          map_.partitions[partition].is_moving() || !is_holder(partition, to)) {
+          map_.partitions[partition].is_moving() || !is_holder(partition, to) ||
+          is_preferred(from) != is_preferred(to)) {
         return std::nullopt;
       }
-      // What moves anyway changes its primary for nothing.
+      // Changing the primary is free if the partition already moves.
       return placement_.is_changed(partition) ? 0 : 1;
     };
     exchange.move = [this](size_t, size_t to, uint32_t partition) {
@@ -111,6 +146,7 @@ class PrimaryPlacement {
   const ClusterMap& map_;
   const Placement& placement_;
   const size_t limit_;
+  const std::vector<NodeNumber> preferred_ = preferred_primaries(map_);
   size_t changed_ = 0;
   std::vector<Load> loads_;
   std::vector<size_t> primaries_;

@@ -6,6 +6,7 @@
 
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/operator_settings.h"
+#include "cluster/topology/primary_rack.h"
 
 namespace quoris::topology {
 
@@ -58,7 +59,8 @@ class Chooser {
       const bool is_synced = std::ranges::find(choice.synced, node) != choice.synced.end();
       const bool is_replica = contains(map_.find(choice.partition)->replicas, node);
       const bool is_up = map_.find(node)->state == MemberState::up;
-      return std::tuple(!is_synced, !is_replica, is_degraded(map_, node), !is_up);
+      return std::tuple(!is_synced, !is_replica, is_degraded(map_, node), !is_up,
+                        !contains(preferred_, node));
     };
     if (defects(a) != defects(b)) return defects(a) < defects(b);
     const uint64_t of_a = uint64_t{counts_[raw(a)]} * weights_[raw(b)];
@@ -67,6 +69,7 @@ class Chooser {
   }
 
   const ClusterMap& map_;
+  const std::vector<NodeNumber> preferred_ = preferred_primaries(map_);
   std::vector<uint32_t> counts_;  // primacies, by number
   std::vector<uint8_t> weights_;  // the same
 };

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/monitoring/status_report.h"
@@ -209,8 +210,13 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
     config.shares_data = world_.shares_data();
     if (config.shares_data && settings.is_given(topology::kBootstrapExpectSetting)) {
       config.settings = server::settings_to_found_with(settings);
-    } else if (!settings.values().auto_split) {
-      config.settings = {{.name = std::string(topology::kAutoSplitSetting), .value = "no"}};
+      return config;
+    }
+    for (const auto name : {topology::kAutoSplitSetting, topology::kPrimaryRackSetting}) {
+      if (!settings.is_given(name)) continue;
+      config.settings.push_back(
+          {.name = std::string(name),
+           .value = server::format_setting(*server::find_setting(name), settings.values())});
     }
   }
   return config;

@@ -237,6 +237,9 @@ void Node::tick() {
   look_for_cluster();
   update_formation_gate();
   look_for_merge();
+  if (member::Replication* const replication = runtime_.replication()) {
+    replication->set_stopping(runtime_.drain().is_active() || runtime_.is_stopping());
+  }
   if (map_watch_ != nullptr) map_watch_->users.refresh();  // also where nobody asks anything
   if (runtime_.cluster() != nullptr) {
     runtime_.cluster()->set_keys(held_keys(modules_));

@@ -229,6 +229,7 @@ struct SettingValues {
   std::string rack;
   bool spread_replicas = true;
   bool auto_split = true;
+  std::string primary_rack;
   int64_t weight = 0;
   int64_t replication_factor = 0;
   int64_t partitions = 0;

@@ -529,6 +529,13 @@ constexpr SettingRow kRows[] = {
      .help = "This node's failure domain, such as a rack or an availability zone. Replicas of a "
              "partition go to different racks where possible. To change the rack of a member, "
              "send CONFIG SET to that node, which starts rebalancing."},
+    {.name = "primary-rack",
+     .group = SettingGroup::cluster,
+     .flags = not_in_redis | in_map,
+     .kind = Text{.field = &V::primary_rack, .rule = Text::Rule::name},
+     .help = "Keeps primaries and the clients' master in this rack while it has healthy replicas, "
+             "so that applications there reach them locally. No data moves. Empty: primaries are "
+             "spread over all nodes."},
     {.name = "spread-replicas",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,

@@ -104,6 +104,7 @@ void Swarm::draw_racks() {
     options_.racks += static_cast<char>('a' + (i < racks ? i : draws.below(racks)));
   }
   if (draws.chance(700)) std::ranges::sort(options_.racks);
+  if (draws.chance(400)) options_.settings.emplace_back("primary-rack", "b");
 }
 
 // A named scenario is upgraded only on request, and a run without faults has no restarts.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
+#include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_users.h"
@@ -69,6 +71,7 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
       row.name == topology::kDegradedLatencySetting || row.name == topology::kAutoSplitSetting ||
+      row.name == topology::kPrimaryRackSetting ||
       (row.name == topology::kBootstrapExpectSetting && topology::is_forming(map))) {
     return default_value(row);
   }
@@ -132,6 +135,13 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
   std::optional<PlacementSetting> placement = placement_setting_of(row, cluster.number());
   if (placement && placement->kind != PlacementSetting::Kind::rack && *value == "0") {
     return refuse("argument must be at least 1");
+  }
+  const auto is_in_rack = [&](const topology::Member& member) {
+    return topology::rack_of(cluster.map(), member) == *value;
+  };
+  if (row.name == topology::kPrimaryRackSetting && !value->empty() &&
+      std::ranges::none_of(cluster.map().members, is_in_rack)) {
+    return refuse("no member is in that rack");
   }
   if (placement) {
     placement->value = *value;

@@ -1,0 +1,20 @@
+#include "cluster/topology/primary_rack.h"
+
+#include <string>
+
+#include "cluster/topology/features.h"
+#include "cluster/topology/operator_settings.h"
+
+namespace quoris::topology {
+
+std::vector<NodeNumber> preferred_primaries(const ClusterMap& map) {
+  const std::string* const rack = map.find_setting(kPrimaryRackSetting);
+  if (rack == nullptr || rack->empty() || !supports(map, Feature::primary_rack)) return {};
+  std::vector<NodeNumber> preferred;
+  for (const Member& member : map.members) {
+    if (rack_of(map, member) == *rack) preferred.push_back(member.number);
+  }
+  return preferred;
+}
+
+}  // namespace quoris::topology

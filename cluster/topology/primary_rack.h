@@ -1,0 +1,20 @@
+// The setting `primary-rack`: the rack whose healthy members are preferred as primaries.
+//
+// It moves no replicas. A partition without a healthy replica in that rack has its primary
+// elsewhere. Pure.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "cluster/topology/cluster_map.h"
+
+namespace quoris::topology {
+
+inline constexpr std::string_view kPrimaryRackSetting = "primary-rack";
+
+// Returns the members of that rack in ascending order, whatever their state. Returns none while a
+// member runs an older release, which would transfer the partitions back for balance.
+[[nodiscard]] std::vector<NodeNumber> preferred_primaries(const ClusterMap& map);
+
+}  // namespace quoris::topology
