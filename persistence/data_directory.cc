@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "persistence/journal_files.h"
 #include "persistence/paths.h"
 #include "persistence/restore_files.h"
 #include "persistence/segment.h"
@@ -15,8 +16,8 @@ namespace {
 constexpr std::string_view kReserveName = "quoris.reserve";
 constexpr size_t kReserveBytes = size_t{16} << 10;
 
-constexpr auto kOurPrefixes =
-    std::to_array<std::string_view>({"log-", "snapshot-", "raft-", "quoris.", kSpillPrefix});
+constexpr auto kOurPrefixes = std::to_array<std::string_view>(
+    {"log-", "snapshot-", "raft-", "quoris.", kSpillPrefix, kJournalPrefix});
 
 bool is_leftover(std::string_view name) {
   if (name == kCopiedName) return true;  // the log goes on from here

@@ -37,6 +37,8 @@ enum class FrameType : uint8_t {
   raft_entries = 8,
   raft_snapshot_head = 9,
   raft_snapshot_data = 10,
+  journal_head = 11,  // of a journal file (persistence/journal_files.h)
+  journal_bytes = 12,
 };
 
 inline constexpr size_t kFrameHeaderSize = 16;

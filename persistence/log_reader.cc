@@ -135,6 +135,8 @@ class LogScan::Impl {
       case FrameType::raft_entries:
       case FrameType::raft_snapshot_head:
       case FrameType::raft_snapshot_data:
+      case FrameType::journal_head:
+      case FrameType::journal_bytes:
         break;
     }
     // The checksum fits: it is what was written.

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "persistence/cut_tail.h"
+#include "persistence/journal_files.h"
 #include "persistence/paths.h"
 #include "persistence/restore_files.h"
 #include "persistence/time_marks.h"
@@ -276,9 +277,11 @@ Status Recovery::end_log() {
   return options_.is_read_only ? ok() : tidy_log();
 }
 
-// Files that are kept only for a restore must not prevent a start.
+// Files that are kept only for followers or a restore must not prevent a start.
 void Recovery::make_room() {
   const uint64_t copied_bytes = bytes_past(report_.files, report_.log.synced);
+  if (has_room_to_start(disk_, options_.directory, copied_bytes)) return;
+  static_cast<void>(JournalFiles(disk_, options_.directory, kJournalPrefix).clear());
   if (has_room_to_start(disk_, options_.directory, copied_bytes)) return;
   remove_retained_files(disk_, options_.manifest, report_.files);
 }

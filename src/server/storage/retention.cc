@@ -75,8 +75,12 @@ void Retention::adopt(const persistence::Manifest& manifest) {
 
 void Retention::tick(uint64_t snapshot_bytes) {
   trim(0);
-  if (files_.bytes() > 0) check_free_space(snapshot_bytes + kFreeBytesMin);
+  snapshot_bytes_ = snapshot_bytes;
+  if (expendable_ != nullptr && expendable_->can_shrink()) return;
+  if (files_.bytes() > 0) check_free_space(wanted_free_bytes());
 }
+
+uint64_t Retention::wanted_free_bytes() const { return snapshot_bytes_ + kFreeBytesMin; }
 
 void Retention::check_free_space(uint64_t wanted) {
   if (is_checking_space_ || is_removing()) return;
@@ -100,6 +104,7 @@ void Retention::check_free_space(uint64_t wanted) {
 }
 
 bool Retention::give_way() {
+  if (expendable_ != nullptr) expendable_->remove_all();
   trim(UINT64_MAX);
   return is_removing();
 }

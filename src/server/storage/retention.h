@@ -20,6 +20,16 @@ namespace quoris::server {
 class Durability;
 class Runtime;
 
+// Files that give up their space before the retained ones do: the disk backlog.
+class ExpendableFiles {
+ public:
+  virtual ~ExpendableFiles() = default;
+  // Returns true if there are files, and they shrink on their own while space is short.
+  [[nodiscard]] virtual bool can_shrink() const = 0;
+  virtual void remove_all() = 0;
+  [[nodiscard]] virtual bool is_removing() const = 0;
+};
+
 class Retention {
  public:
   Retention(Runtime& runtime, Durability& durability)
@@ -48,7 +58,15 @@ class Retention {
   // The disk is full: removes all retained files. Returns true if that is going to free space.
   [[nodiscard]] bool give_way();
 
-  [[nodiscard]] bool is_removing() const { return removals_ > 0; }
+  [[nodiscard]] bool is_removing() const {
+    return removals_ > 0 || (expendable_ != nullptr && expendable_->is_removing());
+  }
+
+  // `files` may be null.
+  void set_expendable(ExpendableFiles* files) { expendable_ = files; }
+
+  // The free space below which retained files are removed.
+  [[nodiscard]] uint64_t wanted_free_bytes() const;
 
   // Returns true if a new snapshot must not take this name.
   [[nodiscard]] bool uses_name(const std::string& name) const;
@@ -68,6 +86,8 @@ class Retention {
   persistence::RetainedFiles files_;
   std::set<std::string> removing_;  // snapshots
   size_t removals_ = 0;             // jobs in flight
+  ExpendableFiles* expendable_ = nullptr;
+  uint64_t snapshot_bytes_ = 0;
   bool is_checking_space_ = false;
   WeakSelf<Retention> self_{*this};
 };
