@@ -45,6 +45,8 @@ struct Notification {
     // These need Feature::directed_messages.
     messages_skipped = 40,  // see message_order.h
     filter_lease = 41,      // see src/server/routing/message_filter.h
+    // Asks for bytes of the node's disk backlog. Needs Feature::journal.
+    backlog_read = 51,
   };
 
   Kind kind = Kind::message;

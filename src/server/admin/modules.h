@@ -13,6 +13,7 @@ namespace quoris::server {
 
 class ClusterAdmin;
 class ClusterReplies;
+class DiskBacklog;
 class Failover;
 class Followers;
 class Jobs;
@@ -64,6 +65,7 @@ struct Modules {
   const Recorder* recorder = nullptr;     // never null once the node is built
   Failover* failover = nullptr;           // the same
   Followers* followers = nullptr;         // the same
+  DiskBacklog* disk_backlog = nullptr;    // the same
   MapWatch* map_watch = nullptr;          // null: the node runs alone
   ClusterAdmin* cluster_admin = nullptr;  // the same
   SharedData* shared_data = nullptr;      // null until the node serves replicated data

@@ -44,6 +44,7 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::hot_keys:
         observer.on_hot_keys(notification);
         break;
+      case Notification::Kind::backlog_read:
       case Notification::Kind::barrier:
       case Notification::Kind::slowlog:
       case Notification::Kind::monitor:
