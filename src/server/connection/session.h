@@ -50,6 +50,7 @@ enum class UnblockReason : uint8_t {
   client_timeout,  // CLIENT UNBLOCK TIMEOUT: as if its time were up
   client_unblock,  // CLIENT UNBLOCK ERROR
   isolated,        // the node is cut off from the majority of its cluster
+  demoted,         // FAILOVER has made the node a replica
 };
 
 // What a blocked session waits for. `on_end` writes the reply; it is not called when the client
@@ -138,6 +139,7 @@ class Session final : public StreamHandler, public Caller {
   bool no_evict = false;
   bool follows_redirects = false;  // CLIENT CAPA redirect
   bool is_inner = false;           // an InnerClient's: no connection, and never idle
+  bool is_follower = false;        // it has sent PSYNC, and gets the journal instead of replies
   // Said by REPLCONF before SYNC.
   bool takes_unknown_lengths = false;
   bool wants_to_follow = false;  // it is a server that wants changes, too
