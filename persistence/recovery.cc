@@ -269,6 +269,7 @@ Status Recovery::end_log() {
   end_snapshot();
   report_.log_bytes = distance(from(), std::max(from(), report_.log.end));
   for (const DbIndex index : store_.created()) {
+    if (index == store::kStandaloneJournalDb) continue;
     if (index == options_.imposing || (options_.is_hidden && options_.is_hidden(index))) continue;
     const store::Keyspace& db = store_.db(index);
     report_.keys += db.size();
@@ -306,7 +307,7 @@ Status Recovery::tidy_log() {
 
 Status Recovery::check_databases(const store::Mutation& mutation) const {
   const size_t highest = std::max(raw(mutation.db), raw(mutation.other_db));
-  if (highest < store_.databases()) return ok();
+  if (store_.is_valid(static_cast<DbIndex>(highest))) return ok();
   return Error{Errc::invalid_argument,
                fmt::format("{} holds database {}, but there are only {}: increase `databases`",
                            options_.directory, highest, store_.databases())};

@@ -77,6 +77,7 @@ SnapshotWriter::SnapshotWriter(Disk& disk, store::Store& store, Options options,
                     .wall_ms = options_.wall_ms,
                     .entries = {}};
   for (const DbIndex db : store.created()) {
+    if (db == store::kStandaloneJournalDb) continue;
     if (raw(db) >= head.entries.size()) head.entries.resize(size_t{raw(db)} + 1);
     head.entries[raw(db)] = store.db(db).size();
   }

@@ -48,6 +48,7 @@ enum class Feature : uint8_t {
   handover_requests,  // the primary of the only partition hands over when the map asks for it
   swap_records,       // SWAPDB replicates a record instead of the keys
   splitting,          // one partition can split into the cluster's capacity
+  journal,            // store::DataFormat::journal, and all requests and messages about followers
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot
@@ -59,6 +60,10 @@ inline constexpr std::string_view kModuleTypesSetting = "module-types";
 
 // The same, once a user of the map has had the rule strict-order.
 inline constexpr std::string_view kOrderRulesSetting = "acl-strict-order";
+
+// Mirrors the journal's state: "rendering", "following" or "off", and a number that is never used
+// again. Once it is set, releases before 0.4.0 cannot connect.
+inline constexpr std::string_view kJournalSetting = "journal";
 
 [[nodiscard]] bool supports(const Member& member, Feature feature);
 

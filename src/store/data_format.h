@@ -16,8 +16,9 @@ enum class DataFormat : uint8_t {
   modules = 7,      // there may be JSON documents and Bloom filters
   // 8 is the format of a staged resync, which no store needs.
   growable = 9,  // keyspaces follow the capacity, and log and snapshots may hold split mutations
+  journal = 10,  // there may be a journal (journal/stored_journal.h)
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::growable;
+inline constexpr DataFormat kNewestFormat = DataFormat::journal;
 
 }  // namespace quoris::store

@@ -34,6 +34,7 @@ Keyspace& Store::db_on_demand(DbIndex db) {
 const Keyspace& Store::db(DbIndex db) const {
   if (raw(db) < databases_.size()) [[likely]]
     return databases_[raw(db)];
+  if (db == kStandaloneJournalDb) return standalone_journal_ ? *standalone_journal_ : empty_;
   QUORIS_ASSERT(raw(db) < limit_);
   const size_t at = raw(db) - databases_.size();
   return at < on_demand_.size() && on_demand_[at] != nullptr ? *on_demand_[at] : empty_;
@@ -41,25 +42,27 @@ const Keyspace& Store::db(DbIndex db) const {
 
 Keyspace* Store::find(DbIndex db) {
   if (raw(db) < databases_.size()) return &databases_[raw(db)];
+  if (db == kStandaloneJournalDb) return standalone_journal_.get();
   const size_t at = raw(db) - databases_.size();
   return at < on_demand_.size() ? on_demand_[at].get() : nullptr;
 }
 
 Keyspace& Store::create(DbIndex db) {
-  QUORIS_ASSERT(raw(db) < limit_);
+  QUORIS_ASSERT(is_valid(db));
+  auto keyspace = std::make_unique<Keyspace>(empty_.secret());
+  keyspace->count_memory_in(memory_);
+  created_.push_back(db);
+  if (db == kStandaloneJournalDb) return *(standalone_journal_ = std::move(keyspace));
   const size_t at = raw(db) - databases_.size();
   if (at >= on_demand_.size()) {
     on_demand_.resize(at + 1);
     db_versions_.resize(size_t{raw(db)} + 1, kNoVersion);
   }
-  on_demand_[at] = std::make_unique<Keyspace>(empty_.secret());
-  on_demand_[at]->count_memory_in(memory_);
-  created_.push_back(db);
-  return *on_demand_[at];
+  return *(on_demand_[at] = std::move(keyspace));
 }
 
 Version Store::db_version(DbIndex db) const {
-  QUORIS_ASSERT(raw(db) < limit_);
+  QUORIS_ASSERT(is_valid(db));
   return raw(db) < db_versions_.size() ? db_versions_[raw(db)] : kNoVersion;
 }
 

@@ -28,6 +28,10 @@ namespace quoris::store {
 class KeyObserver;
 class UndoLog;
 
+// The hidden keyspace of a standalone node's journal. Every store accepts this index, which is above
+// all databases.
+inline constexpr DbIndex kStandaloneJournalDb{65'535};
+
 class Store {
  public:
   // `on_demand`: so many more databases follow, which take no memory until they are used.
@@ -36,7 +40,11 @@ class Store {
   // The number of valid indexes. To visit all keys, use created().
   [[nodiscard]] size_t databases() const;
 
-  // Creates the database if necessary. REQUIRES: raw(db) < databases().
+  [[nodiscard]] bool is_valid(DbIndex db) const {
+    return raw(db) < limit_ || db == kStandaloneJournalDb;
+  }
+
+  // Creates the database if necessary. REQUIRES: is_valid(db).
   [[nodiscard]] Keyspace& db(DbIndex db) {
     if (raw(db) < listed_) [[likely]]
       return databases_[raw(db)];
@@ -196,6 +204,7 @@ class Store {
   bool is_preparing_split_ = false;
   std::vector<Keyspace> databases_;                   // never grows
   std::vector<std::unique_ptr<Keyspace>> on_demand_;  // up to the highest one that was created
+  std::unique_ptr<Keyspace> standalone_journal_;
   Keyspace empty_;
   size_t limit_;
   size_t listed_;  // so many of databases_, from the first on, are in created_

@@ -40,6 +40,9 @@ class Takeover {
   // acknowledged writes.
   [[nodiscard]] bool is_held_by_damage() const;
 
+  // REQUIRES: the phase is `complete`, and the replica has not begun the epoch.
+  [[nodiscard]] member::Continuity continuity() const;
+
   void on_position_report(NodeNumber from, const PositionReport& message) {
     position_reports_[from] = message;
   }
@@ -80,6 +83,7 @@ class Takeover {
   Phase phase_ = Phase::gathering;
   std::map<NodeNumber, PositionReport> position_reports_;
   NodeNumber source_{0};  // the node whose replica is being copied
+  bool may_have_lost_ = false;
   unsigned failed_fetches_ = 0;
   std::optional<uint64_t> wait_until_us_;  // ends the wait for a replica with a result table
 };

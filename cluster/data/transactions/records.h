@@ -89,7 +89,7 @@ class Records {
 
   // Returns the bytes of the store that are about to be freed, and so must cause no eviction: the
   // prepare records, and the keys that a committed batch has yet to remove. A renamed value exists
-  // twice while only its new partition has applied the batch.
+  // twice while only its new partition has applied the batch. The journal and the spools count too.
   [[nodiscard]] size_t transient_memory();
 
  private:
@@ -103,8 +103,10 @@ class Records {
   struct Known {
     Summary summary;
     uint32_t prepared_at = 0;  // the index in `prepared_` plus 1, or 0
+    size_t bytes = 0;          // of the keyspace, once the store has had a journal
   };
 
+  void note_bytes(PartitionIndex partition);
   void note(PartitionIndex partition, const Summary& summary);
 
   // Returns the memory of the keys that the partition's prepare record removes.
@@ -116,6 +118,7 @@ class Records {
   store::Outbox& outbox_;
   store::PartitionLayout layout_;
   BatchId newest_committed_{0};
+  size_t all_bytes_ = 0;  // the sum of Known::bytes
   std::vector<Prepared> prepared_;
   std::vector<Known> known_;                // for each partition
   std::optional<size_t> transient_memory_;  // cached until a record changes

@@ -42,6 +42,14 @@ struct ChangedKeys {
   static constexpr FieldList<&ChangedKeys::is_all, &ChangedKeys::keys> kFields{};
 };
 
+// What a new primary knows about its partition's earlier writes, from best to worst.
+enum class Continuity : uint8_t {
+  intact,
+  restarted,  // nothing is known to be lost, but the data comes from files, which may be old copies
+  lossy,      // the data is a state that some primary had, but acknowledged writes may be missing
+  damaged,    // any key may be missing or outdated
+};
+
 // Runs client requests at a primary. Commands must report their changes to the store's outbox.
 class Executor {
  public:
@@ -111,6 +119,10 @@ class Executor {
 
   // Called after a request has run at its primary, and before the next. May run commands in place.
   virtual void serve_blocked_clients() {}
+
+  // Called when this node begins an epoch as primary, before it serves requests. A change that is
+  // made now reaches each replica before that replica counts as complete in the epoch.
+  virtual void on_takeover(PartitionIndex /*partition*/, Continuity /*continuity*/) {}
 
   // --- messages
   // Records the write level of the next request.

@@ -17,6 +17,7 @@ class DiskBacklog;
 class Failover;
 class Followers;
 class Jobs;
+class JournalClient;
 class Recorder;
 class Replicaof;
 class SharedData;
@@ -58,6 +59,7 @@ struct Modules {
   Connections& connections;
   Exec& exec;
   Tracer& tracer;
+  JournalClient& journal;
   Replicaof& replicaof;
   Jobs& jobs;
   ClusterReplies& cluster_replies;

@@ -13,9 +13,12 @@
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/rows/rows.h"
 #include "server/interop/jobs/job.h"
+#include "server/interop/journal/function_journal.h"
+#include "server/interop/journal/journal_client.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
+#include "server/storage/local_journal.h"
 
 namespace quoris::server {
 namespace {
@@ -44,6 +47,8 @@ Node::Node(const Parts& parts)
       connections_(runtime_, storage_, *this),
       exec_(runtime_, storage_, connections_, modules_),
       tracer_(std::make_unique<Tracer>(runtime_, storage_, connections_)),
+      journal_(std::make_unique<JournalClient>(runtime_, storage_)),
+      function_journal_(std::make_unique<FunctionJournal>(storage_.journal(), exec_.functions())),
       replicaof_(std::make_unique<Replicaof>(runtime_, storage_, connections_)),
       jobs_(std::make_unique<Jobs>()),
       modules_{.runtime = runtime_,
@@ -51,6 +56,7 @@ Node::Node(const Parts& parts)
                .connections = connections_,
                .exec = exec_,
                .tracer = *tracer_,
+               .journal = *journal_,
                .replicaof = *replicaof_,
                .jobs = *jobs_,
                .cluster_replies = cluster_replies_,
@@ -103,6 +109,7 @@ void Node::look_for_cluster() {
 
 void Node::release_replies() {
   connections_.replies().release();
+  journal_->poll();
   if (!tracer_->runs().empty()) [[unlikely]]
     tracer_->runs().poll();
   if (shared_data() != nullptr) shared_data_->replication().log_advanced();
@@ -140,6 +147,7 @@ void Node::run_turn() {
   runtime_.begin_turn();
   if (map_watch_ != nullptr) map_watch_->refresh();
   if (runtime_.cluster() != nullptr) replicaof_->begin_turn();
+  storage_.journal().refresh();
   SharedData* const shared = shared_data();
   if (runtime_.is_merging()) [[unlikely]]
     look_for_merge();
@@ -151,8 +159,10 @@ void Node::run_turn() {
   if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
     say_good_bye();
   if (shared != nullptr && !runtime_.is_sealed()) shared->run();
+  function_journal_->update();
   storage_.resident_memory().note_peak();
   storage_.outbox().end_turn();
+  journal_->poll();
   if (shared != nullptr && !runtime_.is_sealed()) shared->split_progress().end_turn();
   if (!tracer_->runs().empty()) [[unlikely]]
     tracer_->runs().end_turn();
@@ -263,6 +273,8 @@ void Node::tick() {
     if (storage_.may_change_data()) {
       storage_.defragmentation().begin_if_due(runtime_.host().allocator_stats());
     }
+    function_journal_->update();
+    storage_.journal().on_second();
     storage_.durability().tick();
     exec_.rights().rates().prune(now_ns);
     exec_.absent_watches().age();
@@ -274,6 +286,7 @@ void Node::tick() {
   }
   connections_.clients().tick();
   exec_.tracking().tick();
+  journal_->tick();
   replicaof_->tick();
   jobs_->tick();
   exec_.exports().tick();

@@ -22,6 +22,8 @@
 
 namespace quoris::server {
 
+class FunctionJournal;
+
 class Node final : public TurnHandler,
                    public NodeControl,
                    private StorageOwner,
@@ -116,6 +118,8 @@ class Node final : public TurnHandler,
   Connections connections_;
   Exec exec_;
   std::unique_ptr<Tracer> tracer_;
+  std::unique_ptr<JournalClient> journal_;
+  std::unique_ptr<FunctionJournal> function_journal_;
   ClusterReplies cluster_replies_;
   // These three are null where the node runs alone.
   std::unique_ptr<MapWatch> map_watch_;

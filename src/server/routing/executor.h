@@ -65,6 +65,7 @@ class Executor final : public member::Executor {
 
   void serve_blocked_clients() override;
   void publish_committed() override;
+  void on_takeover(PartitionIndex partition, member::Continuity continuity) override;
   [[nodiscard]] member::Requester requester() const override;
   void on_changed(const member::ChangedKeys& changed) override;
   [[nodiscard]] uint64_t take_traced() override;

@@ -52,6 +52,8 @@ enum class RemoteRequestKind : uint8_t {
   has_position = 16,
   // A `command` that ends with a ReadStamp. RemoteRequestReader::kind() reports it as `command`.
   stamped_read = 17,
+  // One word, a JournalRequest. The reply is a JournalAnswer (storage/journal_protocol.h).
+  journal = 18,
 };
 
 // Says where and when one part of a snapshot read has run. docs/protocol.md, "Snapshot reads".

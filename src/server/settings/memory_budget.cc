@@ -45,6 +45,8 @@ MemoryBudget memory_budget(const SettingValues& values) {
           .headroom = headroom,
           .backlog = values.repl_backlog_size,
           .peer_buffer = values.replication_buffer_limit,
+          .journal_lag = share(32, 16),
+          .spools = values.replication_buffer_limit,
           .tombstones = expects_hints ? 48 * kMiB : share(64, 48),
           .requests = share(16, 32),
           .staging = share(32, 8),

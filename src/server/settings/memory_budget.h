@@ -20,6 +20,8 @@ struct MemoryBudget {
   uint64_t headroom = 0;
   uint64_t backlog = 0;      // repl-backlog-size
   uint64_t peer_buffer = 0;  // replication-buffer-limit, which also bounds the result tables
+  uint64_t journal_lag = 0;  // what the journal keeps beyond `backlog` for an active reader
+  uint64_t spools = 0;       // the text that waits to be merged into the journal
   uint64_t tombstones = 0;
   uint64_t requests = 0;    // the open requests of this node's clients
   uint64_t staging = 0;     // a resync stages the rest on disk

@@ -146,6 +146,7 @@ struct SettingRow {
 [[nodiscard]] std::span<const SettingRow> sequencer_rows();
 [[nodiscard]] std::span<const SettingRow> retention_rows();
 [[nodiscard]] std::span<const SettingRow> secret_rows();
+[[nodiscard]] std::span<const SettingRow> follower_setting_rows();
 
 // All settings, in the order of docs/settings.md.
 [[nodiscard]] std::span<const SettingRow> setting_rows();

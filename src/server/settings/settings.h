@@ -132,6 +132,9 @@ struct SettingValues {
   uint64_t memory_limit = 0;   // of the whole process; 0: unknown
   uint64_t usable_memory = 0;  // not a setting: the default of `memory_limit`
   uint64_t repl_backlog_size = uint64_t{64} << 20;
+  int64_t repl_backlog_ttl_s = 86'400;            // 0: for ever
+  uint64_t repl_backlog_disk_size = 1024 * kMiB;  // 0: no files
+  int64_t repl_timeout_s = 60;
   uint64_t replication_buffer_limit = 64 * kMiB;
   int64_t repair_interval_s = 30;
   int64_t moves_per_second = 0;   // 0: no limit

@@ -621,7 +621,8 @@ constexpr SettingRow kRows[] = {
      .kind = MemorySize{.field = &V::repl_backlog_size, .low = 1, .high = kUint64Max},
      .help = "Size of the replication backlog, in addition to `maxmemory`. A returning replica "
              "catches up from the backlog. If it has missed more than the backlog holds, it "
-             "needs a resync, which is slower and costs both nodes CPU time. The memory budget may "
+             "needs a resync, which is slower and costs both nodes CPU time. While there are "
+             "followers, their journal takes the same size again. The memory budget may "
              "lower the default."},
     {.name = "replication-buffer-limit",
      .group = SettingGroup::cluster,
@@ -777,6 +778,7 @@ std::span<const SettingRow> setting_rows() {
     place = std::ranges::find(all, SettingGroup::monitoring, &SettingRow::group);
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
     insert_before("repl-backlog-size", sequencer_rows());
+    insert_before("replication-buffer-limit", follower_setting_rows());
     insert_before("seed", secret_rows());
     return all;
   }();

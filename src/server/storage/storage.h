@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 
 #include "command/data_context.h"
 #include "server/runtime/runtime.h"
@@ -17,6 +18,8 @@
 #include "store/write/outbox.h"
 
 namespace quoris::server {
+
+class LocalJournal;
 
 // What storage tells and asks the parts above it. The assembly implements it.
 class StorageOwner {
@@ -43,6 +46,7 @@ class Storage {
  public:
   // `directory` outlives this; null: nothing is kept.
   Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirectory* directory);
+  ~Storage();
   Storage(const Storage&) = delete;
   Storage& operator=(const Storage&) = delete;
 
@@ -53,6 +57,8 @@ class Storage {
   [[nodiscard]] store::Outbox& outbox() { return outbox_; }
 
   [[nodiscard]] Durability& durability() { return durability_; }
+
+  [[nodiscard]] LocalJournal& journal() { return *journal_; }
 
   [[nodiscard]] KeyExpiry& key_expiry() { return key_expiry_; }
 
@@ -116,6 +122,9 @@ class Storage {
   // Bytes allocated: all of the heap, including client buffers and the allocator's padding.
   [[nodiscard]] uint64_t used_memory() const;
 
+  // The part of the store's memory that holds no client's data: journal, spools and prepare records.
+  [[nodiscard]] uint64_t hidden_memory() const;
+
   // The part of used_memory() that `maxmemory` doesn't count.
   [[nodiscard]] uint64_t uncounted_memory() const;
 
@@ -156,6 +165,7 @@ class Storage {
   MemoryLimit memory_limit_;
   Defragmentation defragmentation_;
   Durability durability_;
+  std::unique_ptr<LocalJournal> journal_;
   command::DataSettings data_settings_;
   uint64_t startup_memory_ = 0;
 };

@@ -340,7 +340,10 @@ Entry& Keyspace::resize_string(const HashedKey& key, Entry& entry, size_t size, 
     has_zeros = size - text.size() >= kZerosMin;
     // A resync gives a string its final length at once, so spare capacity would be wasted.
     const bool is_final = is_part_version(version) && size - text.size() > text.size() / 8;
-    changed = rebuild(entry, layout, is_final ? 0 : std::min(size, kSlackMax), has_zeros);
+    // Growth pauses at 64 KiB, where the chunks of a journal end.
+    constexpr size_t kStepBytes = 65'536;
+    const size_t slack_max = layout.size <= kStepBytes ? kStepBytes - layout.size : kSlackMax;
+    changed = rebuild(entry, layout, is_final ? 0 : std::min(size, slack_max), has_zeros);
     std::memcpy(changed->at(layout.value_offset), text.data(), text.size());
   }
   changed->set_layout(layout, key_length, size);

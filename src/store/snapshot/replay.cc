@@ -37,7 +37,7 @@ Outcome outcome_of(bool applied) { return applied ? Outcome::applied : Outcome::
 }  // namespace
 
 Outcome Replay::load(const Mutation& mutation) {
-  if (raw(mutation.db) >= store_.databases()) return Outcome::damage;
+  if (!store_.is_valid(mutation.db)) return Outcome::damage;
   if (mutation.kind == MutationKind::flush || mutation.kind == MutationKind::split) {
     return outcome_of(apply(store_, mutation));
   }
@@ -59,7 +59,7 @@ Outcome Replay::load(const Mutation& mutation) {
 }
 
 Outcome Replay::replay(const Mutation& mutation) {
-  if (raw(mutation.db) >= store_.databases()) return Outcome::damage;
+  if (!store_.is_valid(mutation.db)) return Outcome::damage;
   if (mutation.kind == MutationKind::flush || mutation.kind == MutationKind::swap) {
     if (mutation.version <= store_.db_version(mutation.db)) return Outcome::skipped;
     return outcome_of(apply(store_, mutation));
@@ -132,7 +132,7 @@ Outcome Replay::without_base() const { return in_snapshot_ ? Outcome::skipped : 
 void Replay::prefetch(std::span<const Mutation> mutations) {
   hashes_.clear();
   for (const Mutation& mutation : mutations) {
-    if (raw(mutation.db) >= store_.databases()) return;
+    if (!store_.is_valid(mutation.db)) return;
     const Keyspace& db = std::as_const(store_).db(mutation.db);
     hashes_.push_back(db.hashed(mutation.key).hash);
     db.prefetch_bucket(hashes_.back());

@@ -91,7 +91,10 @@ bool apply_to_key(Store& store, Keyspace& db, const HashedKey& key, Entry* prese
 }
 
 bool apply(Store& store, const Mutation& mutation, bool flushes_lazily) {
-  if (raw(mutation.db) >= store.databases()) return false;
+  if (raw(mutation.db) >= store.databases()) {
+    // The journal's keyspace is never flushed or swapped.
+    if (!store.is_valid(mutation.db) || mutation.key.empty()) return false;
+  }
   bool applied = true;
   if (mutation.kind == MutationKind::flush) {
     store.before_replace(mutation.db);

@@ -104,6 +104,12 @@ class Outbox final : public MutationSink {
   // Like emit(), but copies no bytes. REQUIRES: key and value stay valid until the batch has ended.
   void emit_borrowed(const Mutation& mutation);
 
+  // The same, but only the value must stay valid.
+  void emit_with_borrowed_value(const Mutation& mutation) {
+    emit_borrowed(mutation);
+    batch_.back().key = bytes_.copy(mutation.key);
+  }
+
   // The encoded form of the complete batch, or null. Whoever has that of a large batch sets it, so
   // that the listeners share one copy. It is reset when the batch ends.
   [[nodiscard]] SharedBytes& encoding() { return encoding_; }

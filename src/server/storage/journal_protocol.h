@@ -1,0 +1,84 @@
+// The requests that the journal's owner serves, and their answers. They are sent between nodes.
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/fields.h"
+#include "store/journal/journal_header.h"
+
+namespace quoris::server {
+
+inline constexpr uint64_t kJournalReadBytesMax = uint64_t{1} << 20;
+
+struct JournalRequest {
+  // Only append new values.
+  enum class Action : uint8_t {
+    status = 1,
+    // Returns up to `bytes_max` bytes from `offset` on, which may end inside a command. They belong
+    // to the answer's id, which may be a successor of `id`.
+    read = 2,
+    // Starts the journal unless there is one. Refused while a source is followed without a journal.
+    start = 3,
+    // Removes the journal.
+    stop = 4,
+    // Replaces any journal with an empty one that follows a source from `id` and `offset` on.
+    reset = 5,
+    // Keeps the bytes, and follows a source from their end, which must be `offset`. If `id` is not
+    // the current id, it replaces that, and the current one becomes a former id.
+    follow = 6,
+    // Appends a source's `bytes`, which begin at `offset` of `id`. Bytes that the journal has are
+    // skipped, so a request may be repeated. Without bytes, it only sets `floor`.
+    append = 7,
+    // Ends following: takes a new id, keeps the current one as a former id, and renders writes.
+    // Does nothing unless the journal is following. REQUIRES: all of its bytes are applied.
+    promote = 8,
+    // Appends commands that need no database, such as REPLCONF GETACK, unless following.
+    insert = 9,
+  };
+
+  Action action = Action::status;
+  std::string id{};
+  uint64_t offset = 0;
+  uint64_t bytes_max = 0;
+  std::string bytes{};
+  // If set, the request is fenced unless this is Upstream::generation() at the owner.
+  std::optional<uint64_t> generation{};
+  // reset, follow and append store these in the header if they are set. The floor never goes back.
+  std::optional<uint64_t> floor{};
+  std::optional<DbIndex> database{};  // selected at the new end
+  bool is_follower = false;           // the request restarts the time of repl-backlog-ttl
+
+  [[nodiscard]] bool is_read() const { return action <= Action::read; }
+
+  static constexpr FieldList<&JournalRequest::action, &JournalRequest::id, &JournalRequest::offset,
+                             &JournalRequest::bytes_max, &JournalRequest::bytes,
+                             &JournalRequest::generation, &JournalRequest::floor,
+                             &JournalRequest::database, &JournalRequest::is_follower>
+      kFields{};
+};
+
+// Only append new values.
+enum class JournalOutcome : uint8_t {
+  done = 1,
+  unavailable = 2,  // the request may or may not have run, and may be repeated
+  unsupported = 3,  // a member's release has no journal
+  mismatch = 4,     // there is no journal, or its id, offsets or role don't fit the request
+  trimmed = 5,      // the history matches, but the bytes are no longer kept
+  fenced = 6,       // the link has another generation
+};
+
+struct JournalAnswer {
+  JournalOutcome outcome = JournalOutcome::unavailable;
+  store::JournalStatus status{};  // committed; empty if `unavailable` or `unsupported`
+  std::string bytes{};
+
+  [[nodiscard]] bool is_done() const { return outcome == JournalOutcome::done; }
+
+  static constexpr FieldList<&JournalAnswer::outcome, &JournalAnswer::status, &JournalAnswer::bytes>
+      kFields{};
+};
+
+}  // namespace quoris::server
