@@ -16,6 +16,7 @@ namespace {
 constexpr auto kSourceFlags = std::to_array<std::pair<std::string_view, bool SourceSetting::*>>(
     {{"promoting", &SourceSetting::is_promoting},
      {"forced", &SourceSetting::is_handover_forced},
+     {"demoted", &SourceSetting::was_demoted},
      {"guarded", &SourceSetting::is_guarded},
      {"stopped", &SourceSetting::is_stopped}});
 constexpr std::string_view kHandoverTag = "handover=";

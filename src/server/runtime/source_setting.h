@@ -40,6 +40,7 @@ struct SourceSetting {
   // After FAILOVER: this site's replication id, until the source has taken over under a new one.
   std::string handover_id{};
   bool is_handover_forced = false;
+  bool was_demoted = false;  // by FAILOVER
   // The data comes from Quoris. A full sync under another id waits for a repeated REPLICAOF, and a
   // command that fails stops the link.
   bool is_guarded = false;
