@@ -2,30 +2,25 @@
 #pragma once
 
 #include <cstddef>
-#include <initializer_list>
 #include <string_view>
 
 #include "base/byte_chain.h"
+#include "base/command_sink.h"
 #include "resp/reply_writer.h"
 
 namespace quoris::resp {
 
-class CommandWriter {
+class CommandWriter final : public CommandSink {
  public:
   explicit CommandWriter(ByteChain& out) : writer_(out, Protocol::resp2) {}
 
-  // So many words follow.
-  void begin(size_t words) {
-    writer_.array(words);
+  void begin(std::string_view name, size_t arguments) override {
+    writer_.array(1 + arguments);
+    writer_.bulk(name);
     ++commands_;
   }
 
-  void word(std::string_view word) { writer_.bulk(word); }
-
-  void command(std::initializer_list<std::string_view> words) {
-    begin(words.size());
-    for (const std::string_view each : words) word(each);
-  }
+  void word(std::string_view word) override { writer_.bulk(word); }
 
   [[nodiscard]] size_t commands() const { return commands_; }
 

@@ -3,6 +3,7 @@
 #include <span>
 #include <vector>
 
+#include "store/render/render.h"
 #include "store/write/renames.h"
 
 namespace quoris::data {
@@ -14,6 +15,16 @@ using store::MutationKind;
 
 bool is_piece(MutationKind kind) {
   return kind == MutationKind::set_elements || kind == MutationKind::list_insert;
+}
+
+// Renders the key of a write as it is now.
+void render_taken(store::Store& store, const Mutation& write, store::CommandText& text) {
+  store::Keyspace& keyspace = store.db(write.db);
+  if (const store::Entry* const entry = keyspace.find(keyspace.hashed(write.key))) {
+    store::render_value(store, write.db, *entry, true, text);
+  } else if (text.begin_effect(write.db)) {
+    text.command({"UNLINK", write.key});
+  }
 }
 
 }  // namespace
@@ -59,7 +70,10 @@ bool take_writes(store::Store& store, store::MutationSink* sink, DbIndex db, std
     }
     if (!is_taken) continue;
     if (!store::apply(store, write)) return false;
-    if (sink != nullptr) sink->emit(write);
+    if (sink == nullptr) continue;
+    sink->emit(write);
+    const bool is_whole = &write == &writes.back() || !is_piece((&write + 1)->kind);
+    if (is_whole && sink->text() != nullptr) render_taken(store, write, *sink->text());
   }
   return true;
 }

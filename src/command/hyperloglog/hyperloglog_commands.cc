@@ -8,6 +8,7 @@
 #include "command/args.h"
 #include "command/hyperloglog/registers.h"
 #include "command/strings/string_access.h"
+#include "store/render/scopes.h"
 
 namespace quoris::command {
 
@@ -54,7 +55,10 @@ void write_value(DataContext& context, const store::HashedKey& key, store::Entry
   }
   const size_t first = first_difference(before, value);
   if (first == value.size()) return writer.count_change();
+  // SETRANGE would leave the count that a Redis follower has cached in the value.
+  store::Substitution substitution(writer);
   writer.set_range(key, *entry, first, value.substr(first));
+  substitution.finish({"SET", key.bytes, value, "KEEPTTL"});
 }
 
 // Adds elements to a dense value, of which each changes two bytes. True if one did.
@@ -119,8 +123,10 @@ void handle_pfadd(DataContext& context) {
   store::Entry* entry = context.find_for_write(key);
   if (!check_value(context, entry)) return;
   const bool is_dense = entry != nullptr && hll::is_dense(entry->string().bytes);
+  store::Substitution substitution(context.writer());
   const std::optional<bool> is_changed =
       is_dense ? add_to_dense(context, key, entry) : add_to_sparse(context, key, entry);
+  substitution.finish({"PFADD"}, context.arguments().subspan(1));
   if (!is_changed) return;
   if (*is_changed) context.notify(store::EventClass::string, "pfadd", key.bytes);
   context.reply().integer(*is_changed ? 1 : 0);

@@ -7,6 +7,7 @@
 #include "command/keys/key_batch.h"
 #include "command/keys/value_size.h"
 #include "command/value_access.h"
+#include "store/render/scopes.h"
 #include "store/write/renames.h"
 
 namespace quoris::command {
@@ -135,7 +136,12 @@ void handle_copy(DataContext& context) {
                         .allocated = entry->memory(),
                         .logged = serialized_size(context, *entry)};
   if (!context.require_memory(need)) return;
+  store::Substitution substitution(context.writer());
   target.copy(*entry, to);
+  if (store::CommandText* const out = substitution.finish()) {
+    out->command({"COPY", from.bytes, to.bytes, "DB",
+                  std::to_string(raw(out->number_of(target.db()))), "REPLACE"});
+  }
   target.notify(store::EventClass::generic, "copy_to", to.bytes);
   context.reply().integer(1);
 }

@@ -11,6 +11,7 @@
 #include "command/keys/databases.h"
 #include "command/scan_options.h"
 #include "store/link_marker_key.h"
+#include "store/render/scopes.h"
 #include "store/write/key_observer.h"
 
 namespace quoris::command {
@@ -116,6 +117,7 @@ void flush(DataContext& context, Flushed flushed) {
   const auto lazily = parse_flush_option(context);
   if (!lazily) return context.reply().error(lazily.error());
   const auto step = [&context] { context.breathe(); };
+  store::Substitution substitution(context.writer());
   if (flushed == Flushed::own_database) {
     context.writer().flush(*lazily, step);
   } else if (context.settings().is_partition) {
@@ -123,6 +125,8 @@ void flush(DataContext& context, Flushed flushed) {
   } else {
     context.writer().flush_all(*lazily, step);
   }
+  substitution.finish(
+      {flushed == Flushed::all ? "FLUSHALL" : "FLUSHDB", *lazily ? "ASYNC" : "SYNC"});
   context.reply().ok();
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "command/lists/list_access.h"
+#include "store/render/scopes.h"
 
 namespace quoris::command {
 namespace {
@@ -192,7 +193,9 @@ void handle_linsert(DataContext& context) {
   const auto pivot = find_item(context, list, context.argument(3));
   if (!pivot) return context.reply().integer(-1);
   const size_t index = *pivot + (after ? 1 : 0);
+  store::Substitution substitution(context.writer());
   context.writer().list_insert(key, entry, index, context.arguments().subspan(4), "linsert");
+  substitution.finish({"LINSERT"}, context.arguments().subspan(1));
   context.reply().integer(static_cast<int64_t>(size + 1));
 }
 

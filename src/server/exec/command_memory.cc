@@ -16,6 +16,13 @@ namespace {
 // of up to this size is never refused, so that a node beyond all limits still answers.
 constexpr uint64_t kOrdinaryCommandBytes = kMiB;
 
+// Beside the outbox, the log and the peers' queues share one copy of a batch, and the backlog has
+// another. A transaction across partitions also has its steps and prepare records.
+constexpr uint64_t kBatchCopies = 2;
+constexpr uint64_t kBatchCopiesAtSequencer = 6;
+// A batch's text is also in its own buffer and in the journal.
+constexpr uint64_t kTextCopies = 2 + kBatchCopies;
+
 // The code is not OOM, because that tells a client that nothing has happened.
 constexpr std::string_view kReplyOfWriteDropped =
     "ERR the command was executed, but its reply needs more memory than this node has available";
@@ -49,6 +56,12 @@ uint64_t script_memory_max(Runtime& runtime, Storage& storage) {
   return share >= limit ? limit : std::min(limit, storage.owner().script_memory() + share);
 }
 
+bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
+  store::Outbox& outbox = storage.outbox();
+  return bytes * kTextCopies + outbox.open_bytes() * kBatchCopies <=
+         available_memory(runtime, storage) + outbox.open_text().bytes();
+}
+
 bool CommandMemory::make_room(const MemoryNeed& need) {
   if (!can_keep(need.kept)) return false;
   const uint64_t peak = peak_of(need);
@@ -78,17 +91,14 @@ bool CommandMemory::can_keep(uint64_t bytes) {
 }
 
 uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
-  // Beside the outbox, the log and the peers' queues share one copy of a batch, and the backlog has
-  // another. A transaction across partitions also has its steps and prepare records.
-  constexpr uint64_t kCopies = 2;
-  constexpr uint64_t kCopiesAtSequencer = 6;
   store::Outbox& outbox = parts_.storage.outbox();
   uint64_t bytes = need.allocated;
   if (need.logged > 0 && outbox.sink() != nullptr) {
     const bool is_sequenced = parts_.runtime.replication() != nullptr &&
                               parts_.runtime.layout().is_workspace(parts_.caller.db);
     const uint64_t batch = outbox.open_bytes() + need.logged;
-    bytes += need.logged + batch * (is_sequenced ? kCopiesAtSequencer : kCopies);
+    bytes += need.logged + batch * (is_sequenced ? kBatchCopiesAtSequencer : kBatchCopies);
+    if (outbox.text() != nullptr) bytes += (outbox.open_text().bytes() + need.logged) * kTextCopies;
   }
   return bytes + (need.replied > 0 ? peak_of_reply(need.replied) : 0);
 }

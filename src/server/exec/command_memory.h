@@ -26,6 +26,9 @@ class Exec;
 // has no room for that.
 [[nodiscard]] uint64_t script_memory_max(Runtime& runtime, Storage& storage);
 
+// Returns true if the open batch's text for the journal may grow to so many bytes.
+[[nodiscard]] bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes);
+
 class CommandMemory final : public MemoryGuard, private ChainCap {
  public:
   struct Parts {

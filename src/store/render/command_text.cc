@@ -60,7 +60,7 @@ size_t CommandText::end_unit() {
 TextUnit CommandText::unit(size_t index) const {
   const EndedUnit& ended = ended_[index];
   TextUnit unit = ended.unit;
-  unit.text = {bytes_.data() + ended.begin, ended.end - ended.begin};
+  if (!unit.is_lost) unit.text = {bytes_.data() + ended.begin, ended.end - ended.begin};
   return unit;
 }
 
@@ -107,26 +107,40 @@ void CommandText::begin(std::string_view name, size_t arguments) {
   open_.is_atomic |= !is_expiring_;
   unit.is_global |= is_global_command(name);
   unit.unportable += is_unportable_command(name) ? 1 : 0;
-  const char* const end = put_length_line(reserve(kLengthLineMax), '*', 1 + arguments);
-  size_ = static_cast<size_t>(end - bytes_.data());
+  char* const at = reserve(kLengthLineMax);
+  if (at == nullptr) return;
+  size_ += static_cast<size_t>(put_length_line(at, '*', 1 + arguments) - at);
   word(name);
 }
 
 void CommandText::word(std::string_view word) {
-  char* const at = put_length_line(reserve(kLengthLineMax + word.size() + 2), '$', word.size());
-  copy_bytes(at, word);
-  size_ = static_cast<size_t>(put_line_end(at + word.size()) - bytes_.data());
+  char* const at = reserve(kLengthLineMax + word.size() + 2);
+  if (at == nullptr) return;
+  char* const content = put_length_line(at, '$', word.size());
+  copy_bytes(content, word);
+  size_ += static_cast<size_t>(put_line_end(content + word.size()) - at);
 }
 
 char* CommandText::reserve(size_t bytes) {
-  constexpr size_t kGrowthBytes = 4096;
-  if (size_ + bytes > bytes_.size()) [[unlikely]]
-    grow_in_slices(bytes_, size_ + bytes + kGrowthBytes - bytes_.size());
+  constexpr size_t kUncheckedBytes = size_t{2} << 20;
+  const size_t size = size_ + bytes;
+  if (size > bytes_.size()) [[unlikely]] {
+    bool& is_lost = open_.unit.is_lost;
+    is_lost = is_lost || (size > kUncheckedBytes && size_check_ && !size_check_(size));
+    if (is_lost) return nullptr;
+    grow(bytes);
+  }
   return bytes_.data() + size_;
 }
 
+void CommandText::grow(size_t bytes) {
+  constexpr size_t kSpareBytes = size_t{16} << 10;
+  grow_in_slices(bytes_, size_ + bytes + kSpareBytes - bytes_.size());
+}
+
 void CommandText::append(std::string_view bytes) {
-  copy_bytes(reserve(bytes.size()), bytes);
+  if (size_ + bytes.size() > bytes_.size()) grow(bytes.size());
+  copy_bytes(bytes_.data() + size_, bytes);
   size_ += bytes.size();
 }
 

@@ -5,15 +5,17 @@
 // unless all of them are expiries or evictions. Only the SELECT of its first database is left out.
 //
 // Hints, records and other hidden keyspaces have no text.
-// Limit: the text is as large as its request made it. CommandMemory counts it.
+// Limit: a unit that outgrows the memory is dropped, and reported as lost.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/command_sink.h"
@@ -29,6 +31,7 @@ struct TextUnit {
   DbIndex first_db{0};      // must be selected before the text; as clients number it
   DbIndex last_db{0};       // is selected after the text
   bool is_global = false;   // has a flush or SWAPDB, which a follower applies to all partitions
+  bool is_lost = false;     // the text did not fit and is empty, so followers need a full copy
   uint32_t unportable = 0;  // the number of commands that Redis 7.0 without modules lacks
 };
 
@@ -53,6 +56,9 @@ class CommandText final : public CommandSink {
 
   // A standalone node has no layout.
   void set_layout(std::optional<PartitionLayout> layout) { layout_ = layout; }
+
+  // Sets the check that a large text may grow to so many bytes. Without one, it always may.
+  void set_size_check(std::function<bool(size_t)> check) { size_check_ = std::move(check); }
 
   // --- reading ----------------------------------------------------------------------------------
 
@@ -93,11 +99,13 @@ class CommandText final : public CommandSink {
     size_t end = 0;
   };
 
-  // Returns the end of the text, behind which `bytes` fit.
+  // Returns the end of the text, behind which `bytes` fit, or null if the unit is lost.
   [[nodiscard]] char* reserve(size_t bytes);
+  void grow(size_t bytes);
   void append(std::string_view bytes);
 
   std::optional<PartitionLayout> layout_;
+  std::function<bool(size_t)> size_check_;
   std::string bytes_;  // the first size_ are in use
   size_t size_ = 0;
   std::vector<EndedUnit> ended_;

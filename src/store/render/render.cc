@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "store/collections/elements.h"
 #include "store/collections/hash/hash_value.h"
@@ -181,7 +182,7 @@ class KeyRenderer {
       if (is_timed) take(at);
       return at;
     });
-    if (is_timed) expire_fields(run, true);
+    if (is_timed && !QUORIS_PLANTED("render: a field loses its time")) expire_fields(run, true);
   }
 
   void remove(Type type, std::string_view run) {

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "store/render/command_text.h"
+#include "store/write/writer.h"
 
 namespace quoris::store {
 
@@ -39,6 +40,8 @@ class Substitution {
     ++text->substitutions_;
     effects_before_ = text->substituted_effects_;
   }
+
+  explicit Substitution(const Writer& writer) : Substitution(writer.text(), writer.db()) {}
 
   // REQUIRES: finish() was called if there were effects.
   ~Substitution() {

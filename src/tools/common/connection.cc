@@ -98,9 +98,7 @@ bool Connection::wait_until(const std::function<bool()>& is_done) {
 }
 
 void Connection::send(std::span<const std::string_view> words) {
-  resp::CommandWriter writer(output_);
-  writer.begin(words.size());
-  for (const std::string_view word : words) writer.word(word);
+  resp::CommandWriter(output_).command({words.front()}, words.subspan(1));
 }
 
 void Connection::drain() {

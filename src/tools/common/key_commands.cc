@@ -11,7 +11,8 @@
 #include "rdb/payload.h"
 #include "rdb/value_writer.h"
 #include "resp/command_writer.h"
-#include "types/bloom/dump_formats.h"
+#include "store/render/element_commands.h"
+#include "types/bloom/chunk_commands.h"
 #include "types/stream/restore_commands.h"
 #include "types/type_module.h"
 
@@ -42,7 +43,6 @@ class KeyCommands {
  private:
   using Type = store::Type;
 
-  static constexpr size_t kCommandBytes = size_t{128} << 10;
   // More than this comes near to what `client-query-buffer-limit` may allow.
   static constexpr size_t kMultiBytesMax = size_t{64} << 20;
 
@@ -55,8 +55,7 @@ class KeyCommands {
 
   Status write_string() {
     const bool expires = key_.expire_at_ms >= 0;
-    out_.begin(expires ? 5 : 3);
-    out_.word("SET");
+    out_.begin("SET", expires ? 4 : 2);
     out_.word(key_.name);
     bytes_.append(fmt::format("${}\r\n", key_.outline.size));
     Status done = for_each_part([this](const ValuePart& part) { bytes_.append(part.bytes); });
@@ -114,54 +113,24 @@ class KeyCommands {
     return done;
   }
 
-  // Skips blank pages, which take no memory on a Quoris node.
   Status write_bloom_filter() {
-    constexpr size_t kPage = types::bloom::PagedBits::kPageBytes;
-    const std::string blank(kPage, '\0');
-    uint64_t iterator = types::bloom::kHeaderIterator;
-    std::string chunk = key_.outline.bloom_header;
-    const auto write_chunk = [&] {
-      if (!chunk.empty())
-        out_.command({"BF.LOADCHUNK", key_.name, std::to_string(iterator), chunk});
-      chunk.clear();
-    };
-    write_chunk();
-    return for_each_part([&](const ValuePart& part) {
-      for (size_t at = 0; at < part.bytes.size(); at += kPage) {
-        const std::string_view page = part.bytes.substr(at, kPage);
-        if (blank.starts_with(page)) {
-          write_chunk();
-        } else {
-          chunk += page;
-        }
-        iterator += page.size();
-      }
-      write_chunk();
+    types::bloom::ChunkCommands chunks(key_.name, key_.outline.bloom_header, out_);
+    return for_each_part([&chunks](const ValuePart& part) {
+      chunks.add(part.bytes);
+      chunks.flush();
     });
   }
 
-  [[nodiscard]] std::string_view add_command() const {
-    if (type_ == Type::list) return "RPUSH";
-    if (type_ == Type::set) return "SADD";
-    return type_ == Type::zset ? "ZADD" : "HSET";
-  }
-
   void write_elements(const rdb::Value& value) {
-    constexpr size_t kWordOverhead = 8;
     const auto& elements = value.elements;
-    for (size_t next = 0, end = 0; next < elements.size();) {
-      // An even count keeps a field with its value.
-      for (size_t bytes = 0; end < elements.size() && (bytes < kCommandBytes || end % 2 != 0);) {
-        bytes += elements[end++].size() + kWordOverhead;
-      }
-      out_.begin(2 + (end - next) * (type_ == Type::zset ? 2 : 1));
-      out_.word(add_command());
-      out_.word(key_.name);
-      for (; next < end; ++next) {
-        if (type_ == Type::zset) out_.word(format_double(value.scores[next]));
-        out_.word(elements[next]);
-      }
-    }
+    const auto read = [&](size_t at, const auto& put) {
+      if (type_ == Type::zset) put(format_double(value.scores[at]));
+      if (type_ == Type::hash) put(elements[at++]);
+      put(elements[at]);
+      return at + 1;
+    };
+    store::write_element_commands(store::add_command_of(type_), key_.name, size_t{0},
+                                  elements.size(), read, out_);
     for (size_t i = 0; i < value.times.size(); ++i) {
       if (value.times[i] == store::kNoExpiry) continue;
       out_.command({"HPEXPIREAT", key_.name, std::to_string(value.times[i]), "FIELDS", "1",

@@ -15,6 +15,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/value_access.h"
+#include "store/render/scopes.h"
 #include "types/bloom/dump_formats.h"
 #include "types/bloom/filter.h"
 
@@ -89,8 +90,23 @@ store::Entry* create_filter(DataContext& context, const store::HashedKey& key,
   std::string& records = context.writer().record_buffer();
   append_options(records, options);
   append_layer(records, 0, {.shape = *shape});
-  return &context.writer().change(key, nullptr,
-                                  {.type = kType, .records = records, .event = event});
+  // BF.RESERVE can't name the unused expansion of a non-scaling filter. With an unusual one, the
+  // filter is rendered as its header.
+  constexpr uint32_t kUsualExpansion = 2;
+  const bool is_reserve = options.scales() || options.expansion == kUsualExpansion;
+  store::Writer& writer = context.writer();
+  store::Substitution substitution(is_reserve ? writer.text() : nullptr, writer.db());
+  store::Entry& entry =
+      writer.change(key, nullptr, {.type = kType, .records = records, .event = event});
+  if (CommandSink* const out = substitution.finish()) {
+    out->begin("BF.RESERVE", options.scales() ? 5 : 4);
+    out->word(key.bytes);
+    out->word(format_double(creation.error));
+    out->word(std::to_string(creation.capacity));
+    out->word(options.scales() ? "EXPANSION" : "NONSCALING");
+    if (options.scales()) out->word(std::to_string(options.expansion));
+  }
+  return &entry;
 }
 
 // Returns the error if a full filter can't get another layer.
@@ -116,6 +132,7 @@ Added add_item(DataContext& context, const store::HashedKey& key, store::Entry& 
     context.reply().boolean(false);
     return Added::no;
   }
+  store::Substitution substitution(context.writer());
   if (filter.layers().empty() || filter.layers().back().is_full()) [[unlikely]] {
     const auto error = filter.layers().empty() ? kCannotGrow : add_layer(context, key, entry);
     if (!error.empty()) {
@@ -126,6 +143,7 @@ Added add_item(DataContext& context, const store::HashedKey& key, store::Entry& 
   std::string& records = context.writer().record_buffer();
   filter.record_add(hash, records);
   context.writer().change(key, &entry, {.type = kType, .records = records});
+  substitution.finish({"BF.ADD", key.bytes, item});
   context.reply().boolean(true);
   return Added::yes;
 }
@@ -421,7 +439,9 @@ void handle_loadchunk(DataContext& context) {
                           .layer = static_cast<uint32_t>(start->layer),
                           .number = start->offset,
                           .bytes = chunk});
+  store::Substitution substitution(context.writer());
   context.writer().change(key, entry, {.type = kType, .records = records, .event = "bf.loadchunk"});
+  substitution.finish({"BF.LOADCHUNK"}, context.arguments().subspan(1));
   reply.ok();
 }
 

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "command/row_parts.h"
+#include "types/bloom/chunk_commands.h"
 #include "types/bloom/commands.h"
 #include "types/bloom/dump_formats.h"
 #include "types/bloom/filter.h"
@@ -200,7 +201,8 @@ const TypeModule& type_module() {
   static constexpr TypeModule kModule = {.info = {.type = store::Type::bloom,
                                                   .name = kModuleTypeName,
                                                   .create = &create_empty_filter,
-                                                  .are_records = &are_records},
+                                                  .are_records = &are_records,
+                                                  .render_value = &write_filter_commands},
                                          .commands = {.rows = &bloom_rows,
                                                       .category = "bloom",
                                                       .title = "Bloom filters",

@@ -67,6 +67,12 @@ void save(const store::Entry& entry, rdb::ModuleWriter& out, const rdb::SaveStep
   out.write_string(printer.text());
 }
 
+void render_document(const store::Entry& entry, Breath& breath, CommandSink& out) {
+  Printer printer(breath);
+  printer.value(root_of(entry));
+  out.command({"JSON.SET", entry.key(), "$", printer.text()});
+}
+
 }  // namespace
 
 const TypeModule& type_module() {
@@ -75,7 +81,8 @@ const TypeModule& type_module() {
                .name = "ReJSON-RL",
                .create = &Document::create,
                .are_records = &are_records,
-               .is_block = &is_block},
+               .is_block = &is_block,
+               .render_value = &render_document},
       .commands = {.rows = &command_rows,
                    .category = "json",
                    .title = "JSON",

@@ -1,14 +1,12 @@
 #include "types/stream/restore_commands.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <limits>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "base/text.h"
+#include "types/stream/command_forms.h"
 
 namespace quoris::types::stream {
 
@@ -21,11 +19,9 @@ using store::StreamId;
 using store::StreamPending;
 using store::StreamValue;
 
-std::string text_of(StreamId id) { return fmt::format("{}-{}", id.ms, id.seq); }
-
 class StreamWriter {
  public:
-  StreamWriter(std::string_view key, const StreamValue& stream, resp::CommandWriter& out)
+  StreamWriter(std::string_view key, const StreamValue& stream, CommandSink& out)
       : key_(key), stream_(stream), out_(out) {}
 
   void write(const EntrySource& entries) {
@@ -34,10 +30,9 @@ class StreamWriter {
     for (const auto& [name, group] : stream_.groups()) write_group(name, group);
     if (stream_.producers() != nullptr) write_producers(*stream_.producers());
     remove_missing();
-    const store::StreamState& state = stream_.state();
-    out_.command({"XSETID", key_, text_of(state.last_id), "ENTRIESADDED",
-                  std::to_string(std::max(state.added, length_)), "MAXDELETEDID",
-                  text_of(state.erased_id)});
+    store::StreamState state = stream_.state();
+    state.added = std::max(state.added, length_);
+    write_state(key_, state, out_);
     // ENTRIESREAD is capped at ENTRIESADDED, so it comes last.
     for (const auto& [name, group] : stream_.groups()) {
       out_.command({"XGROUP", "SETID", key_, name, text_of(group.last_id), "ENTRIESREAD",
@@ -46,9 +41,6 @@ class StreamWriter {
   }
 
  private:
-  // Of one command.
-  static constexpr size_t kIdsMax = 1'000;
-
   // An entry that is gone may still be pending or have an iid, but XCLAIM and XIDMPRECORD need it.
   // So these are there for a while; and one is, if the stream is empty, to make it.
   // This collects all such IDs, and write_entries() removes those that exist.
@@ -84,8 +76,7 @@ class StreamWriter {
   }
 
   void write_entry(const StreamEntry& entry) {
-    out_.begin(3 + 2 * entry.fields);
-    out_.word("XADD");
+    out_.begin("XADD", 2 + 2 * entry.fields);
     out_.word(key_);
     out_.word(text_of(entry.id));
     entry.for_each([this](const store::StringView& name, const store::StringView& value) {
@@ -102,20 +93,12 @@ class StreamWriter {
     if (length_ == 0) return out_.command({"XTRIM", key_, "MAXLEN", "0"});
     if (*missing_.begin() < first) out_.command({"XTRIM", key_, "MINID", text_of(first)});
     const std::vector<StreamId> between(missing_.upper_bound(first), missing_.end());
-    for (size_t from = 0; from < between.size(); from += kIdsMax) {
-      const size_t count = std::min(kIdsMax, between.size() - from);
-      out_.begin(2 + count);
-      out_.word("XDEL");
-      out_.word(key_);
-      for (size_t i = 0; i < count; ++i) out_.word(text_of(between[from + i]));
-    }
+    write_with_ids({"XDEL", key_}, between, out_);
   }
 
   // No command sets the counters: they begin anew.
   void write_producers(const store::StreamProducers& producers) {
-    const store::IdmpConfig& config = producers.state.config;
-    out_.command({"XCFGSET", key_, "IDMP-DURATION", std::to_string(config.duration_s),
-                  "IDMP-MAXSIZE", std::to_string(config.max_size)});
+    write_idmp_config(key_, producers.state.config, out_);
     for (const store::TrackedIid* tracked : producers.by_age()) {
       out_.command(
           {"XIDMPRECORD", key_, *tracked->producer, tracked->iid, text_of(tracked->entry)});
@@ -141,7 +124,7 @@ class StreamWriter {
       const StreamPending& pending = group.pending().at(id);
       const bool is_together = pending.delivered_ms == together.delivered_ms &&
                                pending.deliveries == together.deliveries;
-      if (!is_together || ids.size() == kIdsMax) claim(name, consumer, ids, together);
+      if (!is_together) claim(name, consumer, ids, together);
       together = pending;
       ids.push_back(id);
     }
@@ -150,27 +133,13 @@ class StreamWriter {
 
   void claim(std::string_view name, const StreamConsumer& consumer, std::vector<StreamId>& ids,
              const StreamPending& delivered) {
-    if (ids.empty()) return;
-    constexpr uint64_t kDeliveriesMax = std::numeric_limits<int64_t>::max();
-    constexpr size_t kAround = 5 + 6;
-    out_.begin(kAround + ids.size());
-    for (const std::string_view word : {std::string_view("XCLAIM"), key_, name, consumer.name}) {
-      out_.word(word);
-    }
-    out_.word("0");
-    for (const StreamId id : ids) out_.word(text_of(id));
-    out_.word("TIME");
-    out_.word(std::to_string(delivered.delivered_ms));
-    out_.word("RETRYCOUNT");
-    out_.word(std::to_string(std::min(delivered.deliveries, kDeliveriesMax)));
-    out_.word("FORCE");
-    out_.word("JUSTID");
+    write_claim(key_, name, consumer.name, ids, delivered, out_);
     ids.clear();
   }
 
   std::string_view key_;
   const StreamValue& stream_;
-  resp::CommandWriter& out_;
+  CommandSink& out_;
   uint64_t length_ = 0;
   StreamId first_id_ = {};
   std::set<StreamId> missing_;  // pending or tracked, but not there
@@ -179,7 +148,7 @@ class StreamWriter {
 }  // namespace
 
 void write_stream(std::string_view key, const StreamValue& stream, const EntrySource& entries,
-                  resp::CommandWriter& out) {
+                  CommandSink& out) {
   StreamWriter(key, stream, out).write(entries);
 }
 

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string_view>
 
-#include "resp/command_writer.h"
+#include "base/command_sink.h"
 #include "types/stream/value/stream_value.h"
 
 namespace quoris::types::stream {
@@ -15,6 +15,6 @@ using EntrySource = std::function<void(const store::StreamValue::Visit&)>;
 
 // `stream` provides everything but the entries. REQUIRES: the key does not exist.
 void write_stream(std::string_view key, const store::StreamValue& stream,
-                  const EntrySource& entries, resp::CommandWriter& out);
+                  const EntrySource& entries, CommandSink& out);
 
 }  // namespace quoris::types::stream

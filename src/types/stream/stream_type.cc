@@ -2,9 +2,11 @@
 #include <array>
 #include <memory>
 
+#include "types/stream/change_commands.h"
 #include "types/stream/commands/stream_commands.h"
 #include "types/stream/rdb_format.h"
 #include "types/stream/rdb_parts.h"
+#include "types/stream/restore_commands.h"
 #include "types/stream/value/stream_access.h"
 #include "types/type_module.h"
 
@@ -32,6 +34,17 @@ void save(const store::Entry& entry, std::string& out, const rdb::SaveStep& step
   rdb::append_stream(out, store::stream_in(entry), step);
 }
 
+void render_stream(const store::Entry& entry, Breath& breath, CommandSink& out) {
+  const store::StreamValue& stream = store::stream_in(entry);
+  const auto entries = [&](const store::StreamValue::Visit& visit) {
+    stream.forward(store::kNoStreamId, store::kStreamIdMax, [&](const store::StreamEntry& one) {
+      breath.work(one.fields);
+      return visit(one);
+    });
+  };
+  write_stream(entry.key(), stream, entries, out);
+}
+
 constexpr TypeModule kStreamModule = {
     .info = {.type = store::Type::stream,
              .name = "stream",
@@ -40,7 +53,9 @@ constexpr TypeModule kStreamModule = {
              .format = store::DataFormat::streams,
              .has_waiters = true,
              .create = &create,
-             .are_records = &store::are_records},
+             .are_records = &store::are_records,
+             .render_value = &render_stream,
+             .render_change = &write_stream_change},
     .commands = {.rows = &command::stream_command_rows,
                  .translate = &command::translate_stream_command},
     .rdb = {.native = {.types = kRdbTypes, .load = &load, .type_of = &rdb_type_of, .save = &save},

@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "base/text.h"
+#include "store/render/scopes.h"
 #include "types/json/text/parser.h"
 
 namespace quoris::types::json {
@@ -55,7 +56,12 @@ std::optional<Matches> Call::find(Wanted wanted) {
 bool Call::commit(Draft& draft, std::string_view event) {
   if (!draft.finish()) return fail(draft.error().value_or(""));
   if (!context_.require_memory(draft.memory_need())) return false;
+  store::Substitution substitution(context_.writer());
   draft.commit(context_.writer(), key_, event);
+  // The event is the command's own name, which rename-command does not change.
+  if (CommandSink* const out = substitution.finish()) {
+    out->command({to_upper(event)}, context_.arguments().subspan(1));
+  }
   return true;
 }
 

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "command/args.h"
 #include "command/source_commands.h"
+#include "store/render/scopes.h"
 #include "types/json/commands/call.h"
 #include "types/json/commands/handlers.h"
 
@@ -212,13 +213,16 @@ void remove_all(Draft& draft, const Matches& matches, std::span<const Match> doo
   }
 }
 
+bool empties_root(Call& call, std::span<const Match> doomed) {
+  return std::ranges::all_of(doomed, [](const Match& match) { return match.depth == 1; }) &&
+         doomed.size() == root_of(*call.entry()).size();
+}
+
 // Returns true if the source removes a key whose root has lost its last item, and this one would.
 bool empties_key_of_source(Call& call, std::span<const Match> doomed) {
   const DataContext& context = call.context();
   return context.is_replayed() && context.count() == 4 &&
-         context.argument(3) == command::kRemovesEmptyJson &&
-         std::ranges::all_of(doomed, [](const Match& match) { return match.depth == 1; }) &&
-         doomed.size() == root_of(*call.entry()).size();
+         context.argument(3) == command::kRemovesEmptyJson && empties_root(call, doomed);
 }
 
 }  // namespace
@@ -237,7 +241,9 @@ void handle_set(DataContext& context) {
   if (*condition == (call.entry() != nullptr ? Condition::if_absent : Condition::if_present)) {
     return call.reply().null();
   }
+  store::Substitution substitution(context.writer());
   put_document(context.writer(), call.key(), call.entry(), value.value(), kEvent, context.breath());
+  substitution.finish({"JSON.SET", call.key().bytes, "$", context.argument(3)});
   call.reply().ok();
 }
 
@@ -273,7 +279,9 @@ void handle_mset(DataContext& context) {
            .logged = all.logged + need.logged};
     if (!context.require_memory(all)) return;
   }
+  store::Substitution substitution(context.writer());
   for (const auto& [key, draft] : changed) draft->commit(context.writer(), key, "json.mset");
+  substitution.finish({"JSON.MSET"}, context.arguments().subspan(1));
   context.reply().ok();
 }
 
@@ -301,7 +309,12 @@ void handle_del(DataContext& context) {
   } else {
     Draft draft(call.entry(), call.budget());
     remove_all(draft, *matches, doomed);
+    // Redis 8 would remove the key with the root's last item.
+    store::Writer& writer = context.writer();
+    const bool clears = writer.text() != nullptr && empties_root(call, doomed);
+    store::Substitution substitution(clears ? writer.text() : nullptr, writer.db());
     if (!call.commit(draft, kEvent)) return;
+    substitution.finish({"JSON.CLEAR", call.key().bytes, "$"});
   }
   call.reply().integer(static_cast<int64_t>(doomed.size()));
 }

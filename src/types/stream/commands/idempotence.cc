@@ -155,8 +155,11 @@ void handle_xidmprecord(DataContext& context) {
   const StreamValue& stream = store::stream_in(*entry);
   if (!stream.contains(*id)) return context.reply().error(errors::kNoSuchMessage);
   const auto known = find_iid(&stream, producer, iid);
-  if (known && *known != *id) return context.reply().error(errors::kIidOfOtherEntry);
-  if (!known) {
+  // A followed server may have forgotten an iid that is still known here.
+  if (known && *known != *id && !context.is_replayed()) {
+    return context.reply().error(errors::kIidOfOtherEntry);
+  }
+  if (known != *id) {
     StreamRecords records;
     record_iid(context, &stream, producer, iid, *id, records);
     store::change_stream(context.writer(), context.key(1), entry, {.records = records});

@@ -172,7 +172,15 @@ class StreamRecordsReader {
       if (!number(kind) || kind > raw(StreamRecord::no_iid)) return false;
       if (!record(static_cast<StreamRecord>(kind))) return false;
       previous_ = static_cast<StreamRecord>(kind);
-      if (visit != nullptr) (*visit)(previous_, {.id = id_, .name = name_, .iid = iid_});
+      if (visit == nullptr) continue;
+      (*visit)(previous_, {.id = id_,
+                           .name = name_,
+                           .iid = iid_,
+                           .fields = fields_,
+                           .count = count_,
+                           .time_ms = time_ms(),
+                           .state = state_,
+                           .idmp = idmp_});
     }
     return true;
   }
@@ -258,6 +266,7 @@ class StreamRecordsReader {
     has_idmp_ = number(state.config.duration_s) && number(state.config.max_size) &&
                 number(state.added) && number(state.duplicates) && state.config.is_valid();
     if (has_idmp_ && stream_ != nullptr) stream_->mutable_producers().state = state;
+    idmp_ = state.config;
     return has_idmp_;
   }
 
@@ -270,12 +279,11 @@ class StreamRecordsReader {
   }
 
   [[nodiscard]] bool state() {
-    StreamState state;
     if (!id()) return false;
-    state.last_id = id_;
-    if (!id() || !number(state.added)) return false;
-    state.erased_id = id_;
-    if (stream_ != nullptr) stream_->set_state(state);
+    state_.last_id = id_;
+    if (!id() || !number(state_.added)) return false;
+    state_.erased_id = id_;
+    if (stream_ != nullptr) stream_->set_state(state_);
     return true;
   }
 
@@ -301,12 +309,11 @@ class StreamRecordsReader {
   }
 
   [[nodiscard]] bool added() {
-    uint64_t added = 0;
-    if (!number(added) || !entry()) return false;
+    if (!number(count_) || !entry()) return false;
     if (stream_ == nullptr) return true;
     StreamState state = stream_->state();
     state.last_id = id_;
-    state.added = added;
+    state.added = count_;
     stream_->set_state(state);
     return true;
   }
@@ -336,13 +343,13 @@ class StreamRecordsReader {
   }
 
   [[nodiscard]] bool group() {
-    uint64_t read = 0;
     if (!name()) return false;
     find_group();
-    if (!id() || !number(read) || static_cast<int64_t>(read) < StreamGroup::kUnknown) return false;
+    if (!id() || !number(count_) || static_cast<int64_t>(count_) < StreamGroup::kUnknown)
+      return false;
     if (stream_ == nullptr) return true;
     group_->last_id = id_;
-    group_->entries_read = static_cast<int64_t>(read);
+    group_->entries_read = static_cast<int64_t>(count_);
     return true;
   }
 
@@ -354,7 +361,6 @@ class StreamRecordsReader {
   }
 
   [[nodiscard]] bool consumer_record(StreamRecord kind) {
-    uint64_t deliveries = 0;
     switch (kind) {
       case StreamRecord::consumer:
         if (!name() || !time()) return false;
@@ -367,8 +373,8 @@ class StreamRecordsReader {
         if (stream_ != nullptr) group_->remove(name_);
         return true;
       case StreamRecord::pending:
-        if (!has_consumer_ || !id() || !time() || !number(deliveries)) return false;
-        if (stream_ != nullptr) group_->deliver(id_, *consumer_, time_ms(), deliveries);
+        if (!has_consumer_ || !id() || !time() || !number(count_)) return false;
+        if (stream_ != nullptr) group_->deliver(id_, *consumer_, time_ms(), count_);
         return true;
       default:
         if (!id()) return false;
@@ -382,6 +388,9 @@ class StreamRecordsReader {
   StreamLimits limits_;
   StreamId id_;
   uint64_t time_ = 0;
+  uint64_t count_ = 0;
+  StreamState state_;
+  IdmpConfig idmp_;
   StreamRecord previous_ = StreamRecord::state;
   bool has_group_ = false;
   bool has_consumer_ = false;

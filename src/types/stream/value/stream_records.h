@@ -118,6 +118,11 @@ struct StreamRecordSubject {
   StreamId id;
   std::string_view name;  // of a group, a consumer or a producer
   std::string_view iid;
+  std::span<const StringView> fields;  // names and values in turn
+  uint64_t count = 0;                  // entries ever added, entries read, or deliveries
+  int64_t time_ms = 0;
+  StreamState state;
+  IdmpConfig idmp;
 };
 
 // Calls `visit` for each record. REQUIRES: are_records(records).
