@@ -168,6 +168,13 @@ Status JournalFiles::find_end() {
   return cursor.was_synced() ? Status(damage) : ok();
 }
 
+uint64_t JournalFiles::disk_bytes_from(uint64_t offset) const {
+  uint64_t bytes = 0;
+  for (auto file = files_.rbegin(); file != files_.rend() && file->begin >= offset; ++file)
+    bytes += file->size;
+  return bytes;
+}
+
 void JournalFiles::size_files_for(uint64_t total_bytes) {
   constexpr uint64_t kFiles = 16;
   constexpr uint64_t kFileBytesMin = 4096;

@@ -52,6 +52,9 @@ class JournalFiles {
 
   [[nodiscard]] uint64_t disk_bytes() const { return disk_bytes_; }
 
+  // Returns the size of the files that begin at or after `offset`.
+  [[nodiscard]] uint64_t disk_bytes_from(uint64_t offset) const;
+
   // Sizes new files so that removing one frees a small share of `total_bytes`.
   void size_files_for(uint64_t total_bytes);
 

@@ -40,6 +40,7 @@
 #include "server/settings/versions.h"
 #include "tools/backup/backup.h"
 #include "tools/common/arguments.h"
+#include "tools/continuous/replay.h"
 #include "tools/export/export.h"
 #include "tools/import/import.h"
 #include "tools/restore/load.h"
@@ -187,16 +188,33 @@ tools::FileBytes bytes_of(const net::MappedFile& file) {
   return {.bytes = file.bytes(), .page_out = &net::MappedFile::page_out};
 }
 
-int run_check_archive(const CommandLine& line, const std::string& path) {
-  if (line.action != CommandLine::Action::check) {
-    return fail({Errc::invalid_argument, "--dump and --repair need a data directory"}, kNotChecked);
-  }
-  const Result<net::MappedFile> file = map_archive(path);
-  const Status sound =
-      file ? tools::check_archive(bytes_of(*file), print_line) : Status(file.error());
+tools::continuous::Reader continuous_reader(Disk& disk, const std::string& directory) {
+  // Shared, because std::function must be copyable.
+  const auto map = [mapped = std::make_shared<std::list<net::MappedFile>>()](
+                       const std::string& path) -> Result<tools::FileBytes> {
+    Result<net::MappedFile> file = net::MappedFile::open(path);
+    if (!file) return file.error();
+    return bytes_of(mapped->emplace_back(std::move(file).value()));
+  };
+  return {.catalog = {.disk = disk, .directory = directory}, .map = map, .print = print_to(stdout)};
+}
+
+int refuse_backup_repair() {
+  return fail({Errc::invalid_argument, "--dump and --repair need a data directory"}, kNotChecked);
+}
+
+int report_backup_check(const Status& sound) {
   if (!sound && sound.error().code != Errc::corrupt) return fail(sound.error(), kNotChecked);
   print_line(sound ? "sound" : "DAMAGED: " + sound.error().message);
   return sound ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int run_check_archive(const CommandLine& line, const std::string& path) {
+  if (line.action != CommandLine::Action::check) return refuse_backup_repair();
+  const Result<net::MappedFile> file = map_archive(path);
+  const Status sound =
+      file ? tools::check_archive(bytes_of(*file), print_line) : Status(file.error());
+  return report_backup_check(sound);
 }
 
 int run_check(const CommandLine& line) {
@@ -206,6 +224,11 @@ int run_check(const CommandLine& line) {
   const auto loop = net::EventLoop::open();
   if (!loop) return fail(loop.error(), kNotChecked);
   net::UvDisk disk(**loop);
+  if (tools::continuous::is_backup(disk, line.data_dir)) {
+    if (line.action != CommandLine::Action::check) return refuse_backup_repair();
+    tools::continuous::Reader reader = continuous_reader(disk, line.data_dir);
+    return report_backup_check(tools::continuous::check(reader));
+  }
   // A failed backup leaves such a directory, and it must not pass for sound.
   const auto names = disk.list(line.data_dir);
   if (names && std::ranges::count(*names, "LOCK") == std::ssize(*names)) {
@@ -319,12 +342,27 @@ int run_status(const tools::StatusOptions& options, const ToolContext& context) 
   return raw(tools::run_status(context.network.edge(options.server), options, print_line));
 }
 
+Result<tools::continuous::Replayed> replay_backup(Disk& disk, const std::string& directory,
+                                                  const tools::restore::Options& options) {
+  tools::continuous::Reader reader = continuous_reader(disk, directory);
+  net::UvRng rng;
+  net::UvClock clock;
+  return tools::continuous::replay(reader, options, rng, clock);
+}
+
 int run_restore(const tools::restore::Options& options, const ToolContext& context) {
   const tools::Client::Edge edge = context.network.edge(options.filler.target);
   const auto path = tools::find_archive(options.directories.front(), net::exists);
-  if (!path) return exit_status(tools::restore::run(context.disk, edge, options, print_to(stdout)));
+  if (!path && !tools::continuous::is_backup(context.disk, options.directories.front()))
+    return exit_status(tools::restore::run(context.disk, edge, options, print_to(stdout)));
   if (options.directories.size() > 1) {
     return fail({Errc::invalid_argument, "restore: name one backup, or only data directories"});
+  }
+  if (!path) {
+    const auto state = replay_backup(context.disk, options.directories.front(), options);
+    if (!state) return fail(state.error());
+    return exit_status(
+        tools::restore_contents(state->manifest, state->keys, edge, options, print_to(stdout)));
   }
   const Result<net::MappedFile> file = map_archive(*path);
   if (!file) return fail(file.error());
@@ -365,16 +403,21 @@ Result<tools::VerifyOptions> parse_verify(const tools::Arguments& arguments) {
 }
 
 int run_verify(const tools::VerifyOptions& options, const ToolContext& context) {
-  const auto verify = [&](tools::FileBytes file) {
+  const auto verify = [&](tools::FileBytes file, const tools::KeySource& keys = nullptr) {
     const Result<bool> is_same = tools::run_verify({.source = context.network.edge(options.source),
                                                     .target = context.network.edge(options.target),
                                                     .file = file,
+                                                    .keys = keys,
                                                     .print = print_to(stdout)},
                                                    options);
     if (!is_same) return fail(is_same.error(), kNotChecked);
     return *is_same ? EXIT_SUCCESS : EXIT_FAILURE;
   };
   if (options.path.empty()) return verify({});
+  if (tools::continuous::is_backup(context.disk, options.path)) {
+    const auto state = replay_backup(context.disk, options.path, {});
+    return state ? verify({}, state->keys) : fail(state.error(), kNotChecked);
+  }
   const auto path = tools::find_archive(options.path, net::exists);
   if (!path)
     return fail({Errc::not_found, options.path + " holds no backup from `quoris backup`"},

@@ -52,6 +52,8 @@ Record encode_manifest(const Manifest& manifest) {
   Record record;
   record.add("began", manifest.began_s);
   record.add("keys", manifest.keys);
+  if (manifest.stream_offset > 0) record.add("stream-offset", manifest.stream_offset);
+  if (manifest.stream_database > 0) record.add("stream-database", manifest.stream_database);
   for (const DbIndex db : manifest.databases) record.add("database", uint64_t{raw(db)});
   for (const TextList& list : kTextLists) {
     for (const std::string& text : manifest.*list.field)
@@ -74,6 +76,8 @@ bool decode_manifest(const Record& record, Manifest& manifest) {
       (manifest.*list.field).push_back(words->front());
     }
   }
+  static_cast<void>(record.get("stream-offset", manifest.stream_offset));
+  static_cast<void>(record.get("stream-database", manifest.stream_database));
   return record.get("began", manifest.began_s) && record.get("keys", manifest.keys) &&
          manifest.began_s <= UINT32_MAX;
 }
@@ -167,6 +171,8 @@ Result<Archive> Archive::open(FileBytes file) {
     return damaged("its keys have the wrong checksum");
   return archive;
 }
+
+ByteSource Archive::dump() const { return decompress_frame(frame_); }
 
 KeySource Archive::keys() const {
   return [this](const KeyVisitor& visit) {

@@ -33,6 +33,9 @@ struct Manifest {
   std::vector<std::string> libraries = {};  // their code
   std::vector<std::string> users = {};      // lines of ACL LIST; empty after --data-only
   std::vector<std::string> settings = {};   // "NAME VALUE"
+  // For the base of a continuous backup: where the replication stream goes on.
+  uint64_t stream_offset = 0;
+  uint64_t stream_database = 0;
 
   bool operator==(const Manifest&) const = default;
 };
@@ -66,6 +69,9 @@ class Archive {
   // Both fail unless the number of keys is the manifest's. The source refers to this archive.
   [[nodiscard]] KeySource keys() const;
   [[nodiscard]] Status validate_values() const;
+
+  // Returns the RDB file.
+  [[nodiscard]] ByteSource dump() const;
 
  private:
   [[nodiscard]] Status read(const SeekableSource& seek, const KeyVisitor& visit) const;

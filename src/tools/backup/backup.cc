@@ -2,17 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <set>
+#include <optional>
 #include <utility>
 
-#include "base/text.h"
 #include "persistence/paths.h"
-#include "tools/backup/metadata.h"
-#include "tools/common/download.h"
-#include "tools/common/replies.h"
+#include "tools/backup/source.h"
+#include "tools/continuous/follow.h"
 #include "tools/export/export.h"
 #include "tools/restore/load.h"
+#include "tools/restore/moment.h"
 
 namespace quoris::tools {
 
@@ -25,9 +23,7 @@ constexpr uint64_t kBackupPauseUs = 500'000;  // times the number of failed atte
 class BackupRun {
  public:
   BackupRun(const BackupEnvironment& environment, const BackupOptions& options)
-      : env_(environment), options_(options), source_(options.server.client) {
-    source_.patience_us = 0;  // a mistyped address fails at once
-  }
+      : env_(environment), options_(options), source_(environment, options) {}
 
   Status run() {
     Status done = options_.directory == "-" ? attempt(env_.standard_output) : write_directory();
@@ -54,8 +50,7 @@ class BackupRun {
     if (!names) return names.error();
     for (const std::string& name : *names) {
       if (name == "LOCK" || name == fmt::format("{}.part", kArchiveName)) continue;
-      return Error{Errc::already_exists, fmt::format("{} already holds {}; name a new directory",
-                                                     options_.directory, name)};
+      return directory_in_use(options_.directory, name);
     }
     return ok();
   }
@@ -74,87 +69,56 @@ class BackupRun {
       if (done || !may_retry_ || attempts == kBackupAttempts || is_stalled) return done;
       env_.print(fmt::format("starting again: {}", done.error().message));
       env_.edge.pause(pause_us);
-      source_.patience_us = patience_us;
+      source_.client.patience_us = patience_us;
     }
   }
 
   Status attempt(const ByteSink& sink) {
-    manifest_ = {.began_s = static_cast<uint64_t>(env_.edge.clock.wall_us() / 1'000'000)};
-    const Result<HostPort> address = read_metadata();
+    const Result<HostPort> address = source_.read_metadata(manifest_);
     if (!address) return address.error();
     ArchiveWriter writer(sink);
     const Download download = download_dump(
-        env_.edge, source_.at(*address),
+        env_.edge, source_.client.at(*address),
         [&writer](std::string_view bytes) { return writer.add(bytes); }, env_.print);
     // A frozen node uses up the time limit, but another member may do better.
     const bool may_fail_over = download.is_disconnected && !std::exchange(has_failed_over_, true);
     if (download.keys > 0 || may_fail_over) progress_us_ = env_.edge.monotonic_us();
     may_retry_ = download.is_interrupted || download.is_disconnected;
-    if (download.is_disconnected) {
-      std::erase(source_.addresses, *address);
-      source_.addresses.push_back(*address);
-    }
-    if (!download.status) return download.status;
-    if (download.unsupported_keys > 0) {
-      return Error{Errc::unsupported,
-                   fmt::format("the source has {} that this release could not restore",
-                               counted(download.unsupported_keys, "key"))};
-    }
-    manifest_.keys = download.keys;
-    manifest_.databases = download.databases;
+    if (download.is_disconnected) source_.try_last(*address);
+    if (Status added = add_to_manifest(download, manifest_); !added) return added;
     return writer.finish(manifest_);
-  }
-
-  // Returns the address of the node that has answered.
-  Result<HostPort> read_metadata() {
-    Client server(env_.edge, source_, [] {});
-    if (const Status read = read_libraries(server, manifest_); !read) return read.error();
-    if (!options_.is_data_only) {
-      if (const Status read = read_users_and_settings(server, env_.settings, manifest_); !read) {
-        return Error{read.error().code,
-                     read.error().message + "\n--data-only leaves out users and settings"};
-      }
-    }
-    if (const Status read = read_members(server); !read) return read.error();
-    return server.address();
-  }
-
-  // Learns the fallback addresses. A standalone node, or a user without NODES, yields none.
-  Status read_members(Client& server) {
-    const Result<resp::Value> nodes = server.call({"NODES", "FULL"});
-    if (!nodes) return nodes.error();
-    // Behind a tunnel or a mapped port, a member's address may lead to another server.
-    const auto is_known = [this](const resp::Value& node) {
-      return members_.contains(field_of(node, "id").text);
-    };
-    if (!members_.empty() && std::ranges::none_of(nodes->items, is_known)) {
-      return Error{Errc::invalid_argument,
-                   format_host_port(server.address()) +
-                       " is not a member of the cluster at which the backup began"};
-    }
-    for (const resp::Value& node : nodes->items) {
-      members_.insert(field_of(node, "id").text);
-      const Result<HostPort> address = parse_host_port(field_of(node, "client-address").text);
-      if (address && std::ranges::count(source_.addresses, *address) == 0) {
-        source_.addresses.push_back(*address);
-      }
-      if (!field_of(node, "program").text.starts_with("0.1.")) continue;
-      env_.print(
-          fmt::format("WARNING: {} runs release 0.1, so the backup may hold part of a transaction",
-                      field_of(node, "name").text));
-    }
-    return ok();
   }
 
   const BackupEnvironment& env_;
   const BackupOptions& options_;
-  Client::Options source_;
-  std::set<std::string> members_;
+  BackupSource source_;
   Manifest manifest_;
   uint64_t progress_us_ = 0;
   bool has_failed_over_ = false;
   bool may_retry_ = false;
 };
+
+Status read_follow_flags(const Arguments& arguments, BackupOptions& options) {
+  for (const std::string_view flag : {"retention", "base-interval", "max-size-mb"}) {
+    if (arguments.has(flag) && !options.follows)
+      return arguments.error(fmt::format("--{} needs --follow", flag));
+  }
+  if (options.follows && options.directory == "-")
+    return arguments.error("--follow needs a directory");
+  for (const auto& [flag, value] : {std::pair{"retention", &options.retention_ms},
+                                    std::pair{"base-interval", &options.base_interval_ms}}) {
+    if (!arguments.has(flag)) continue;
+    *value = restore::parse_duration(arguments.last(flag)).value_or(0);
+    if (*value < kMsPerSecond)
+      return arguments.error(fmt::format("--{} needs a duration such as 30m, 6h or 7d", flag));
+  }
+  const Result<uint64_t> megabytes = arguments.number("max-size-mb", 0);
+  if (!megabytes) return megabytes.error();
+  if (*megabytes == 0 && arguments.has("max-size-mb"))
+    return arguments.error("--max-size-mb must be at least 1");
+  options.bytes_max = *megabytes << 20;
+  return ok();
+}
 
 }  // namespace
 
@@ -167,7 +131,17 @@ Syntax backup_syntax() {
           "cluster-wide settings, with whole transactions. DIR is a new or empty directory;\n"
           "- is standard output. `quoris check` verifies a backup; `quoris restore` loads it.\n",
       .operands_max = 1,
-      .flags = {kFromFlag, {"data-only", "", "leaves out users and settings"}}};
+      .flags = {
+          kFromFlag,
+          {"data-only", "", "leaves out users and settings"},
+          {"follow", "",
+           "keeps the backup current until it is stopped, and resumes one that is in DIR"},
+          {"retention", "DURATION", "with --follow: how far back a restore can go; by default 1d"},
+          {"base-interval", "DURATION",
+           "with --follow: the time between full copies; by default 6h"},
+          {"max-size-mb", "NUMBER",
+           "with --follow: above this size the oldest files are removed; by default 10 GiB, or ten "
+           "full copies if that is more"}}};
 }
 
 Result<BackupOptions> backup_options(const Arguments& arguments) {
@@ -175,12 +149,21 @@ Result<BackupOptions> backup_options(const Arguments& arguments) {
     return arguments.error("name a new directory, or - for standard output");
   const Result<Endpoint> server = arguments.endpoint_of(kFromFlag);
   if (!server) return server.error();
-  return BackupOptions{.directory = arguments.operands.front(),
-                       .server = *server,
-                       .is_data_only = arguments.has("data-only")};
+  BackupOptions options{.directory = arguments.operands.front(),
+                        .server = *server,
+                        .is_data_only = arguments.has("data-only"),
+                        .follows = arguments.has("follow")};
+  if (const Status read = read_follow_flags(arguments, options); !read) return read.error();
+  return options;
+}
+
+Error directory_in_use(const std::string& directory, const std::string& file) {
+  return {Errc::already_exists,
+          fmt::format("{} already holds {}; name a new directory", directory, file)};
 }
 
 Status run_backup(const BackupEnvironment& environment, const BackupOptions& options) {
+  if (options.follows) return continuous::follow(environment, options);
   return BackupRun(environment, options).run();
 }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/disk.h"
+#include "base/units.h"
 #include "tools/backup/archive.h"
 #include "tools/common/arguments.h"
 
@@ -18,6 +19,10 @@ struct BackupOptions {
   std::string directory;  // "-": standard output
   Endpoint server;
   bool is_data_only = false;
+  bool follows = false;  // see tools/continuous, which the other fields are for
+  int64_t retention_ms = kSecondsPerDay * kMsPerSecond;
+  int64_t base_interval_ms = kSecondsPerDay / 4 * kMsPerSecond;
+  uint64_t bytes_max = 0;  // 0: the default
 };
 
 struct BackupEnvironment {
@@ -31,6 +36,7 @@ struct BackupEnvironment {
 
 [[nodiscard]] Syntax backup_syntax();
 [[nodiscard]] Result<BackupOptions> backup_options(const Arguments& arguments);
+[[nodiscard]] Error directory_in_use(const std::string& directory, const std::string& file);
 [[nodiscard]] Status run_backup(const BackupEnvironment& environment, const BackupOptions& options);
 
 }  // namespace quoris::tools

@@ -74,10 +74,14 @@ void Connection::wake() {
   if (is_waiting_) env_.wake();
 }
 
-bool Connection::wait_until(const std::function<bool()>& is_done) {
-  constexpr uint64_t kTickUs = 250'000;
+void Connection::flush() {
   if (is_open() && !output_.empty()) stream_->write(std::exchange(output_, {}));
   output_.clear();
+}
+
+bool Connection::wait_until(const std::function<bool()>& is_done) {
+  constexpr uint64_t kTickUs = 250'000;
+  flush();
   uint64_t moved_us = env_.monotonic_us();
   while (!is_done()) {
     if (!is_open()) return false;

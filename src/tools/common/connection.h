@@ -52,6 +52,9 @@ class Connection final : private ConnectHandler {
     send(std::span(words.begin(), words.size()));
   }
 
+  // Sends the output without waiting.
+  void flush();
+
   // Sends the output if there is much of it, and waits while the socket is far behind.
   void drain();
 

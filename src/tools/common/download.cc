@@ -35,6 +35,12 @@ class Downloader {
     return std::move(result_);
   }
 
+  Download run_on(Connection& connection) {
+    result_.status = read_header(connection);
+    if (result_.status) result_.status = receive(connection);
+    return std::move(result_);
+  }
+
  private:
   static constexpr size_t kMarkSize = 40;
   static constexpr size_t kErrorMax = 1000;
@@ -71,7 +77,6 @@ class Downloader {
 
   // Reads up to the first byte of the file.
   Status request(Connection& connection) {
-    constexpr std::string_view kMarked = "$EOF:";
     if (Status loaded = check_loaded(connection); !loaded) return loaded;
     for (const auto& [option, value] : {std::pair{"capa", "eof"}, std::pair{"rdb-only", "1"}}) {
       const Result<resp::Value> reply = connection.ask({"REPLCONF", option, value});
@@ -79,6 +84,11 @@ class Downloader {
       if (!resp::error_in(*reply).empty()) return refusal(reply->text);
     }
     connection.send({"SYNC"});
+    return read_header(connection);
+  }
+
+  Status read_header(Connection& connection) {
+    constexpr std::string_view kMarked = "$EOF:";
     Result<std::string_view> line = connection.read_line();
     while (line && line->empty()) line = connection.read_line();
     if (!line) return disconnection(line.error());
@@ -118,6 +128,7 @@ class Downloader {
     Result<std::string_view> piece = next_piece(connection);
     while (piece && !piece->empty()) piece = next_piece(connection);
     if (!piece) return piece.error();
+    if (read) result_.summary = *read;
     return read ? ok() : Status(refusal("the RDB file can't be read: " + read.error().message));
   }
 
@@ -153,6 +164,11 @@ Download download_dump(const Client::Edge& edge, Client::Options source, const B
   if (source.silence_us == Client::kSilenceUs) source.silence_us *= 2;
   Client client(edge, std::move(source), [] {});
   return Downloader(client, sink, print).run();
+}
+
+Download receive_dump(Client& client, Connection& connection, const ByteSink& sink,
+                      const LineSink& print) {
+  return Downloader(client, sink, print).run_on(connection);
 }
 
 }  // namespace quoris::tools

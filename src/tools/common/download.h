@@ -7,6 +7,7 @@
 #include <string>
 
 #include "tools/common/client.h"
+#include "tools/keys/source_key.h"
 
 namespace quoris::tools {
 
@@ -19,11 +20,16 @@ struct Download {
   uint64_t idmp_streams = 0;
   uint64_t unsupported_keys = 0;  // Redis has types that Quoris can't load
   std::set<DbIndex> databases;
+  DumpSummary summary;
 };
 
 // Passes the file to `sink` in pieces, and reports progress to `print`.
 // REQUIRES: `source` has one address.
 [[nodiscard]] Download download_dump(const Client::Edge& edge, Client::Options source,
                                      const ByteSink& sink, const LineSink& print);
+
+// Does the same for the file that follows +FULLRESYNC on the client's connection, which stays open.
+[[nodiscard]] Download receive_dump(Client& client, Connection& connection, const ByteSink& sink,
+                                    const LineSink& print);
 
 }  // namespace quoris::tools

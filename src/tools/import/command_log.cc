@@ -5,15 +5,19 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <utility>
 
 #include "base/text.h"
 #include "command/args.h"
 #include "command/source_commands.h"
 #include "rdb/byte_reader.h"
+#include "rdb/store_value.h"
 
 namespace quoris::tools::importing {
 
 namespace {
+
+constexpr int64_t kStandingStillMs = 1;
 
 // "*3\r\n": the number behind the sign.
 std::optional<uint64_t> read_count(rdb::ByteReader& reader, char sign) {
@@ -62,7 +66,21 @@ CommandLog::CommandLog(store::Store& store, Libraries& libraries, Rng& rng, Left
 Result<CommandLog::Outcome> CommandLog::run(std::string_view log,
                                             const std::function<void()>& step) {
   constexpr uint64_t kStep = 10'000;
-  Outcome outcome;
+  uint64_t count = 0;
+  return for_each_transaction(log, [&](std::span<const Words> commands, size_t /*end*/) {
+    for (const Words& words : commands) take(words);
+    if (++count % kStep == 0) step();
+  });
+}
+
+std::unique_ptr<store::Store> make_store(Rng& rng) {
+  return std::make_unique<store::Store>(UINT16_MAX, HashSecret{rng.next()}, NodeNumber{0});
+}
+
+Result<CommandLog::Outcome> for_each_transaction(std::string_view log,
+                                                 const TransactionVisitor& visit) {
+  using Words = CommandLog::Words;
+  CommandLog::Outcome outcome;
   rdb::ByteReader reader(log);
   Words words;
   // What stands between MULTI and EXEC counts as a whole, or not at all.
@@ -80,24 +98,40 @@ Result<CommandLog::Outcome> CommandLog::run(std::string_view log,
       outcome.unfinished = log.size() - std::min(transaction_at, at);
       return outcome;
     }
-    if (++outcome.commands % kStep == 0) step();
+    ++outcome.commands;
+    const size_t end = log.size() - reader.rest().size();
     if (command::is(words.front(), "MULTI")) {
       transaction_at = at;
     } else if (command::is(words.front(), "EXEC")) {
-      for (const Words& each : transaction) take(each);
+      visit(transaction, end);
       transaction.clear();
       transaction_at = kNone;
     } else if (transaction_at != kNone) {
       transaction.push_back(words);
     } else {
-      take(words);
+      visit({&words, 1}, end);
     }
   }
   if (transaction_at != kNone) outcome.unfinished = log.size() - transaction_at;
   return outcome;
 }
 
+void CommandLog::load(rdb::FileKey&& key) {
+  if (!key.library.empty()) return libraries_.load(key.library);
+  if (!key.left_out.empty()) {
+    left_out_.add(key.left_out, key.key);
+    return;
+  }
+  if (!key.value.lacks.empty()) left_out_.add(key.value.lacks, key.key);
+  store::Writer writer(store_, key.db, stats_, rng_, kStandingStillMs, {});
+  rdb::put_key(writer, std::move(key));
+}
+
 void CommandLog::take(const Words& words) {
+  // A replication stream has these too. They change no data.
+  for (const std::string_view name : {"PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT"}) {
+    if (command::is(words.front(), name)) return;
+  }
   if (const auto translation = command::translate_source_command(words, true, major_version_)) {
     for (const Words& each : translation->commands) execute(each);
     return;
@@ -128,7 +162,6 @@ void CommandLog::execute(const Words& words) {
   }
   ByteChain out;
   resp::ReplyWriter reply(out, resp::Protocol::resp2);
-  constexpr int64_t kStandingStillMs = 1;
   store::Writer writer(store_, db_, stats_, rng_, kStandingStillMs, {});
   command::DataContext context(
       {.writer = writer, .reply = reply, .rng = rng_, .settings = settings_, .is_log = true},

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <functional>
+#include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -12,6 +14,7 @@
 #include "base/result.h"
 #include "command/data_context.h"
 #include "command/table.h"
+#include "rdb/file_reader.h"
 #include "store/store.h"
 #include "tools/import/libraries.h"
 
@@ -32,10 +35,15 @@ class CommandLog {
   // Sets the major version of the Redis that wrote the log.
   void set_major_version(uint64_t version) { major_version_ = version; }
 
- private:
+  // Adds a key or library of the dump that precedes the log.
+  void load(rdb::FileKey&& key);
+
   using Words = std::vector<std::string_view>;
 
+  // Runs one command, other than MULTI and EXEC.
   void take(const Words& words);
+
+ private:
   void execute(const Words& words);
 
   store::Store& store_;
@@ -48,5 +56,15 @@ class CommandLog {
   DbIndex db_{0};
   uint64_t major_version_ = 0;
 };
+
+// Gets a command, or those between MULTI and EXEC, and the offset behind them.
+using TransactionVisitor = std::function<void(std::span<const CommandLog::Words>, size_t end)>;
+
+// Errors name the offset.
+[[nodiscard]] Result<CommandLog::Outcome> for_each_transaction(std::string_view log,
+                                                               const TransactionVisitor& visit);
+
+// Returns an empty store with as many databases as a server can have.
+[[nodiscard]] std::unique_ptr<store::Store> make_store(Rng& rng);
 
 }  // namespace quoris::tools::importing

@@ -3,13 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/left_out.h"
 #include "base/text.h"
 #include "rdb/file_reader.h"
-#include "rdb/store_value.h"
 #include "resp/refusals.h"
 #include "tools/import/command_log.h"
 #include "tools/import/libraries.h"
@@ -17,9 +15,6 @@
 namespace quoris::tools::importing {
 
 namespace {
-
-// What the setting `databases` allows; empty ones cost next to nothing.
-constexpr size_t kDatabases = std::numeric_limits<uint16_t>::max();
 
 class Importer {
  public:
@@ -92,17 +87,16 @@ class Importer {
 
   Status read(const Input& input) {
     const std::string& name = input.name;
-    if (!store_)
-      store_ = std::make_unique<store::Store>(kDatabases, HashSecret{rng_.next()}, NodeNumber{0});
+    if (!store_) store_ = make_store(rng_);
+    CommandLog commands(*store_, libraries_, rng_, left_out_);
     std::string_view log = input.bytes;
     if (rdb::is_file(log)) {
-      const Result<size_t> end = read_keys(log);
+      const Result<size_t> end = read_keys(log, commands);
       if (!end) return end.error();
       log.remove_prefix(*end);
     }
     read_before_ += input.bytes.size() - log.size();
     if (log.empty()) return ok();
-    CommandLog commands(*store_, libraries_, rng_, left_out_);
     commands.set_major_version(major_version_);
     const auto outcome = commands.run(log, [this] { report(); });
     if (!outcome) return outcome.error();
@@ -118,7 +112,7 @@ class Importer {
   }
 
   // The keys of a dump. Returns where it ends: the commands of an appendonly.aof may follow.
-  Result<size_t> read_keys(std::string_view file) {
+  Result<size_t> read_keys(std::string_view file, CommandLog& commands) {
     constexpr uint64_t kLookEvery = 1'000;
     rdb::FileReader reader(file);
     for (uint64_t count = 1;; ++count) {
@@ -126,14 +120,7 @@ class Importer {
       const Result<bool> found = reader.next(key);
       if (!found) return found.error();
       if (!*found) break;
-      if (!key.library.empty()) {
-        libraries_.load(key.library);
-      } else if (key.left_out.empty()) {
-        if (!key.value.lacks.empty()) left_out_.add(key.value.lacks, key.key);
-        put(key);
-      } else {
-        left_out_.add(key.left_out, key.key);
-      }
+      commands.load(std::move(key));
       if (count % kLookEvery != 0) continue;
       read_now_ = reader.offset();
       report();
@@ -144,22 +131,13 @@ class Importer {
     return reader.offset();
   }
 
-  void put(rdb::FileKey& key) {
-    constexpr int64_t kStandingStillMs = 1;
-    store::Writer writer(*store_, key.db, stats_, rng_, kStandingStillMs, {});
-    rdb::put_key(writer, std::move(key));
-  }
-
   // --- writing ----------------------------------------------------------------------------------
 
   Status read_store(const KeyVisitor& visit) {
     uint64_t keys = 0;
     for (const DbIndex db : store_->created()) keys += store_->db(db).size();
     filler_.expect(keys);
-    for (const DbIndex db : store_->created()) {
-      if (Status done = read_keyspace(db, store_->db(db), visit); !done) return done;
-    }
-    return ok();
+    return read_all_keys(*store_, visit);
   }
 
   // Returns how many the target has taken.
@@ -192,7 +170,6 @@ class Importer {
   Filler filler_;
   Libraries libraries_;
   std::unique_ptr<store::Store> store_;
-  store::KeyspaceStats stats_;
   uint64_t major_version_ = 0;  // of the Redis that wrote the last dump
   uint64_t total_ = 0;
   uint64_t read_before_ = 0;

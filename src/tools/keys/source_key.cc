@@ -72,6 +72,7 @@ Result<DumpSummary> read_dump(ByteSource source, const SeekableSource& seek,
     if (const Status visited = visit(std::move(key)); !visited) return visited.error();
   }
   summary.bytes = input.position();
+  summary.stream_database = reader.stream_database();
   summary.modules = reader.modules_with_data();
   return summary;
 }
@@ -107,6 +108,13 @@ Status read_keyspace(DbIndex db, store::Keyspace& keys, const KeyVisitor& visit)
     return status.has_value();
   });
   return status;
+}
+
+Status read_all_keys(store::Store& store, const KeyVisitor& visit) {
+  for (const DbIndex db : store.created()) {
+    if (Status done = read_keyspace(db, store.db(db), visit); !done) return done;
+  }
+  return ok();
 }
 
 std::string quote_key(std::string_view name) {

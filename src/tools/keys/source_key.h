@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "store/keyspace/keyspace.h"
+#include "store/store.h"
 #include "tools/keys/value_parts.h"
 
 namespace quoris::tools {
@@ -54,7 +54,8 @@ struct KeySelection {
 // What an RDB file holds besides its keys.
 struct DumpSummary {
   uint64_t keys = 0;
-  uint64_t bytes = 0;  // a log of commands may follow
+  uint64_t bytes = 0;            // a log of commands may follow
+  uint64_t stream_database = 0;  // see rdb::FileReader
   std::vector<std::string> libraries;
   std::vector<std::string> modules;  // those with data that belongs to no key
 };
@@ -70,6 +71,9 @@ struct DumpSummary {
 
 // Skips values that a resync had copied only in part.
 [[nodiscard]] Status read_keyspace(DbIndex db, store::Keyspace& keys, const KeyVisitor& visit);
+
+// REQUIRES: the store has no partitions.
+[[nodiscard]] Status read_all_keys(store::Store& store, const KeyVisitor& visit);
 
 // Returns the start of a key's name in quotes.
 [[nodiscard]] std::string quote_key(std::string_view name);

@@ -13,14 +13,15 @@ namespace quoris::tools {
 
 namespace {
 
-Status load_archive(const Archive& archive, Filler& filler, const LineSink& print) {
+Status load_contents(const Manifest& manifest, const KeySource& keys, Filler& filler,
+                     const LineSink& print) {
   if (Status ready = filler.check_target(); !ready) return ready;
-  for (const DbIndex db : archive.manifest().databases) {
+  for (const DbIndex db : manifest.databases) {
     if (Status ready = filler.begin(db); !ready) return ready;
   }
-  filler.expect(archive.manifest().keys);
-  if (Status filled = filler.fill(archive.keys(), "restored"); !filled) return filled;
-  return load_libraries(filler, archive.manifest().libraries, print);
+  filler.expect(manifest.keys);
+  if (Status filled = filler.fill(keys, "restored"); !filled) return filled;
+  return load_libraries(filler, manifest.libraries, print);
 }
 
 Result<Archive> open_and_describe(FileBytes file, const LineSink& print) {
@@ -87,17 +88,22 @@ Status restore_archive(FileBytes file, const Client::Edge& edge, const restore::
   if (options.has_moment()) {
     return Error{Errc::invalid_argument,
                  "--until and --before-flush need data directories or their copies: a backup from "
-                 "`quoris backup` has no log"};
+                 "`quoris backup` has no log without --follow"};
   }
   const Result<Archive> archive = open_and_describe(file, print);
   if (!archive) return archive.error();
-  if ((options.restores_users || options.restores_settings) && archive->manifest().users.empty()) {
+  return restore_contents(archive->manifest(), archive->keys(), edge, options, print);
+}
+
+Status restore_contents(const Manifest& manifest, const KeySource& keys, const Client::Edge& edge,
+                        const restore::Options& options, const LineSink& print) {
+  if ((options.restores_users || options.restores_settings) && manifest.users.empty()) {
     return Error{Errc::not_found,
                  "this backup was taken with --data-only: it has no users or settings"};
   }
   Filler filler(edge, options.filler, print);
-  if (Status loaded = load_archive(*archive, filler, print); !loaded) return loaded;
-  const Status done = restore_metadata(archive->manifest(), edge, options, print);
+  if (Status loaded = load_contents(manifest, keys, filler, print); !loaded) return loaded;
+  const Status done = restore_metadata(manifest, edge, options, print);
   if (done) return ok();
   return Error{done.error().code,
                "the keys are restored, but not all users and settings: " + done.error().message};

@@ -26,4 +26,8 @@ namespace quoris::tools {
 [[nodiscard]] Status restore_archive(FileBytes file, const Client::Edge& edge,
                                      const restore::Options& options, const LineSink& print);
 
+[[nodiscard]] Status restore_contents(const Manifest& manifest, const KeySource& keys,
+                                      const Client::Edge& edge, const restore::Options& options,
+                                      const LineSink& print);
+
 }  // namespace quoris::tools

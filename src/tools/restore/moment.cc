@@ -251,6 +251,10 @@ std::optional<int64_t> parse_time(std::string_view text, int64_t now_ms) {
   return time_ms && *time_ms >= 0 ? time_ms : std::nullopt;
 }
 
+std::optional<int64_t> parse_duration(std::string_view text) {
+  return parse_age(to_lower(text) + " ago");
+}
+
 bool is_time(std::string_view text) { return parse_time(text, INT64_MAX / 2).has_value(); }
 
 std::string format_time(int64_t time_ms) {

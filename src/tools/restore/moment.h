@@ -17,6 +17,9 @@ inline constexpr std::string_view kTimeForms =
 // A time without a zone is refused, because the server and the operator may mean different zones.
 [[nodiscard]] std::optional<int64_t> parse_time(std::string_view text, int64_t now_ms);
 
+// Returns the milliseconds of "90s", "1h30m" or "2 days".
+[[nodiscard]] std::optional<int64_t> parse_duration(std::string_view text);
+
 // Returns true if the text has one of these forms.
 [[nodiscard]] bool is_time(std::string_view text);
 

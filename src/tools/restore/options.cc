@@ -18,7 +18,8 @@ Syntax syntax() {
           kReplaceFlag,
           kNoVerifyFlag,
           {"until", "TIME",
-           "restores the state at that time, from data directories. TIME is Unix seconds, or like "
+           "restores the state at that time, from `backup --follow` or data directories. "
+           "TIME is Unix seconds, or like "
            "'2026-03-01 13:30 +01' or '10 minutes ago'"},
           {"before-flush", "",
            "restores the state before the last FLUSHALL or FLUSHDB; with --until, before the last "

@@ -112,6 +112,7 @@ class VerifyRun {
   }
 
   Status compare_file() {
+    if (env_.keys) return compare_keys(env_.keys);
     if (rdb::is_file(env_.file.bytes)) return compare_keys(keys_of_dump(env_.file));
     const Result<Archive> archive = Archive::open(env_.file);
     if (!archive) return archive.error();

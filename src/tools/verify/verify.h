@@ -20,6 +20,7 @@ struct VerifyEnvironment {
   Client::Edge source;
   Client::Edge target;
   FileBytes file;
+  KeySource keys = nullptr;  // if set, it replaces the file
   LineSink print;
 };
 

@@ -1,0 +1,78 @@
+#include "tools/backup/source.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "tools/backup/metadata.h"
+#include "tools/common/replies.h"
+
+namespace quoris::tools {
+
+BackupSource::BackupSource(const BackupEnvironment& environment, const BackupOptions& options)
+    : client(options.server.client), env_(environment), options_(options) {
+  client.patience_us = 0;  // a mistyped address fails at once
+}
+
+Result<HostPort> BackupSource::read_metadata(Manifest& manifest,
+                                             const std::function<void()>& on_wait) {
+  manifest = {.began_s = static_cast<uint64_t>(env_.edge.clock.wall_us() / 1'000'000)};
+  Client server(env_.edge, client, on_wait);
+  if (const Status read = read_libraries(server, manifest); !read) return read.error();
+  if (!options_.is_data_only) {
+    if (const Status read = read_users_and_settings(server, env_.settings, manifest); !read) {
+      return Error{read.error().code,
+                   read.error().message + "\n--data-only leaves out users and settings"};
+    }
+  }
+  if (const Status read = read_members(server); !read) return read.error();
+  return server.address();
+}
+
+// Learns the fallback addresses. A standalone node, or a user without NODES, yields none.
+Status BackupSource::read_members(Client& server) {
+  const Result<resp::Value> nodes = server.call({"NODES", "FULL"});
+  if (!nodes) return nodes.error();
+  // Behind a tunnel or a mapped port, a member's address may lead to another server.
+  const auto is_known = [this](const resp::Value& node) {
+    return members_.contains(field_of(node, "id").text);
+  };
+  if (!members_.empty() && std::ranges::none_of(nodes->items, is_known)) {
+    return Error{Errc::invalid_argument,
+                 format_host_port(server.address()) +
+                     " is not a member of the cluster at which the backup began"};
+  }
+  for (const resp::Value& node : nodes->items) {
+    members_.insert(field_of(node, "id").text);
+    const Result<HostPort> address = parse_host_port(field_of(node, "client-address").text);
+    if (address && std::ranges::count(client.addresses, *address) == 0) {
+      client.addresses.push_back(*address);
+    }
+    if (!field_of(node, "program").text.starts_with("0.1.")) continue;
+    env_.print(
+        fmt::format("WARNING: {} runs release 0.1, so the backup may hold part of a transaction",
+                    field_of(node, "name").text));
+  }
+  return ok();
+}
+
+void BackupSource::try_last(HostPort address) {
+  std::erase(client.addresses, address);
+  client.addresses.push_back(std::move(address));
+}
+
+Status add_to_manifest(const Download& download, Manifest& manifest) {
+  if (!download.status) return download.status;
+  if (download.unsupported_keys > 0) {
+    return Error{Errc::unsupported,
+                 fmt::format("the source has {} that this release could not restore",
+                             counted(download.unsupported_keys, "key"))};
+  }
+  manifest.keys = download.keys;
+  manifest.databases = download.databases;
+  return ok();
+}
+
+}  // namespace quoris::tools

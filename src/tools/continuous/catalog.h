@@ -1,0 +1,44 @@
+// Catalog: the files of a continuous backup.
+//
+//   base-HISTORY-OFFSET-TIME.zst   an archive; TIME is in Unix ms, just after its snapshot began
+//   journal-HISTORY-OFFSET.qjnl    see persistence/journal_files.h
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "persistence/journal_files.h"
+
+namespace quoris::tools::continuous {
+
+struct Base {
+  uint64_t history = 0;
+  uint64_t offset = 0;
+  int64_t time_ms = 0;
+
+  [[nodiscard]] std::string name() const;
+};
+
+struct Catalog {
+  Disk& disk;
+  std::string directory;
+  std::vector<Base> bases = {};             // the oldest first
+  std::vector<std::string> leftovers = {};  // unfinished files, and journals without a base
+  std::vector<std::string> foreign = {};
+
+  [[nodiscard]] Status load();
+  [[nodiscard]] std::string path_of(const Base& base) const;
+  // The files are not yet opened.
+  [[nodiscard]] persistence::JournalFiles journal_of(uint64_t history) const;
+
+  // Returns true if the next base belongs to the same history.
+  [[nodiscard]] bool is_continued(size_t base) const {
+    return base + 1 < bases.size() && bases[base + 1].history == bases[base].history;
+  }
+};
+
+// Also returns true if the first base is unfinished.
+[[nodiscard]] bool is_backup(Disk& disk, const std::string& directory);
+
+}  // namespace quoris::tools::continuous

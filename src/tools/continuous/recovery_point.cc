@@ -1,0 +1,215 @@
+#include "tools/continuous/recovery_point.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/text.h"
+#include "command/args.h"
+#include "tools/restore/moment.h"
+
+namespace quoris::tools::continuous {
+
+namespace {
+
+using restore::format_time;
+
+struct JournalFlush {
+  RecoveryPoint before;
+  std::string what;
+};
+
+// What the journal between two bases holds, by one kind of marks.
+struct Findings {
+  RecoveryPoint last;
+  std::optional<RecoveryPoint> until = std::nullopt;  // the last mark up to the wanted time
+  std::optional<JournalFlush> flush = std::nullopt;   // the last one up to that time
+  std::optional<JournalFlush> previous_flush = std::nullopt;
+  int64_t flush_ms = 0;
+  bool has_passed = false;  // the wanted time
+  Status status = ok();
+};
+
+class JournalSurvey {
+ public:
+  JournalSurvey(int64_t until_ms, KeySelection selection, uint64_t database)
+      : until_ms_(until_ms), selection_(std::move(selection)), database_(database) {}
+
+  Findings run(const Reader& reader, size_t index) {
+    const Base& base = reader.catalog.bases[index];
+    by_ping_.last = by_arrival_.last = {index, base.offset, base.time_ms};
+    Status status = reader.scan(index, [this](const StoredTransaction& transaction) {
+      take(transaction);
+      return true;
+    });
+    Findings& found = has_timed_ping_ && !has_plain_ping_ ? by_ping_ : by_arrival_;
+    found.status = std::move(status);
+    return found;
+  }
+
+ private:
+  void take(const StoredTransaction& transaction) {
+    using command::is;
+    by_arrival_.last.time_ms = transaction.arrived_ms;
+    std::string flushed;
+    for (const auto& words : transaction.commands) {
+      if (is(words[0], "SELECT")) database_ = parse_uint64(words.back()).value_or(0);
+      if (is(words[0], "FLUSHALL")) flushed = "all databases";
+      if (is(words[0], "FLUSHDB") && selection_.has(static_cast<DbIndex>(database_)))
+        flushed = fmt::format("database {}", database_);
+      if (!is(words[0], "PING")) continue;
+      const std::optional<int64_t> time_ms = parse_int64(words.back());
+      (time_ms ? has_timed_ping_ : has_plain_ping_) = true;
+      if (!time_ms) continue;
+      by_ping_.last.time_ms = *time_ms;
+      note_mark(by_ping_);
+    }
+    for (Findings* found : {&by_ping_, &by_arrival_}) {
+      if (!flushed.empty()) note_flush(*found, flushed);
+      found->last.offset = transaction.end;
+    }
+    note_mark(by_arrival_);
+  }
+
+  // If a clock was set back, the first passage counts, so that no later write is restored.
+  void note_mark(Findings& found) const {
+    found.has_passed = found.has_passed || found.last.time_ms > until_ms_;
+    if (!found.has_passed) found.until = found.last;
+  }
+
+  // Flushes between the same marks get distinct times, so that --until can name each.
+  void note_flush(Findings& found, const std::string& what) const {
+    RecoveryPoint before = found.last;
+    before.time_ms = found.flush_ms = std::max(before.time_ms, found.flush_ms + 1);
+    if (before.time_ms > until_ms_) return;
+    found.previous_flush = std::exchange(found.flush, JournalFlush{before, what});
+  }
+
+  int64_t until_ms_;
+  KeySelection selection_;
+  uint64_t database_;
+  Findings by_ping_;
+  Findings by_arrival_;
+  bool has_timed_ping_ = false;
+  bool has_plain_ping_ = false;
+};
+
+class PointChooser {
+ public:
+  PointChooser(const Reader& reader, const restore::Options& options, int64_t until_ms)
+      : reader_(reader), bases_(reader.catalog.bases), options_(options), until_ms_(until_ms) {}
+
+  [[nodiscard]] Result<RecoveryPoint> newest() const {
+    const Findings found = survey(bases_.size() - 1);
+    return found.status ? accept(found.last) : incomplete(found, found.status.error().message);
+  }
+
+  [[nodiscard]] Result<RecoveryPoint> at_time() const {
+    for (size_t base = bases_.size(); base-- > 0;) {
+      Findings found = survey(base);
+      // The backup's own clock dates a base, so the marks before it are preferred.
+      const bool is_first = base == 0 || !reader_.catalog.is_continued(base - 1);
+      if (!found.until && (is_first || !found.has_passed) && bases_[base].time_ms <= until_ms_)
+        found.until = {base, bases_[base].offset, bases_[base].time_ms};
+      if (!found.until) continue;
+      if (found.has_passed || found.until->time_ms == until_ms_) return accept(*found.until);
+      found.last = *found.until;
+      if (!found.status) return incomplete(found, found.status.error().message);
+      if (reader_.catalog.is_continued(base)) return accept(*found.until);
+      if (base + 1 == bases_.size())
+        return incomplete(found, "the backup has not reached " + format_time(until_ms_));
+      return incomplete(found,
+                        "the backup has a gap until " + format_time(bases_[base + 1].time_ms));
+    }
+    return too_early("the backup doesn't reach back to " + format_time(until_ms_));
+  }
+
+  [[nodiscard]] Result<RecoveryPoint> before_flush() const {
+    for (size_t base = bases_.size(); base-- > 0;) {
+      const Result<Archive> archive = reader_.open_base(base);
+      if (!archive) return archive.error();
+      const Findings found = survey(base, archive->manifest().stream_database);
+      if (!found.has_passed && bases_[base].time_ms <= until_ms_) {
+        if (const Status whole = check_no_flush_is_hidden(found); !whole) return whole.error();
+      }
+      if (!found.flush) continue;
+      reader_.print(fmt::format("the moment is just before the flush of {} at about {}",
+                                found.flush->what, format_time(found.flush->before.time_ms)));
+      if (found.previous_flush) {
+        reader_.print("to undo the flush before that one, add --until " +
+                      format_time(found.previous_flush->before.time_ms));
+      }
+      return found.flush->before;
+    }
+    return too_early("the journal holds no such flush");
+  }
+
+ private:
+  [[nodiscard]] Findings survey(size_t base, uint64_t database = 0) const {
+    return JournalSurvey(until_ms_, options_.filler.selection, database).run(reader_, base);
+  }
+
+  [[nodiscard]] Status check_no_flush_is_hidden(const Findings& found) const {
+    const size_t base = found.last.base;
+    const bool has_gap = base + 1 < bases_.size() && !reader_.catalog.is_continued(base);
+    if (found.status && !has_gap) return ok();
+    const std::string what =
+        fmt::format("{}, so a flush after {} may be missing",
+                    found.status ? "the backup has a gap" : found.status.error().message,
+                    format_time(found.last.time_ms));
+    if (!options_.is_partial) {
+      return Error{Errc::not_found, what +
+                                        ". Restore that time with --until alone, or look for an "
+                                        "earlier flush with --partial"};
+    }
+    reader_.print("WARNING: " + what);
+    return ok();
+  }
+
+  [[nodiscard]] Result<RecoveryPoint> accept(const RecoveryPoint& point) const {
+    reader_.print("the moment is " + format_time(point.time_ms));
+    return point;
+  }
+
+  [[nodiscard]] Result<RecoveryPoint> incomplete(const Findings& found,
+                                                 const std::string& why) const {
+    if (!options_.is_partial) {
+      return Error{Errc::not_found, fmt::format("{}. `restore --partial` restores the state at {}",
+                                                why, format_time(found.last.time_ms))};
+    }
+    reader_.print("THE RESTORE MAY LACK WRITES: " + why);
+    return accept(found.last);
+  }
+
+  [[nodiscard]] Error too_early(const std::string& what) const {
+    return {Errc::not_found, fmt::format("{}. The earliest restorable time is {}", what,
+                                         format_time(bases_.front().time_ms))};
+  }
+
+  const Reader& reader_;
+  const std::vector<Base>& bases_;
+  const restore::Options& options_;
+  int64_t until_ms_;
+};
+
+}  // namespace
+
+Result<RecoveryPoint> last_point(const Reader& reader, size_t base) {
+  const Findings found = JournalSurvey(INT64_MAX, {}, 0).run(reader, base);
+  if (!found.status) return found.status.error();
+  return found.last;
+}
+
+Result<RecoveryPoint> choose_point(const Reader& reader, const restore::Options& options,
+                                   int64_t now_ms) {
+  const PointChooser chooser(
+      reader, options,
+      options.until ? restore::parse_time(*options.until, now_ms).value_or(0) : INT64_MAX);
+  if (options.is_before_flush) return chooser.before_flush();
+  return options.until ? chooser.at_time() : chooser.newest();
+}
+
+}  // namespace quoris::tools::continuous

@@ -1,0 +1,115 @@
+#include "tools/continuous/replay.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/join_strings.h"
+#include "base/text.h"
+#include "base/units.h"
+#include "rdb/file_stream.h"
+#include "tools/continuous/recovery_point.h"
+#include "tools/restore/load.h"
+#include "tools/restore/moment.h"
+
+namespace quoris::tools::continuous {
+
+namespace {
+
+Status load_base(const Archive& archive, importing::CommandLog& log) {
+  using Found = rdb::FileStream::Found;
+  const ByteSource source = archive.dump();
+  rdb::FileStream file(INT64_MAX);
+  for (bool is_all_there = false;;) {
+    rdb::FileKey key;
+    const Result<Found> found = file.next(key, is_all_there);
+    if (!found) return found.error();
+    if (*found == Found::end) break;
+    if (*found == Found::key) {
+      log.load(std::move(key));
+      continue;
+    }
+    const Result<std::string_view> bytes = source();
+    if (!bytes) return bytes.error();
+    file.add(*bytes);
+    is_all_there = bytes->empty();
+  }
+  log.set_major_version(file.major_version());
+  log.take({"SELECT", std::to_string(file.stream_database())});
+  return ok();
+}
+
+Status replay_journal(const Reader& reader, const RecoveryPoint& point, importing::CommandLog& log,
+                      Clock& clock) {
+  const Base& base = reader.catalog.bases[point.base];
+  reader.print(fmt::format("replaying {} of journal onto the base of {}",
+                           counted(point.offset - base.offset, "byte"),
+                           restore::format_time(base.time_ms)));
+  if (point.offset == base.offset) return ok();
+  ProgressTimer progress(clock);
+  return reader.scan(point.base, [&](const StoredTransaction& transaction) {
+    for (const auto& words : transaction.commands) log.take(words);
+    if (progress.is_due()) {
+      reader.print(fmt::format(
+          "{} % replayed", 100 * (transaction.end - base.offset) / (point.offset - base.offset)));
+    }
+    return transaction.end < point.offset;
+  });
+}
+
+}  // namespace
+
+Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rng, Clock& clock) {
+  if (const Status opened = reader.open(); !opened) return opened.error();
+  const Result<RecoveryPoint> point = choose_point(reader, options, clock.wall_us() / kUsPerMs);
+  if (!point) return point.error();
+  const Result<Archive> archive = reader.open_base(point->base);
+  if (!archive) return archive.error();
+  // Shared, because a KeySource must be copyable.
+  const std::shared_ptr<store::Store> store = importing::make_store(rng);
+  importing::Libraries libraries;
+  LeftOut left_out;
+  importing::CommandLog log(*store, libraries, rng, left_out);
+  Status done = load_base(*archive, log);
+  if (done) done = replay_journal(reader, *point, log, clock);
+  if (!done) return done.error();
+  if (!left_out.empty()) {
+    const std::string what =
+        "this release can't replay all of the journal:\n" + join_strings(left_out.lines(), "\n");
+    if (!options.is_partial)
+      return Error{Errc::unsupported, what + "\n`restore --partial` restores the rest"};
+    reader.print("THE RESTORE MAY LACK WRITES: " + what);
+  }
+  Manifest manifest{.users = archive->manifest().users, .settings = archive->manifest().settings};
+  for (const auto& [name, code] : libraries.all()) manifest.libraries.push_back(code);
+  for (const DbIndex db : store->created()) {
+    manifest.keys += store->db(db).size();
+    if (store->db(db).size() > 0) manifest.databases.insert(db);
+  }
+  return Replayed{.manifest = std::move(manifest), .keys = [store](const KeyVisitor& visit) {
+                    return read_all_keys(*store, visit);
+                  }};
+}
+
+Status check(Reader& reader) {
+  if (Status opened = reader.open(); !opened) return opened;
+  const std::vector<Base>& bases = reader.catalog.bases;
+  for (size_t first = 0, base = 0; base < bases.size(); ++base) {
+    const Result<Archive> archive = reader.open_base(base);
+    if (!archive) return archive.error();
+    reader.print(fmt::format("base of {}: {}", restore::format_time(bases[base].time_ms),
+                             describe_contents(archive->manifest())));
+    if (Status valid = archive->validate_values(); !valid) return valid;
+    const Result<RecoveryPoint> last = last_point(reader, base);
+    if (!last) return last.error();
+    if (reader.catalog.is_continued(base)) continue;
+    reader.print(fmt::format("restorable from {} to {}", restore::format_time(bases[first].time_ms),
+                             restore::format_time(last->time_ms)));
+    first = base + 1;
+  }
+  return ok();
+}
+
+}  // namespace quoris::tools::continuous
