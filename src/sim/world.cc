@@ -50,16 +50,27 @@ bool Checker::excuse_if(bool applies, Excuse reason) {
   return applies;
 }
 
-World::World(const Options& options) : options_(options), network_(queue_, rng_for("network")) {
+World::World(const Options& options)
+    : options_(options),
+      own_queue_(std::make_unique<EventQueue>()),
+      own_network_(std::make_unique<SimNetwork>(*own_queue_, rng_for("network"))) {
   network_.set_quality(options.link);
   network_.set_watcher(this);
-  for (size_t i = 0; i < options.nodes + options.spares; ++i) {
+  add_machines("10.0");
+}
+
+World::World(Options options, World& first) : options_(std::move(options)), first_(first) {
+  add_machines("10.20");
+}
+
+void World::add_machines(std::string_view subnet) {
+  for (size_t i = 0; i < options_.nodes + options_.spares; ++i) {
     machines_.push_back(std::make_unique<Machine>(
         *this, Machine::Options{.index = i,
-                                .address = fmt::format("10.0.{}.{}", i / 250, i % 250 + 1),
-                                .seed = options.seed,
-                                .settings = options.settings,
-                                .is_in_cluster = options.is_cluster}));
+                                .address = fmt::format("{}.{}.{}", subnet, i / 250, i % 250 + 1),
+                                .seed = options_.seed,
+                                .settings = options_.settings,
+                                .is_in_cluster = options_.is_cluster}));
   }
 }
 

@@ -39,6 +39,9 @@ class World final : private NetworkWatcher {
   };
 
   explicit World(const Options& options);
+  // A second site: a cluster or node on the queue and network of `first`, which outlives it. It has
+  // its own observers, but only those of `first` see the network.
+  World(Options options, World& first);
   ~World() override;
 
   // The process of every machine that isn't a spare. Clients come in afterwards.
@@ -72,7 +75,7 @@ class World final : private NetworkWatcher {
   [[nodiscard]] size_t random_node(SimRng& rng) const;
 
   // Numbers the scripted clients.
-  [[nodiscard]] size_t next_client_index() { return scripted_clients_++; }
+  [[nodiscard]] size_t next_client_index() { return first_.scripted_clients_++; }
 
   [[nodiscard]] const Options& options() const { return options_; }
 
@@ -115,14 +118,19 @@ class World final : private NetworkWatcher {
   void on_delivered(HostId from, HostId to, uint64_t connection, std::string_view bytes) override;
   void on_connection(HostId from, HostId to, uint64_t connection, std::string_view what) override;
 
+  void add_machines(std::string_view subnet);
+
   Options options_;
+  World& first_ = *this;
   size_t scripted_clients_ = 0;
   uint64_t forming_until_us_ = 0;
   size_t complaints_ = 0;
   ExcuseCounts excuses_;
   const Machine* machine_in_turn_ = nullptr;
-  EventQueue queue_;
-  SimNetwork network_;
+  std::unique_ptr<EventQueue> own_queue_;  // both are null in a second site
+  std::unique_ptr<SimNetwork> own_network_;
+  EventQueue& queue_ = *first_.own_queue_;
+  SimNetwork& network_ = *first_.own_network_;
   RunHash hash_;
   std::vector<Observer*> observers_;
   std::vector<std::unique_ptr<Machine>> machines_;
