@@ -42,11 +42,13 @@ enum class Feature : uint8_t {
   host_ids,           // members announce the machine that they run on
   shared_link,        // every node knows the status of the REPLICAOF link
   snapshot_reads,     // a read of several partitions validates its parts against all writes
+  primary_rack,       // primaries are preferred in one rack
   pop_deadlines,      // a delayed blocking pop takes nothing that was pushed after it was sent
   absent_watches,     // WATCH gets a token for an absent key, and grants carry the valid tokens
   handover_requests,  // the primary of the only partition hands over when the map asks for it
   swap_records,       // SWAPDB replicates a record instead of the keys
   splitting,          // one partition can split into the cluster's capacity
+  journal,            // store::DataFormat::journal, and all requests and messages about followers
 };
 
 // Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot
@@ -58,6 +60,10 @@ inline constexpr std::string_view kModuleTypesSetting = "module-types";
 
 // The same, once a user of the map has had the rule strict-order.
 inline constexpr std::string_view kOrderRulesSetting = "acl-strict-order";
+
+// Mirrors the journal's state: "rendering", "following" or "off", and a number that is never used
+// again. Once it is set, releases before 0.4.0 cannot connect.
+inline constexpr std::string_view kJournalSetting = "journal";
 
 [[nodiscard]] bool supports(const Member& member, Feature feature);
 
