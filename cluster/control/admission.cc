@@ -55,6 +55,10 @@ std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
     return refuse_older(
         peer, "can't be in a cluster that 0.4.0 or later created without the `partitions` setting");
   }
+  if (peer.version < bus::kVersionOfFourthRelease &&
+      map.find_setting(topology::kJournalSetting) != nullptr) {
+    return refuse_older(peer, "doesn't support data format 10, which this cluster uses");
+  }
   if (peer.version >= bus::kVersionOfThirdRelease) return std::nullopt;
   if (map.find_setting(topology::kModuleTypesSetting) != nullptr) {
     return refuse_older(peer, "doesn't support data format 7, which this cluster uses");

@@ -241,7 +241,10 @@ void Partition::repeat_acknowledgement(NodeNumber to) {
 }
 
 void Partition::on_own_change(std::span<const store::Mutation> mutations, std::string_view batch) {
-  QUORIS_ASSERT(is_led_here());
+  // Executor::on_takeover() may change records before the primary serves.
+  QUORIS_ASSERT(is_led_here() ||
+                (leadership_ != nullptr &&
+                 context_.replica_store().layout().is_records(mutations.front().db)));
   if (locks() != nullptr) [[unlikely]]
     leadership_->participant().on_change(mutations);
   leadership_->runner().on_change(batch);

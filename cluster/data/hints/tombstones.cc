@@ -60,6 +60,7 @@ void Tombstones::on_batch(std::span<const Mutation> batch) {
     const size_t db = raw(mutation.db);
     if (layout_.is_replicated(mutation.db)) {
       if (is_removal) {
+        if (layout_.is_records(mutation.db)) continue;  // no hint writes a record
         if (!is_slice) is_slice = is_installation_slice(batch, partitions_.size());
         if (*is_slice) continue;
         remember(memory_of(mutation.db), hash_bytes(mutation.key, secret_), raw(mutation.version));

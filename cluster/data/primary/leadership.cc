@@ -48,7 +48,9 @@ void Leadership::advance() {
   if (takeover_.phase() == Takeover::Phase::fetching) gate_.give_up_all();
   if (takeover_.phase() != Takeover::Phase::complete) return;
   if (!std::exchange(has_begun_, true)) {
+    const member::Continuity continuity = takeover_.continuity();
     replica_.begin_epoch(entry_.epoch);
+    context_.executor().on_takeover(index_, continuity);
     progress_.begin();
     for (const auto& [node, position_report] : takeover_.position_reports())
       resync(node, position_report);

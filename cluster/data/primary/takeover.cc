@@ -172,6 +172,7 @@ void Takeover::choose_the_rest(size_t lacking) {
       entry_.replicas, [this](NodeNumber node) { return is_gone(context_.map(), node); }));
   const bool is_lost = choice.best != NodeNumber{0} || had_data ||
                        replica_.state().claim != Position() || gone > entry_.replicas.size() / 2;
+  may_have_lost_ = may_have_lost_ || lacking > entry_.replicas.size() / 2;
   if (is_lost && lacking > entry_.replicas.size() / 2) {
     ++context_.stats().losses;
     const bool is_partial =
@@ -213,6 +214,17 @@ void Takeover::take(const Choice& choice) {
                                        .of = choice.position,
                                        .state = replica_.state(),
                                        .keys = context_.replica_store().size(index_)});
+}
+
+member::Continuity Takeover::continuity() const {
+  using member::Continuity;
+  if (replica_.state().completeness == Completeness::partial) return Continuity::damaged;
+  if (may_have_lost_) return Continuity::lossy;
+  // A node that has run since the last epoch has a result table.
+  const auto has_run = [](const auto& report) { return report.second.has_results(); };
+  const bool is_from_files =
+      replica_.results().is_lost() && std::ranges::none_of(position_reports_, has_run);
+  return is_from_files ? Continuity::restarted : Continuity::intact;
 }
 
 void Takeover::on_fetched() {

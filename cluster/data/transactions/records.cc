@@ -1,6 +1,7 @@
 #include "cluster/data/transactions/records.h"
 
 #include <unordered_set>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/field_codec.h"
@@ -43,6 +44,10 @@ Records::Summary Records::read_summary(PartitionIndex partition) const {
 
 void Records::note_changed(const store::Mutation& mutation) {
   const PartitionIndex partition = layout_.partition_of(mutation.db);
+  if (is_journal_record(mutation.key)) {
+    store_.need_format(store::DataFormat::journal);
+    return note_bytes(partition);
+  }
   if (mutation.kind != store::MutationKind::put_string || mutation.key != kPartitionRecordKey) {
     return note_changed(partition);
   }
@@ -50,7 +55,17 @@ void Records::note_changed(const store::Mutation& mutation) {
   note(partition, take_summary(reader));
 }
 
+void Records::note_bytes(PartitionIndex partition) {
+  if (!store_.has_needed(store::DataFormat::journal)) return;
+  const store::Keyspace* const keyspace = store_.find(layout_.records(partition));
+  const size_t bytes = keyspace == nullptr ? 0 : keyspace->memory();
+  const size_t before = std::exchange(known_[raw(partition)].bytes, bytes);
+  all_bytes_ += bytes - before;
+  if (before == 0) transient_memory_.reset();
+}
+
 void Records::note(PartitionIndex partition, const Summary& summary) {
+  note_bytes(partition);
   note_committed(summary.applied);
   transient_memory_.reset();
   known_[raw(partition)].summary = summary;
@@ -94,17 +109,19 @@ size_t Records::removed_bytes(PartitionIndex partition) const {
 }
 
 size_t Records::transient_memory() {
-  if (transient_memory_) return *transient_memory_;
+  if (transient_memory_) return all_bytes_ + *transient_memory_;
   size_t bytes = 0;
   for (Prepared& one : prepared_) {
     if (!one.record_bytes) one.record_bytes = store_.db(layout_.records(one.partition)).memory();
-    if (!QUORIS_PLANTED("overload: a prepare record counts as data")) bytes += *one.record_bytes;
+    if (known_[raw(one.partition)].bytes == 0 &&
+        !QUORIS_PLANTED("overload: a prepare record counts as data"))
+      bytes += *one.record_bytes;
     if (known_[raw(one.partition)].summary.prepared > newest_committed_) continue;
     if (!one.removed_bytes) one.removed_bytes = removed_bytes(one.partition);
     bytes += *one.removed_bytes;
   }
   transient_memory_ = bytes;
-  return bytes;
+  return all_bytes_ + bytes;
 }
 
 PartitionRecord Records::read(PartitionIndex partition) const {

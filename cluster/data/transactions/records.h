@@ -21,6 +21,11 @@ namespace quoris::data {
 inline constexpr std::string_view kPartitionRecordKey = "batch";
 inline constexpr std::string_view kCommitRecordsKey = "commits";
 
+// The other keys of the keyspace belong to the journal and the spools. A flush has no key.
+[[nodiscard]] inline bool is_journal_record(std::string_view key) {
+  return !key.empty() && key != kPartitionRecordKey && key != kCommitRecordsKey;
+}
+
 struct PrepareRecord {
   BatchId batch{0};
   bool is_whole = false;

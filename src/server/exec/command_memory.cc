@@ -77,7 +77,8 @@ bool CommandMemory::has_room(uint64_t bytes) const {
 
 // This leaves out the command's own working memory, and includes the sequencer's workspace.
 uint64_t CommandMemory::stored_bytes() const {
-  return parts_.storage.startup_memory() + parts_.storage.store().memory();
+  return parts_.storage.startup_memory() + parts_.storage.store().memory() -
+         parts_.storage.hidden_memory();
 }
 
 bool CommandMemory::can_keep(uint64_t bytes) {

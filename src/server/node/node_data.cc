@@ -4,6 +4,7 @@
 #include "server/interop/replicaof/replicaof.h"
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
+#include "server/storage/local_journal.h"
 
 namespace quoris::server {
 
@@ -16,6 +17,7 @@ void Node::data_is_ready() {
   runtime_.refresh_time();
   runtime_.enter(DataPhase::ready);
   replicaof_->on_recovered();
+  storage_.journal().on_recovered();
   if (shared_data_) {
     if (shared_data_->is_wanted()) {
       share_data();

@@ -23,6 +23,7 @@
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -296,6 +297,10 @@ void Executor::serve_blocked_clients() { exec_.waiting().serve(); }
 
 void Executor::publish_committed() { shared_.message_gate().release(); }
 
+void Executor::on_takeover(PartitionIndex partition, member::Continuity continuity) {
+  storage_.journal().on_takeover(partition, continuity);
+}
+
 bool Executor::has_only_read() const { return exec_.dispatcher().has_only_read(); }
 
 uint64_t Executor::take_traced() { return shared_.tracer().runs().take_last(); }
@@ -353,6 +358,13 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     const auto step = decode_fields<ExportRequest>(request.word());
     if (step && exec_.sequenced() == nullptr) {
       reply = encode_fields(exec_.exports().serve(partition, *step));
+    }
+    return;
+  }
+  if (request.kind() == RemoteRequestKind::journal) {
+    const auto step = decode_fields<JournalRequest>(request.word());
+    if (step && exec_.sequenced() == nullptr && storage_.journal().is_owner()) {
+      reply = encode_fields(storage_.journal().serve(*step));
     }
     return;
   }

@@ -70,7 +70,7 @@ void FootprintFinder::add_request(RemoteRequestReader& request, Footprint& footp
     if (request.number() != 0) footprint.keys.push_back({database, request.word()});
   } else if (request.kind() != Kind::command) {
     // So the link's requests wait for any lock, and the markers that came with it stay valid.
-    footprint.is_open_ended = request.kind() != Kind::empty &&
+    footprint.is_open_ended = request.kind() != Kind::empty && request.kind() != Kind::journal &&
                               !QUORIS_PLANTED("server: a request of a link ignores locks");
     return;
   }

@@ -5,6 +5,7 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/local_journal.h"
 
 namespace quoris::server {
 
@@ -110,7 +111,8 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
            .is_locked = [this](DbIndex db, std::string_view key) { return is_locked(db, key); }}),
       memory_limit_(runtime, *this),
       defragmentation_(runtime, *this),
-      durability_(runtime, *this, directory) {
+      durability_(runtime, *this, directory),
+      journal_(std::make_unique<LocalJournal>(runtime, *this)) {
   connect_store(store_, runtime);
   outbox_.breath() = Breath(&runtime.edge());
   data_settings_.is_partition = runtime.cluster() != nullptr;
@@ -119,6 +121,8 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
     return runtime.allows_format(format);
   };
 }
+
+Storage::~Storage() = default;
 
 void Storage::join_cluster() {
   store_ = member_store(runtime_);
@@ -153,7 +157,7 @@ void Storage::settings_changed() {
 
 bool Storage::holds_client_keys(DbIndex db) const {
   if (runtime_.replication() != nullptr) return runtime_.layout().holds_keys(db);
-  return runtime_.cluster() == nullptr || db == DbIndex{0};
+  return runtime_.cluster() == nullptr ? db != store::kStandaloneJournalDb : db == DbIndex{0};
 }
 
 DbIndex Storage::number_of(DbIndex db) const {
@@ -162,7 +166,7 @@ DbIndex Storage::number_of(DbIndex db) const {
 
 bool Storage::owns(DbIndex db) const {
   const member::Replication* const replication = runtime_.replication();
-  if (replication == nullptr) return true;
+  if (replication == nullptr) return db != store::kStandaloneJournalDb;
   return replication->is_led_here(replication->partition_of(db)) &&
          !runtime_.layout().is_records(db);
 }
@@ -180,24 +184,33 @@ uint64_t Storage::used_memory() const {
   return std::max<uint64_t>(heap, store_.memory());
 }
 
+uint64_t Storage::hidden_memory() const {
+  const member::Replication* const replication = runtime_.replication();
+  if (replication != nullptr) {
+    if (!replication->has_begun()) return 0;
+    return std::min(store_.memory(), replication->requests().transient_memory());
+  }
+  if (!store_.has_needed(store::DataFormat::journal)) return 0;
+  const store::Keyspace& journal = store_.db(store::kStandaloneJournalDb);
+  return journal.size() == 0 ? 0 : journal.memory();
+}
+
 uint64_t Storage::counted_memory() const {
   const uint64_t heap = runtime_.host().thread_heap_bytes() + resident_memory_.padding();
-  if (heap == 0) return store_.memory();
+  const uint64_t hidden = hidden_memory();
+  if (heap == 0) return store_.memory() - hidden;
   // Evicting writes more to the log: it would go on until no key is left.
   const uint64_t without_log =
       std::max<uint64_t>(heap - std::min<uint64_t>(heap, durability_.memory()), store_.memory());
-  // During an export a single node counts like a member, so that the export costs no keys.
+  // With an export or a journal, a single node counts like a member, so that they cost no keys.
   const bool is_alone = runtime_.replication() == nullptr;
-  if (is_alone && store_.change_observer() == nullptr) return without_log;
+  if (is_alone && store_.change_observer() == nullptr && hidden == 0) return without_log;
   if (!is_alone && QUORIS_PLANTED("server: replication buffers count as data")) {
     return without_log - std::min<uint64_t>(without_log, runtime_.replication()->memory());
   }
   // In a cluster a buffer on one node would cost keys on all replicas. So this names what counts,
   // not what doesn't: no buffer can be overlooked, whoever adds it.
-  const member::Replication* const replication = runtime_.replication();
-  const size_t transient =
-      !is_alone && replication->has_begun() ? replication->requests().transient_memory() : 0;
-  const size_t keys = store_.memory() - std::min(store_.memory(), transient);
+  const uint64_t keys = store_.memory() - hidden;
   return std::min(without_log, startup_memory_ + keys + owner_.script_memory());
 }
 

@@ -14,6 +14,7 @@
 #include "cluster/control/kept_map.h"
 #include "cluster/control/node_file.h"
 #include "cluster/data/replica/replica_store.h"
+#include "cluster/data/transactions/records.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/function_texts.h"
 #include "cluster/topology/slot.h"
@@ -51,6 +52,13 @@ Result<Recovery::Report> read_all(Disk& disk, store::Store& store, Recovery::Opt
   while (through && !*through) through = recovery.step();
   if (!through) return through.error();
   return recovery.report();
+}
+
+// The journal and the spools can be large, and a restore needs neither.
+bool is_journal_data(const store::Mutation& mutation, uint16_t partitions,
+                     const store::PartitionLayout& layout) {
+  if (mutation.db == store::kStandaloneJournalDb) return true;
+  return partitions > 0 && layout.is_records(mutation.db) && data::is_journal_record(mutation.key);
 }
 
 }  // namespace
@@ -198,6 +206,7 @@ Status Backup::find_copies() {
   options.on_batch = [&](std::span<const store::Mutation> batch) { scanner.on_batch(batch); };
   options.on_snapshot_end = [&] { scanner.on_snapshot_end(); };
   options.is_wanted = [this](const store::Mutation& mutation) {
+    if (is_journal_data(mutation, partitions_, layout())) return false;
     if (mutation.kind == store::MutationKind::rename) renamed_.emplace(mutation.value);
     if (mutation.key == store::kLinkMarkerKey) return true;
     return partitions_ > 0 && !layout().holds_keys(mutation.db);
@@ -337,6 +346,7 @@ Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
   Loaded loaded{.store = make_store(), .tombstones = std::nullopt};
   Recovery::Options options = recovery_options();
   options.is_wanted = [&](const store::Mutation& mutation) {
+    if (is_journal_data(mutation, partitions_, layout)) return false;
     // Before a split the keyspace doesn't tell a key's partition, and renames cross partitions.
     if (partitions_ > 0 && !(is_growable_ && layout.holds_keys(mutation.db))) {
       const size_t partition = raw(layout.partition_of(mutation.db));

@@ -95,7 +95,7 @@ std::vector<ShownDatabase> shown_databases(Modules& node) {
   std::vector<ShownDatabase> shown;
   for (const DbIndex db : node.storage.store().created()) {
     const store::Keyspace& keyspace = node.storage.store().db(db);
-    if (keyspace.size() == 0) continue;
+    if (keyspace.size() == 0 || db == store::kStandaloneJournalDb) continue;
     shown.push_back({.number = raw(db),
                      .totals = {.keys = keyspace.size(),
                                 .expiring = keyspace.expiring(),

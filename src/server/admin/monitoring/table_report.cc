@@ -9,6 +9,7 @@
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
 #include "server/interop/jobs/job.h"
+#include "server/interop/journal/journal_client.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 
@@ -61,6 +62,7 @@ TableSizes table_sizes(Modules& node) {
   node.exec.tracking().report_tables(tables);
   node.exec.waiting().report_tables(tables);
   node.jobs.report_tables(tables);
+  node.journal.report_tables(tables);
   node.tracer.report_tables(tables);
   if (node.shared_data != nullptr) {
     node.shared_data->report_tables(tables);

@@ -60,6 +60,7 @@ class JournalClient {
     Done done;
     uint64_t until_us = 0;
     uint64_t retry_us = 0;
+    uint64_t local_end = 0;  // of this node's replica, when the wait began
   };
 
   // An answer of a standalone node, which waits for the log like a client's reply.
