@@ -47,6 +47,8 @@ struct Notification {
     // These need Feature::directed_messages.
     messages_skipped = 40,  // see message_order.h
     filter_lease = 41,      // see src/server/routing/message_filter.h
+    // `text` lists the followers that the sender serves. Needs Feature::journal.
+    followers = 46,
     // Asks for bytes of the node's disk backlog. Needs Feature::journal.
     backlog_read = 51,
   };

@@ -2,5 +2,5 @@
 
 # Redis has these, Quoris does not yet: the list is exact, so whoever adds a command takes it off.
 NOT_YET = set("""
-    failover psync module|load module|loadex module|unload
+    failover module|load module|loadex module|unload
 """.split())

@@ -167,7 +167,7 @@ void Clients::check(Session& session) {
   stats.recent_input.note(session.reader().memory(), now_s);
   stats.recent_output.note(session.output_memory(), now_s);
   // A slow reader of a large reply is not idle, nor is who sends a large value by HTTP.
-  if (session.has_progressed()) session.last_active_ms = runtime_.now_ms();
+  if (!session.is_follower && session.has_progressed()) session.last_active_ms = runtime_.now_ms();
   const int64_t idle_ms = runtime_.now_ms() - session.last_active_ms;
   if (idle_ms > kShrinkAfterMs) session.reader().shrink();
   const int64_t timeout_ms = runtime_.values().timeout_s * 1000;

@@ -12,6 +12,7 @@
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/rows/rows.h"
+#include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/journal/function_journal.h"
 #include "server/interop/journal/journal_client.h"
@@ -51,6 +52,9 @@ Node::Node(const Parts& parts)
       function_journal_(std::make_unique<FunctionJournal>(storage_.journal(), exec_.functions())),
       replicaof_(std::make_unique<Replicaof>(runtime_, storage_, connections_)),
       jobs_(std::make_unique<Jobs>()),
+      followers_(std::make_unique<Followers>(
+          FullCopies::Parts{runtime_, storage_, exec_.exports(), *journal_, *replicaof_},
+          connections_)),
       modules_{.runtime = runtime_,
                .storage = storage_,
                .connections = connections_,
@@ -63,6 +67,7 @@ Node::Node(const Parts& parts)
                .control = *this},
       recorder_(std::make_unique<Recorder>(modules_)) {
   modules_.recorder = recorder_.get();
+  modules_.followers = followers_.get();
   runtime_.identify(parts.directory != nullptr ? &parts.directory->identity().node_id : nullptr);
   if (parts.cluster != nullptr) {
     map_watch_ = std::make_unique<MapWatch>(modules_, *parts.cluster);
@@ -85,6 +90,7 @@ Node::Node(const Parts& parts)
 // Jobs and the link to a source have sessions, and sessions refer to all other modules.
 Node::~Node() {
   jobs_.reset();
+  followers_.reset();
   replicaof_.reset();
   connections_.clients().drop_all();
 }
@@ -132,6 +138,7 @@ void Node::before_accept() {
 void Node::on_close(Session& session) {
   exec_.pubsub().forget(session);
   exec_.tracking().forget(session);
+  followers_->forget(session);
 }
 
 // --- the turn ---------------------------------------------------------------------------------
@@ -226,6 +233,7 @@ void Node::reset_stats() {
   const LastingStats lasting = stats.lasting;
   const uint64_t changes = stats.keyspace.changes;  // since the last save: no figure to reset
   stats = NodeStats();
+  followers_->stats() = {};
   stats.lasting = lasting;
   stats.keyspace.changes = changes;
   stats.lazily_freed_before = storage_.store().lazily_freed();
@@ -289,6 +297,7 @@ void Node::tick() {
   journal_->tick();
   replicaof_->tick();
   jobs_->tick();
+  followers_->tick();
   exec_.exports().tick();
   const uint64_t period_us = 1'000'000 / static_cast<uint64_t>(runtime_.values().hz);
   static_cast<void>(runtime_.env().timers.schedule(period_us, [this] { tick(); }));

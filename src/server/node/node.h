@@ -127,6 +127,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<ClusterAdmin> cluster_admin_;
   std::unique_ptr<Replicaof> replicaof_;
   std::unique_ptr<Jobs> jobs_;
+  std::unique_ptr<Followers> followers_;
   Modules modules_;
   std::unique_ptr<Recorder> recorder_;
 

@@ -49,6 +49,7 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::slowlog:
       case Notification::Kind::monitor:
       case Notification::Kind::monitor_line:
+      case Notification::Kind::followers:
       case Notification::Kind::keyspace:
       case Notification::Kind::client_action:
       case Notification::Kind::link_status:

@@ -42,6 +42,7 @@ constexpr auto kWireRanges = std::to_array<WireRange>({
     {"0.4.0", WireFamily::data_format, 9, 10},
     {"0.4.0", WireFamily::request, 17, 18},
     {"0.4.0", WireFamily::notification, 36, 36, "upgrade: link reports begin"},
+    {"0.4.0", WireFamily::notification, 46, 46},
     {"0.4.0", WireFamily::notification, 48, 48},
     {"0.4.0", WireFamily::map_change, 17, 22},
     {"0.4.0", WireFamily::item, 48, 48},

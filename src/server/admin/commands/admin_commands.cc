@@ -8,6 +8,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/modules.h"
+#include "server/admin/monitoring/follower_info.h"
 #include "server/exec/exec.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
@@ -134,10 +135,7 @@ void handle_time(NodeContext& context) {
 void handle_role(NodeContext& context) {
   const Replicaof& replica = context.node().replicaof;
   if (replica.is_active()) return replica.write_role(context.reply());
-  context.reply().array(3);
-  context.reply().bulk("master");
-  context.reply().integer(0);
-  context.reply().array(0);
+  write_master_role(context.node(), context.reply());
 }
 
 void handle_wait(NodeContext& context) {

@@ -16,7 +16,6 @@
 #include "server/exec/node_context.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/jobs/migration.h"
-#include "server/interop/jobs/snapshot_sender.h"
 #include "server/interop/replicaof/replicaof.h"
 
 namespace quoris::server {
@@ -60,35 +59,6 @@ void handle_replicaof(NodeContext& context) {
   static_cast<void>(node.runtime.settings().take_over(row, ends ? std::string() : source));
   replica.look();
   context.reply().ok();
-}
-
-// What clients say before SYNC. Redis's own replicas say more than redis-cli does, by which they
-// are told apart.
-void handle_replconf(NodeContext& context) {
-  if (context.count() % 2 == 0) return context.reply().error(errors::kSyntax);
-  Session& session = context.session();
-  for (size_t i = 1; i + 1 < context.count(); i += 2) {
-    const std::string_view name = context.argument(i);
-    const std::string_view value = context.argument(i + 1);
-    if (command::is(name, "ack")) return;
-    if (command::is(name, "capa")) {
-      session.takes_unknown_lengths = session.takes_unknown_lengths || command::is(value, "eof");
-    } else if (command::is(name, "listening-port")) {
-      session.wants_to_follow = true;
-    } else if (!command::is(name, "rdb-only") && !command::is(name, "ip-address")) {
-      return context.reply().error(errors::unknown_replconf(name));
-    }
-  }
-  context.reply().ok();
-}
-
-void handle_sync(NodeContext& context) {
-  Session& session = context.session();
-  if (session.wants_to_follow) return context.reply().error(errors::kNoReplicas);
-  if (!session.takes_unknown_lengths) return context.reply().error(errors::kNeedsEof);
-  Modules& node = context.node();
-  node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,
-                                                 node.exec.exports(), session));
 }
 
 namespace {

@@ -9,8 +9,6 @@ class NodeContext;
 
 // REPLICAOF and SLAVEOF.
 void handle_replicaof(NodeContext& context);
-void handle_replconf(NodeContext& context);
-void handle_sync(NodeContext& context);
 void handle_migrate(NodeContext& context);
 
 }  // namespace quoris::server

@@ -10,11 +10,13 @@
 #include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/cluster/cluster_sections.h"
 #include "server/admin/modules.h"
+#include "server/admin/monitoring/follower_info.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/memory_figures.h"
 #include "server/admin/monitoring/table_report.h"
 #include "server/admin/monitoring/transaction_info.h"
 #include "server/exec/min_replicas.h"
+#include "server/interop/followers/followers.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
 #include "server/settings/client_port.h"
@@ -22,7 +24,6 @@
 
 namespace quoris::server {
 namespace {
-constexpr std::string_view kNoReplicationId = "0000000000000000000000000000000000000000";
 
 int64_t now_s(const Modules& node) { return node.runtime.now_us() / 1'000'000; }
 
@@ -254,19 +255,22 @@ void write_persistence(Modules& node, InfoWriter& out) {
   add_loading(node, out);
 }
 
-void add_traffic(InfoWriter& out, const NodeStats& stats) {
+void add_traffic(InfoWriter& out, const NodeStats& stats, const FollowerStats& followers) {
   out.add("total_connections_received", stats.connections_received);
   out.add("total_commands_processed", stats.commands_processed);
   out.add("instantaneous_ops_per_sec", stats.ops_rate.per_second());
   out.add("total_net_input_bytes", stats.input_bytes);
   out.add("total_net_output_bytes", stats.output_bytes);
-  out.add_zeros({"total_net_repl_input_bytes", "total_net_repl_output_bytes"});
+  out.add("total_net_repl_input_bytes", 0);
+  out.add("total_net_repl_output_bytes", followers.output_bytes);
   out.add_decimal("instantaneous_input_kbps", ratio(stats.input_rate.per_second(), 1024));
   out.add_decimal("instantaneous_output_kbps", ratio(stats.output_rate.per_second(), 1024));
   out.add_decimal("instantaneous_input_repl_kbps", 0);
   out.add_decimal("instantaneous_output_repl_kbps", 0);
   out.add("rejected_connections", stats.connections_rejected);
-  out.add_zeros({"sync_full", "sync_partial_ok", "sync_partial_err"});
+  out.add("sync_full", followers.full_syncs);
+  out.add("sync_partial_ok", followers.partial_syncs);
+  out.add("sync_partial_err", followers.refused_partial_syncs);
 }
 
 void add_own_stats(Modules& node, InfoWriter& out) {
@@ -300,7 +304,7 @@ void add_defragmentation(const Defragmentation& defragmentation, InfoWriter& out
 
 void write_stats(Modules& node, InfoWriter& out) {
   const NodeStats& stats = node.runtime.stats();
-  add_traffic(out, stats);
+  add_traffic(out, stats, node.followers->stats());
   out.add("expired_keys", stats.keyspace.expired);
   out.add_decimal("expired_stale_perc", expired_percent(node));
   out.add("expired_time_cap_reached_count", stats.expire_time_cap_reached);
@@ -336,20 +340,12 @@ void write_stats(Modules& node, InfoWriter& out) {
 void write_replication(Modules& node, InfoWriter& out) {
   const Replicaof& replica = node.replicaof;
   out.add("role", replica.is_active() ? "slave" : "master");
-  const SourceStatus link = replica.status();
   if (replica.is_active()) replica.write_info(out);
-  out.add("connected_slaves", 0);
+  write_follower_lines(node, out);
   if (requires_replicas(node.runtime.values()))
     out.add("min_slaves_good_slaves", fewest_good_replicas(node.runtime, node.storage));
   out.add("master_failover_state", "no-failover");
-  out.add("master_replid",
-          link.replication_id.empty() ? node.runtime.run_id() : link.replication_id);
-  out.add("master_replid2", kNoReplicationId);
-  out.add("master_repl_offset", link.applied_offset);
-  out.add("second_repl_offset", -1);
-  out.add("repl_backlog_active", 0);
-  out.add("repl_backlog_size", node.runtime.values().repl_backlog_size);
-  out.add_zeros({"repl_backlog_first_byte_offset", "repl_backlog_histlen"});
+  write_journal_fields(node, out);
   if (replica.is_active()) replica.write_more_info(out);
   write_replica_info(node, out);
   SharedData* const shared = node.shared_data;

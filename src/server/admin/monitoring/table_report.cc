@@ -8,6 +8,7 @@
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
+#include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
@@ -60,6 +61,7 @@ TableSizes table_sizes(Modules& node) {
   node.exec.rights().rates().report_tables(tables);
   node.exec.tracking().report_tables(tables);
   node.exec.waiting().report_tables(tables);
+  node.followers->report_tables(tables);
   node.jobs.report_tables(tables);
   node.tracer.report_tables(tables);
   if (node.shared_data != nullptr) {

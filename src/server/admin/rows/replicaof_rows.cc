@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "command/row_parts.h"
+#include "server/admin/commands/follower_commands.h"
 #include "server/admin/commands/replicaof_commands.h"
 #include "server/admin/rows/rows.h"
 
@@ -135,6 +136,11 @@ constexpr auto kMigrateArguments = std::to_array<Argument>({
      .flags = Argument::optional | Argument::multiple},
 });
 
+constexpr auto kPsyncArguments = std::to_array<Argument>({
+    {.name = "replicationid"},
+    {.name = "offset", .type = ArgumentType::integer},
+});
+
 constexpr auto kReplicaRows = std::array{
     copy_of("REPLICAOF", "5.0.0"),
     old_copy_of(),
@@ -144,9 +150,18 @@ constexpr auto kReplicaRows = std::array{
                 .group = CommandGroup::server,
                 .since = "3.0.0",
                 .complexity = "O(1)",
-                .summary = "Declares the capabilities of a client that sends SYNC.",
+                .summary = "Declares a follower's capabilities, or acknowledges its offset.",
                 .is_syscmd = true,
                 .node_handler = &handle_replconf},
+    CommandSpec{
+        .name = "PSYNC",
+        .arity = -3,
+        .flags = admin | noscript | no_async_loading | no_multi,
+        .group = CommandGroup::server,
+        .since = "2.8.0",
+        .summary = "Sends a follower the stream of writes, after a snapshot if it needs one.",
+        .arguments = kPsyncArguments,
+        .node_handler = &handle_psync},
     CommandSpec{.name = "SYNC",
                 .arity = 1,
                 .flags = admin | noscript | no_async_loading | no_multi,

@@ -7,6 +7,7 @@
 
 #include "base/fields.h"
 #include "base/ids.h"
+#include "store/journal/journal_header.h"
 
 namespace quoris::server {
 
@@ -21,6 +22,8 @@ struct CopyPoint {
 
   static constexpr FieldList<&CopyPoint::id, &CopyPoint::offset, &CopyPoint::db> kFields{};
 };
+
+[[nodiscard]] CopyPoint end_of_journal(const store::JournalStatus& status);
 
 struct CutNote {
   // Only partition 0 reports these two.

@@ -1,0 +1,110 @@
+#include "server/admin/commands/follower_commands.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "base/text.h"
+#include "cluster/member/member.h"
+#include "command/args.h"
+#include "command/errors.h"
+#include "server/admin/modules.h"
+#include "server/exec/node_context.h"
+#include "server/interop/followers/followers.h"
+#include "server/interop/jobs/snapshot_sender.h"
+#include "server/routing/client_address.h"
+
+namespace quoris::server {
+
+namespace {
+
+// Returns "QUORIS" and the addresses at which this client can reach the nodes, this node first.
+std::string source_identity(const member::Member* cluster, const Session& session) {
+  constexpr size_t kOthersMax = 31;
+  std::string own = "QUORIS";
+  if (cluster == nullptr || !cluster->is_member()) return own;
+  const topology::ClientDirectory directory = directory_for(*cluster, session);
+  std::string others;
+  size_t count = 0;
+  for (const topology::Member& member : cluster->map().members) {
+    const uint16_t port = directory.master_port(member);
+    const bool is_own = member.number == cluster->number();
+    if (port == 0 || (!is_own && ++count > kOthersMax)) continue;
+    (is_own ? own : others) += ' ' + client_address(member, port);
+  }
+  return own + others;
+}
+
+// The host is shown in INFO, whose separators it must not contain.
+bool is_announceable_host(std::string_view host) {
+  constexpr size_t kHostBytesMax = 255;
+  return host.size() <= kHostBytesMax && is_valid_client_name(host) &&
+         host.find_first_of(",=") == std::string_view::npos;
+}
+
+// Returns an error, or an empty string.
+std::string set_replconf_option(Session& session, FollowerHandshake& handshake,
+                                std::string_view name, std::string_view value) {
+  using command::is;
+  if (is(name, "capa")) {
+    if (is(value, "eof")) session.takes_unknown_lengths = true;
+    if (is(value, "psync2")) handshake.knows_psync2 = true;
+  } else if (is(name, "listening-port")) {
+    const auto port = command::integer_argument(value);
+    if (!port) return std::string(port.error());
+    handshake.port = static_cast<uint16_t>(std::clamp<int64_t>(*port, 0, UINT16_MAX));
+    session.wants_to_follow = true;
+  } else if (is(name, "ip-address")) {
+    if (!is_announceable_host(value)) return "ERR REPLCONF ip-address is not a valid host";
+    handshake.host = value;
+  } else if (is(name, "version")) {
+    handshake.is_valkey_9 = parse_uint64(value.substr(0, value.find('.'))).value_or(0) >= 9;
+  } else if (!is(name, "rdb-only") && !is(name, "rdb-no-compress") &&
+             !is(name, "rdb-no-checksum")) {
+    return command::errors::unknown_replconf(name);
+  }
+  return {};
+}
+
+}  // namespace
+
+void handle_replconf(NodeContext& context) {
+  if (context.count() % 2 == 0) return context.reply().error(command::errors::kSyntax);
+  Session& session = context.session();
+  Followers& followers = *context.node().followers;
+  for (size_t i = 1; i + 1 < context.count(); i += 2) {
+    const std::string_view name = context.argument(i);
+    const std::string_view value = context.argument(i + 1);
+    // These two have no reply.
+    if (command::is(name, "ack"))
+      return followers.acknowledge(session, parse_uint64(value).value_or(0));
+    if (command::is(name, "getack")) return;
+    FollowerHandshake& handshake = followers.handshake(session);
+    if (command::is(name, "quoris")) {
+      handshake.is_quoris = true;
+      return context.reply().simple(source_identity(context.node().runtime.cluster(), session));
+    }
+    const std::string error = set_replconf_option(session, handshake, name, value);
+    if (!error.empty()) return context.reply().error(error);
+  }
+  context.reply().ok();
+}
+
+void handle_psync(NodeContext& context) {
+  const auto next_byte = command::integer_argument(context.argument(2));
+  if (!next_byte) return context.reply().error(next_byte.error());
+  if (context.count() > 3) return context.reply().error(command::errors::kSyntax);
+  context.node().followers->add(context.session(), context.argument(1), *next_byte);
+}
+
+void handle_sync(NodeContext& context) {
+  Session& session = context.session();
+  if (session.wants_to_follow || session.is_follower)
+    return context.reply().error(command::errors::kNoReplicas);
+  if (!session.takes_unknown_lengths) return context.reply().error(command::errors::kNeedsEof);
+  Modules& node = context.node();
+  node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,
+                                                 node.exec.exports(), session));
+}
+
+}  // namespace quoris::server

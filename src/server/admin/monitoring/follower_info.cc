@@ -1,0 +1,58 @@
+#include "server/admin/monitoring/follower_info.h"
+
+#include <string>
+#include <vector>
+
+#include "server/admin/modules.h"
+#include "server/interop/followers/followers.h"
+#include "server/interop/journal/journal_client.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/stats/info_writer.h"
+
+namespace quoris::server {
+
+void write_follower_lines(Modules& node, InfoWriter& out) {
+  const std::vector<FollowerStatus> followers = node.followers->list();
+  out.add("connected_slaves", followers.size());
+  for (size_t i = 0; i < followers.size(); ++i) {
+    const FollowerStatus& one = followers[i];
+    out.line("slave{}:ip={},port={},state={},offset={},lag={}", i, one.host, one.port,
+             one.state_name(), one.acknowledged, one.silent_s);
+  }
+}
+
+void write_journal_fields(Modules& node, InfoWriter& out) {
+  constexpr std::string_view kNoId = "0000000000000000000000000000000000000000";
+  const store::JournalStatus journal = node.journal.last_status();
+  const SourceStatus link = node.replicaof.status();
+  // As in Redis, a standby shows what it has applied.
+  const bool shows_link = node.replicaof.is_active() && !link.replication_id.empty();
+  const std::string& id = shows_link ? link.replication_id : journal.header.id;
+  const store::FormerJournalId previous = journal.previous();
+  out.add("master_replid", id.empty() ? node.runtime.run_id() : id);
+  out.add("master_replid2", previous.id.empty() ? kNoId : std::string_view(previous.id));
+  out.add("master_repl_offset", shows_link ? link.applied_offset : journal.end);
+  out.add("second_repl_offset", previous.id.empty() ? -1 : static_cast<int64_t>(previous.end) + 1);
+  out.add("repl_backlog_active", journal.is_on() ? 1 : 0);
+  out.add("repl_backlog_size", node.runtime.values().repl_backlog_size);
+  out.add("repl_backlog_first_byte_offset", journal.is_on() ? journal.first + 1 : 0);
+  out.add("repl_backlog_histlen", journal.end - journal.first);
+  if (journal.is_on()) out.add("repl_unportable_commands", journal.header.unportable);
+}
+
+void write_master_role(Modules& node, resp::ReplyWriter& reply) {
+  std::vector<FollowerStatus> followers = node.followers->list();
+  std::erase_if(followers, [](const FollowerStatus& one) { return !one.is_online(); });
+  reply.array(3);
+  reply.bulk("master");
+  reply.integer(static_cast<int64_t>(node.journal.last_status().end));
+  reply.array(followers.size());
+  for (const FollowerStatus& one : followers) {
+    reply.array(3);
+    reply.bulk(one.host);
+    reply.bulk_integer(one.port);
+    reply.bulk_integer(static_cast<int64_t>(one.acknowledged));
+  }
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,63 @@
+// FollowerReports: tells the other nodes about this node's followers, and keeps their reports.
+//
+// A report is sent when it changes, and each second while it isn't empty. It expires, so the
+// followers of a dead node disappear.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/fields.h"
+#include "base/ids.h"
+
+namespace quoris::server {
+
+class Runtime;
+
+struct FollowerStatus {
+  enum class State : uint8_t { wait_bgsave, send_bulk, online };
+
+  std::string host = {};
+  uint16_t port = 0;  // 0 for a tool, which doesn't listen
+  State state = State::wait_bgsave;
+  uint64_t acknowledged = 0;
+  uint64_t silent_s = 0;
+  NodeNumber node{0};  // serves the follower
+
+  [[nodiscard]] bool is_online() const { return state == State::online; }
+
+  [[nodiscard]] std::string_view state_name() const;
+
+  bool operator==(const FollowerStatus&) const = default;
+  static constexpr FieldList<&FollowerStatus::host, &FollowerStatus::port, &FollowerStatus::state,
+                             &FollowerStatus::acknowledged, &FollowerStatus::silent_s,
+                             &FollowerStatus::node>
+      kFields{};
+};
+
+class FollowerReports {
+ public:
+  explicit FollowerReports(Runtime& runtime) : runtime_(runtime) {}
+
+  // Also drops the reports that have expired.
+  void publish(std::vector<FollowerStatus> own);
+  void receive(std::string_view report);
+
+  // Adds the other nodes' followers. The order is the same on every node.
+  [[nodiscard]] std::vector<FollowerStatus> merged_with(std::vector<FollowerStatus> own) const;
+
+ private:
+  struct Report {
+    std::vector<FollowerStatus> followers;
+    uint64_t time_ns = 0;
+  };
+
+  Runtime& runtime_;
+  Report sent_;
+  std::map<NodeNumber, Report> received_;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,70 @@
+#include "server/interop/followers/followers.h"
+
+#include "server/connection/connections.h"
+#include "server/runtime/runtime.h"
+
+namespace quoris::server {
+
+Followers::Followers(const FullCopies::Parts& parts, Connections& connections)
+    : copies_(parts,
+              [this] {
+                for (auto& [id, follower] : followers_) follower.on_copy_progress();
+              }),
+      parts_{.runtime = parts.runtime,
+             .connections = connections,
+             .journal = parts.journal,
+             .copies = copies_,
+             .stats = stats_},
+      reports_(parts.runtime) {}
+
+FollowerHandshake& Followers::handshake(const Session& session) {
+  return handshakes_[session.id()];
+}
+
+void Followers::add(Session& session, std::string_view id, int64_t next_byte) {
+  if (session.is_follower) return;
+  if (followers_.size() == kFollowersMax) {
+    session.out().append("-NOMASTERLINK this node has too many followers\r\n");
+    return session.close_after_reply();
+  }
+  session.is_follower = true;
+  session.no_evict = true;
+  session.reply_mode = ReplyMode::off;  // a reply would become a part of the stream
+  followers_.try_emplace(session.id(), parts_, session, handshake(session))
+      .first->second.start(id, next_byte);
+}
+
+void Followers::acknowledge(const Session& session, uint64_t offset) {
+  const auto found = followers_.find(session.id());
+  if (found == followers_.end()) return;
+  found->second.acknowledge(offset);
+  // A FAILOVER at another node may be waiting for this offset.
+  if (parts_.runtime.is_paused()) reports_.publish(own());
+}
+
+void Followers::forget(const Session& session) {
+  handshakes_.erase(session.id());
+  followers_.erase(session.id());
+}
+
+void Followers::tick() {
+  for (auto& [id, follower] : followers_) follower.tick();
+  copies_.tick();
+  reports_.publish(own());
+}
+
+std::vector<FollowerStatus> Followers::own() const {
+  std::vector<FollowerStatus> statuses;
+  for (const auto& [id, follower] : followers_) {
+    if (!follower.is_closing()) statuses.push_back(follower.status());
+  }
+  return statuses;
+}
+
+void Followers::report_tables(TableSizes& tables) const {
+  tables.add("followers", handshakes_.size());
+  tables.add("full_copies", copies_.count());
+  tables.add("full_copy_file_bytes", copies_.file_bytes());
+}
+
+}  // namespace quoris::server
