@@ -14,6 +14,7 @@
 #include "server/admin/rows/rows.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
+#include "server/interop/journal/disk_backlog.h"
 #include "server/interop/journal/function_journal.h"
 #include "server/interop/journal/journal_client.h"
 #include "server/interop/replicaof/replicaof.h"
@@ -66,6 +67,8 @@ Node::Node(const Parts& parts)
                .cluster_replies = cluster_replies_,
                .control = *this},
       recorder_(std::make_unique<Recorder>(modules_)) {
+  disk_backlog_ = std::make_unique<DiskBacklog>(runtime_, storage_, *journal_);
+  modules_.disk_backlog = disk_backlog_.get();
   modules_.recorder = recorder_.get();
   modules_.followers = followers_.get();
   runtime_.identify(parts.directory != nullptr ? &parts.directory->identity().node_id : nullptr);
@@ -295,6 +298,7 @@ void Node::tick() {
   connections_.clients().tick();
   exec_.tracking().tick();
   journal_->tick();
+  disk_backlog_->tick();
   replicaof_->tick();
   jobs_->tick();
   followers_->tick();

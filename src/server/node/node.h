@@ -120,6 +120,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<Tracer> tracer_;
   std::unique_ptr<JournalClient> journal_;
   std::unique_ptr<FunctionJournal> function_journal_;
+  std::unique_ptr<DiskBacklog> disk_backlog_;
   ClusterReplies cluster_replies_;
   // These three are null where the node runs alone.
   std::unique_ptr<MapWatch> map_watch_;

@@ -1,6 +1,7 @@
 // Node: its data: from the start until it is served.
 #include "cluster/member/member.h"
 #include "server/admin/monitoring/keyspace_figures.h"
+#include "server/interop/journal/disk_backlog.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
@@ -16,6 +17,7 @@ void Node::prepare(persistence::Recovery::Options& recovery) {
 void Node::data_is_ready() {
   runtime_.refresh_time();
   runtime_.enter(DataPhase::ready);
+  disk_backlog_->on_recovered();
   replicaof_->on_recovered();
   storage_.journal().on_recovered();
   if (shared_data_) {
@@ -40,6 +42,7 @@ void Node::share_data() {
   runtime_.serve(shared_data_->replication());
   connections_.serve(shared_data_->backpressure());
   exec_.serve(shared_data_->router(), runtime_.layout());
+  disk_backlog_->serve(shared_data_->node_queries());
   shared_data_->share_tables();
   connections_.clients().use_ids_of(runtime_.cluster()->number());
   runtime_.enter(runtime_.cluster()->map().is_merging() ? DataPhase::merging : DataPhase::ready);

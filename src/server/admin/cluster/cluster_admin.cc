@@ -5,6 +5,7 @@
 #include "server/admin/cluster_wide/remote_clients.h"
 #include "server/admin/modules.h"
 #include "server/interop/followers/followers.h"
+#include "server/interop/journal/disk_backlog.h"
 #include "server/interop/replicaof/replicaof.h"
 
 namespace quoris::server {
@@ -13,6 +14,7 @@ void ClusterAdmin::on_cluster_wide(const member::Notification& notification) {
   using Kind = member::Notification::Kind;
   if (notification.kind == Kind::barrier) return answer_barrier(node_, notification);
   if (notification.kind == Kind::followers) return node_.followers->on_report(notification.text);
+  if (notification.kind == Kind::backlog_read) return node_.disk_backlog->answer(notification);
   if (notification.kind == Kind::slowlog) return answer_slowlog_query(node_, notification);
   if (notification.kind == Kind::monitor) return monitor_.on_subscription(notification);
   if (notification.kind == Kind::keyspace) return keyspace_.answer(notification);

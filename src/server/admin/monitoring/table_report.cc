@@ -10,6 +10,7 @@
 #include "server/admin/monitoring/scrape.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
+#include "server/interop/journal/disk_backlog.h"
 #include "server/interop/journal/journal_client.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
@@ -59,6 +60,7 @@ TableSizes table_sizes(Modules& node) {
   tables.add("held_message_bytes", node.exec.pubsub().held_memory());
   report_logs_and_caches(node, tables);
   node.connections.replies().report_tables(tables);
+  node.disk_backlog->report_tables(tables);
   node.exec.rights().rates().report_tables(tables);
   node.exec.tracking().report_tables(tables);
   node.exec.waiting().report_tables(tables);
