@@ -70,7 +70,7 @@ quoris_library(node DIR src/server/node DEPS base member settings stats runtime 
                exec routing interop admin)
 quoris_library(sim_env DIR src/sim/env COLD DEPS base)
 quoris_library(sim DIR src/sim COLD DEPS base resp store persistence command fault bus raft membership
-                                         topology contract control data member sim_env
+                                         topology contract control data member sim_env rdb
                settings stats runtime storage connection exec routing interop admin node)
 quoris_library(tools DIR src/tools COLD DEPS base resp store rdb command types persistence raft
                                         topology control data)

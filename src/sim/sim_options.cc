@@ -264,6 +264,19 @@ constexpr std::array kRows = {
             },
         .is_of_demo = true,
         .is_printed_if_given = true},
+    Row{.name = "follower",
+        .value = "yes|no",
+        .help = "A follower reads the journal, and is compared at the end (default: no)",
+        .set = [](SimOptions& options, std::string_view value) -> Status {
+          if (value != "yes" && value != "no") return wrong(value, "yes or no");
+          options.has_follower = value == "yes";
+          return ok();
+        },
+        .get =
+            [](const SimOptions& options) {
+              return std::string(options.has_follower ? "yes" : "no");
+            },
+        .is_printed_if_given = true},
     Row{.name = "replication-factor",
         .value = "N",
         .help = "How many replicas of each (default: 3)",
@@ -496,6 +509,9 @@ Status check_together(const SimOptions& options, const std::vector<const Row*>& 
   }
   if (options.serve != 0 && options.first_seed != options.last_seed) {
     return contradiction("serve", "seeds", "one run is shown at a time; give it with --seed");
+  }
+  if (options.has_follower && options.is_cluster() && !options.shared) {
+    return Error{Errc::invalid_argument, "sim: --follower needs --search, --shared or --alone"};
   }
   if (Status possible = check_faults(options); !possible) return possible;
   if (Status possible = check_upgrade(options); !possible) return possible;

@@ -18,6 +18,7 @@
 #include "sim/check/health_checker.h"
 #include "sim/check/hints_checker.h"
 #include "sim/check/idle_checker.h"
+#include "sim/check/journal_checker.h"
 #include "sim/check/lease_checker.h"
 #include "sim/check/losses.h"
 #include "sim/check/map_change_checker.h"
@@ -177,6 +178,7 @@ class Run {
   ReleaseChecker releases_{world_, upgrade_};
   IdleChecker idle_{world_};
   SplitChecker split_{world_};
+  std::optional<JournalChecker> journal_;
   std::optional<SplitDriver> split_driver_;
   ClusterOperator operator_;
   std::vector<Checker*> checkers_;
@@ -274,6 +276,7 @@ void Run::add_clients() {
   for (const std::string& name : options_.scenarios) {
     scenarios_.push_back(find_scenario(name)->make(context));
   }
+  if (options_.has_follower) checkers_.push_back(&journal_.emplace(world_));
   if (options_.shared) scenarios_.push_back(make_leftover_check(context));
   for (const auto& scenario : scenarios_) checkers_.push_back(scenario.get());
 }
@@ -303,6 +306,7 @@ void Run::stop_and_start(const std::function<void(Machine&)>& stop, std::string_
   world_.queue().run_until(world_.now_us() + kServesAgainUs);
   come_to_rest();
   if (!is_over_early()) convergence_.compare(what);
+  if (journal_) journal_->compare();
 }
 
 void Run::come_to_rest() {
@@ -338,6 +342,7 @@ void Run::start() {
   world_.start();
   for (const auto& client : clients_) client->start();
   for (const auto& scenario : scenarios_) scenario->start();
+  if (journal_) journal_->start(options_.quiet_at_us() / 3);
   faults_.start();
   for (const Act& act : options_.acts) faults_.add_act(act);
   if (options_.is_cluster()) operator_.start();
@@ -386,6 +391,7 @@ void Run::end() {
   if (is_over_early()) return;
   for (const auto& scenario : scenarios_) scenario->audit();
   wait_for_clients();
+  if (journal_) journal_->compare();
   idle_.check_without_clients(kSettleUs);
   stop_and_start([](Machine& machine) { machine.kill(); }, "a killed process");
   if (options_.appendfsync != server::AppendFsync::no) {

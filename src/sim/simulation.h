@@ -65,6 +65,7 @@ struct SimOptions {  // NOLINT(clang-analyzer-optin.performance.Padding): ordere
   uint16_t serve = 0;  // the port where the run is shown; 0: it isn't
   uint16_t partitions = 32;
   SplitMode split = SplitMode::no;
+  bool has_follower = false;  // see JournalChecker
   uint8_t replication_factor = topology::kReplicationFactorDefault;
   std::string racks{};  // one letter per machine, repeated for further machines; empty: no racks
   std::vector<std::string> scenarios;  // scenarios/scenario.h

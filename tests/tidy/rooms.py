@@ -74,7 +74,7 @@ ROOMS = {
         "src/sim",
         [
             "base", "resp", "store", "persistence", "command", "fault", "bus", "raft", "membership",
-            "topology", "contract", "control", "data", "member", "sim_env", *SERVER,
+            "topology", "contract", "control", "data", "member", "sim_env", "rdb", *SERVER,
         ],
     ),
     "tools": (

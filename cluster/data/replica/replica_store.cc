@@ -79,7 +79,11 @@ size_t ReplicaStore::size(PartitionIndex partition) const {
 
 size_t ReplicaStore::memory(PartitionIndex partition) const {
   size_t bytes = 0;
-  for_each_keyspace(partition, [&](DbIndex, const store::Keyspace& one) { bytes += one.memory(); });
+  for_each_keyspace(partition, [&](DbIndex db, const store::Keyspace& one) {
+    // The journal is outside `maxmemory`, and no eviction shrinks it.
+    if (!store_.has_needed(store::DataFormat::journal) || !layout_.is_records(db))
+      bytes += one.memory();
+  });
   return bytes;
 }
 

@@ -24,7 +24,7 @@ CommitChecker::CommitChecker(World& world, Losses& losses, ReplicationChecker& r
 void CommitChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   const store::PartitionLayout layout = layout_of(machine);
   for (const store::Mutation& mutation : batch) {
-    if (!layout.is_records(mutation.db)) continue;
+    if (!layout.is_records(mutation.db) || data::is_journal_record(mutation.key)) continue;
     const PartitionIndex index = layout.partition_of(mutation.db);
     const data::Partition& partition = replicator_of(machine)->partition(index);
     if (!partition.is_led_here() || !is_watching()) continue;

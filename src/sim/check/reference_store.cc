@@ -11,7 +11,7 @@
 
 namespace quoris::sim {
 
-resp::Value ReferenceStore::run(std::span<const std::string> command) {
+resp::Value ReferenceStore::run(std::span<const std::string> command, DbIndex db) {
   static const command::CommandTable table{command::data_command_families()};
   const std::vector<std::string_view> arguments(command.begin(), command.end());
   const command::Command* const row = table.find_request(arguments);
@@ -20,10 +20,14 @@ resp::Value ReferenceStore::run(std::span<const std::string> command) {
 
   ByteChain out;
   resp::ReplyWriter reply(out, resp::Protocol::resp2);
-  store::Writer writer(store_, DbIndex{0}, stats_, rng_, SimClock::kStartUs / 1'000, {});
+  store::Writer writer = this->writer(db);
   const command::DataSettings settings;
-  command::DataContext context(
-      {.writer = writer, .reply = reply, .rng = rng_, .settings = settings}, arguments);
+  command::DataContext context({.writer = writer,
+                                .reply = reply,
+                                .rng = rng_,
+                                .settings = settings,
+                                .is_log = expired_keys_ == store::ExpiredKeys::keep},
+                               arguments);
   row->spec->handler(context);
 
   std::string bytes;

@@ -10,6 +10,7 @@
 
 #include "resp/reply_parser.h"
 #include "sim/env/sim_env.h"
+#include "store/partition_layout.h"
 #include "store/store.h"
 #include "store/write/writer.h"
 
@@ -17,11 +18,25 @@ namespace quoris::sim {
 
 class ReferenceStore {
  public:
+  ReferenceStore() : ReferenceStore(store::ExpiredKeys::remove, HashSecret{1}) {}
+
+  // With ExpiredKeys::keep, commands run as they do at a follower.
+  ReferenceStore(store::ExpiredKeys expired_keys, HashSecret secret)
+      : store_(1, secret, NodeNumber{0}, store::PartitionLayout::kDatabasesMax - 1),
+        expired_keys_(expired_keys) {}
+
+  [[nodiscard]] store::Store& store() { return store_; }
+
+  [[nodiscard]] store::Writer writer(DbIndex db) {
+    return {store_, db, stats_, rng_, SimClock::kStartUs / 1'000, {}, expired_keys_};
+  }
+
   // Returns the reply in RESP2. REQUIRES: a data command with a valid number of arguments.
-  resp::Value run(std::span<const std::string> command);
+  resp::Value run(std::span<const std::string> command, DbIndex db = DbIndex{0});
 
  private:
-  store::Store store_{1, HashSecret{1}, NodeNumber{0}};
+  store::Store store_;
+  store::ExpiredKeys expired_keys_;
   store::KeyspaceStats stats_;
   SimRng rng_{1};
 };

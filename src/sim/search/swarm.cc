@@ -49,6 +49,7 @@ class Swarm {
   void draw_racks();
   void draw_upgrade();
   void draw_split();
+  void draw_follower();
   void configure_split();
 
  private:
@@ -129,6 +130,10 @@ void Swarm::draw_split() {
   using enum SplitMode;
   options_.split =
       pick<SplitMode>(rng("split"), {{no, 62}, {never, 4}, {command, 20}, {automatic, 14}});
+}
+
+void Swarm::draw_follower() {
+  if (is_open("follower")) options_.has_follower = rng("follower").chance(400);
 }
 
 void Swarm::configure_split() {
@@ -285,6 +290,7 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
     swarm.draw_racks();  // scenarios may have changed the number of nodes
     swarm.draw_upgrade();
     swarm.draw_split();
+    swarm.draw_follower();
   }
   swarm.configure_split();
   return options;
@@ -322,6 +328,7 @@ std::string describe_options(const SimOptions& drawn) {
   if (drawn.split != SplitMode::no) {
     text += fmt::format(", split {}", kSplitModeNames.at(raw(drawn.split)));
   }
+  if (drawn.has_follower) text += ", follower";
   if (!drawn.racks.empty()) text += fmt::format(", racks {}", drawn.racks);
   if (!drawn.hosts.empty()) text += fmt::format(", hosts {}", drawn.hosts);
   if (drawn.database != 0) text += fmt::format(", database {}", drawn.database);
