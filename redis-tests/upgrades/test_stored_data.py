@@ -13,6 +13,7 @@ from support.cluster import JOIN_S, ClusterTest
 from support.datasets.contents import contents
 from support.datasets.stored_data import BESIDE, USERS_FILE, found_beside, unpack
 from support.datasets.stream_data import ADDS, IDS
+from support.following import RawFollower
 from support.harness import QUORIS, start_quoris, wait_until
 
 
@@ -129,6 +130,29 @@ class StoredData(ClusterTest):
 
     def test_members_of_format_9_after_a_split_that_one_has_missed(self):
         self.check_shared("format9-split", range(16)).wait_settled(2 * JOIN_S)
+
+    def test_a_node_alone_of_format_10(self):
+        folder, wanted = self.unpacked("format10-alone")
+        server = start_quoris("--dir", os.path.join(folder, "data"), "--appendonly", "yes")
+        self.addCleanup(server.stop)
+        self.check_journal(server, wanted)
+
+    def test_members_of_format_10(self):
+        cluster, wanted = self.members("format10-shared")
+        node = cluster.nodes[0]
+        cluster.wait(lambda: node.ask("DBSIZE"), "it serves", JOIN_S)
+        self.check_journal(node, wanted[node.name])
+
+    def check_journal(self, server, wanted):
+        with server.client() as client:
+            self.check_same(client, wanted["keys"])
+            client.call("SET", "new", "1")
+        follower = RawFollower(server)
+        self.addCleanup(follower.close)
+        follower.id, follower.offset = wanted["start"]
+        self.assertEqual(follower.psync(), "+CONTINUE")
+        for words in (*wanted["writes"], [b"SET", b"last", b"1"], [b"SET", b"new", b"1"]):
+            self.assertEqual(follower.next_write(), words)
 
     def check_shared(self, name, databases=(0,)):
         cluster, wanted = self.members(name)

@@ -1,14 +1,15 @@
 """Data directories that earlier programs wrote, packed into tests/data.
 
     redis-tests/isolate python3 -m support.datasets.stored_data \\
-        PROGRAM alone|members|transaction|producers|renames|json|installation|unsplit|split NAME
+        PROGRAM KIND NAME
 
 lets PROGRAM write them anew: `alone` the directory of a node that runs alone, `members` those of a
 cluster of three, `transaction` those of a cluster that was killed before it had applied a committed
 transaction, `producers` that of a node with idempotent producers, `renames` that of a node whose
 log has rename mutations, `json` that of a node with JSON documents and Bloom filters,
 `installation` that of a member that was killed while it installed a resync from a file,
-`unsplit` and `split` those of a growable cluster before and after its split.
+`unsplit` and `split` those of a growable cluster before and after its split, `journal` and
+`journals` those of a node and of a sharded cluster that have a follower.
 It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
@@ -30,6 +31,7 @@ from support.datasets.expiring_fields import fill as fill_fields
 from support.datasets.json_data import change_values, create_values
 from support.datasets.stream_data import write_producers
 from support.fixtures.saving import saves_nothing
+from support.following import RawFollower
 from support.harness import ROOT, Server, wait_until
 
 FOLDER = os.path.join(ROOT, "tests/data")
@@ -337,9 +339,49 @@ def make_json(program, name):
         server.stop()
 
 
+def fill_journal(server):
+    """Writes several chunks, around a snapshot. Returns the keys and what a follower has read."""
+    follower = RawFollower(server)
+    follower.psync()
+    follower.snapshot()
+    start = follower.id, follower.offset
+    with server.client() as client:
+        fill_two_databases(server, "the snapshot")
+        client.call("SET", "large", "chunks" * 30_000)
+        save(client)
+        fill_two_databases(server, "the log")
+        client.call("SET", "last", "1")
+        writes = list(iter(follower.next_write, [b"SET", b"last", b"1"]))
+        return {"keys": contents(client), "start": start, "writes": writes}
+
+
+def make_journal(program, name):
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    try:
+        pack_killed(server, name, fill_journal(server))
+    finally:
+        server.stop()
+
+
+def make_journals(program, name):
+    cluster.QUORIS = program
+    nodes = cluster.Cluster("--appendfsync", "always", "--partitions", "4")
+    try:
+        nodes.start(MEMBERS)
+        nodes.wait_settled()
+        found = fill_journal(nodes.up[0])
+        for node in nodes.nodes:
+            node.kill()
+        pack(name, {node.name: node.data for node in nodes.nodes},
+             {node.name: found for node in nodes.nodes})
+    finally:
+        nodes.remove()
+
+
 MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
           "producers": make_producers, "renames": make_renames, "json": make_json,
           "installation": make_installation, "unsplit": make_growable,
+          "journal": make_journal, "journals": make_journals,
           "split": functools.partial(make_growable, splits=True)}
 
 if __name__ == "__main__":

@@ -78,6 +78,7 @@ void LocalJournal::on_text(const store::TextUnit& unit) {
 }
 
 void LocalJournal::append(const store::TextUnit& unit, bool outlives_batch) {
+  if (unit.is_lost) return skip();
   const Change change(*this);
   const store::JournalHeader& header = status().header;
   // A reader that starts behind a PING finds a SELECT before the next write.
@@ -90,7 +91,8 @@ void LocalJournal::append(const store::TextUnit& unit, bool outlives_batch) {
     next.unportable += unit.unportable;
     stored_->set_header(next);
   }
-  if (needs_select) append_bytes(store::select_command(unit.first_db), false);
+  if (needs_select && !QUORIS_PLANTED("journal: a write lacks its SELECT"))
+    append_bytes(store::select_command(unit.first_db), false);
   append_bytes(unit.text, outlives_batch);
 }
 

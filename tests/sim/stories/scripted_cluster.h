@@ -116,6 +116,8 @@ class ScriptedCluster final : private FaultPoints {
   explicit ScriptedCluster(const Setup& setup = {});
   ~ScriptedCluster() override;
 
+  [[nodiscard]] World& world() { return world_; }
+
   [[nodiscard]] Connection& connect(Role node = kCoordinator);
 
   void run(uint64_t ms = kSettleMs);
