@@ -50,6 +50,32 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A certificate in {{ $labels.setting }} on {{ $labels.instance }} has less than 14 days left."
+      - alert: QuorisStandbyLagging
+        expr: max by (job) (quoris_standby_lag_seconds) > 10
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby is {{ $value | humanizeDuration }} behind its source. See INFO replication."
+      - alert: QuorisStandbyStopped
+        expr: max by (job) (quoris_standby_needs_operator) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The standby has stopped following its source. `quoris status` names the remedy."
+      - alert: QuorisFollowerLagging
+        expr: max by (job, follower) (quoris_follower_lag_bytes) > 256 * 1024 * 1024
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The follower {{ $labels.follower }} is far behind, and may soon need a full sync."
+      # Compares with the usual number, because a continuous backup briefly has two connections.
+      - alert: QuorisFollowerLost
+        expr: >-
+          max by (job) (quoris_followers)
+          < max by (job) (quantile_over_time(0.5, quoris_followers[1d]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A standby, a replica or a continuous backup has disconnected. See INFO replication."
       - alert: QuorisSourceLinkDown
         expr: redis_master_link_up == 0 and on (job, instance) quoris_node_info
         for: 10m

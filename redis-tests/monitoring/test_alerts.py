@@ -29,7 +29,8 @@ HEALTHY = {
     "quoris_transaction_losses_total": 0, "quoris_transaction_prepare_age_seconds": 1,
     "quoris_tls_certificate_expiry_timestamp_seconds": 15 * 86400,
     "quoris_cluster_survives_domain_loss": 1, "quoris_cluster_failure_domains": 3,
-    "redis_uptime_in_seconds": 86400,
+    "redis_uptime_in_seconds": 86400, "quoris_standby_lag_seconds": 1,
+    "quoris_standby_needs_operator": 0, "quoris_follower_lag_bytes": 10**7, "quoris_followers": 2,
 }
 FAULTS = {
     "QuorisDown": {"up": 0},
@@ -39,6 +40,10 @@ FAULTS = {
     "QuorisLogWriteFailing": {"redis_aof_last_write_status": 0},
     "QuorisSnapshotFailing": {"redis_rdb_last_bgsave_status": 0},
     "QuorisCertificateExpiring": {"quoris_tls_certificate_expiry_timestamp_seconds": 13 * 86400},
+    "QuorisStandbyLagging": {"quoris_standby_lag_seconds": 11},
+    "QuorisStandbyStopped": {"quoris_standby_needs_operator": 1},
+    "QuorisFollowerLagging": {"quoris_follower_lag_bytes": 3 * 10**8},
+    "QuorisFollowerLost": {"quoris_followers": "2+0x5 1+0"},
     "QuorisSourceLinkDown": {"redis_master_link_up": 0},
     "QuorisSlotsUnavailable": {"redis_cluster_slots_fail": 32},
     "QuorisNodeIsolated": {"quoris_cluster_in_touch": 0},
@@ -59,7 +64,7 @@ FAULTS = {
 
 def series(metric, value):
     name, _, labels = metric.rstrip("}").partition("{")
-    values = value if value == GROWING else f"{value}+0"
+    values = value if isinstance(value, str) else f"{value}+0"
     return {"series": f'{name}{{job="quoris",instance="a",{labels}}}',
             "values": f"{values}x{MINUTES}"}
 
@@ -92,6 +97,7 @@ class Alerts(unittest.TestCase):
         tests += [scenario({}, []), scenario({"redis_memory_max_bytes": 0}, [])]
         tests.append(scenario({"quoris_cluster_survives_domain_loss": 0,
                                "quoris_cluster_failure_domains": 1}, []))
+        tests.append(scenario({"quoris_followers": "1 2 2 1+0"}, []))
         self.check(tests)
 
     def test_a_loss_before_the_first_scrape_fires_for_an_hour(self):

@@ -36,6 +36,7 @@ FIRST_LINES = {
     "fault": "The replicas on node3 are 1.4 s behind.",
     "test_cluster": "All 3 nodes are up. Tolerates 1 failure.",
     "full": "node1 can't write its log: check its disk.",
+    "standby": "This standby is 42 s behind 10.1.0.1:6379.",
     "outside": "node1 has not joined the cluster yet, and serves no data.",
     "simulation": "node2 is down: its partitions have other primaries. "
                   "One more failure stops the cluster.",
@@ -94,6 +95,14 @@ class MadeUp(BrowserTest):
         page = self.browser.open(f"http://127.0.0.1:{self.mock.server_port}/{name}/", **screen)
         self.addCleanup(page.close)
         return page
+
+    def test_a_standby_shows_its_source_and_its_followers(self):
+        page = self.open("standby", width=390)
+        self.wait_for(page, "#headline", FIRST_LINES["standby"])
+        self.assertIn("The follower 10.0.0.9:0 has been silent for 30 s.", page.text("#findings"))
+        self.assertRegex(page.text("#following"),
+                         r"(?s)link up, 42 s behind.*10.0.0.9:0\s*3.*B behind.*full sync")
+        self.assertEqual(page.complaints(), [])
 
     def test_the_first_line_tells_what_is_the_matter(self):
         self.assertEqual(set(FIRST_LINES), set(HISTORIES))

@@ -232,7 +232,7 @@ function summary({ cluster, nodes, node }) {
  */
 function diagnose(status, past = {}) {
   const shared = [standing, deaths, otherStates, degradedNodes, splitting, moves, failureDomains];
-  const own = [health, answers, summary];
+  const own = [health, answers, followingFindings, summary];
   const found = [...(status.cluster ? shared : []), ...own].flatMap((look) => [
     ...look(status, past),
   ]);

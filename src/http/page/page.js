@@ -270,6 +270,7 @@ function show(status) {
     showTotals,
     showClients,
     showData,
+    showFollowing,
     showHotKeys,
     showSlowCommands,
     showFaults,

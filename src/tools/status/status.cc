@@ -10,6 +10,7 @@
 #include "base/join_strings.h"
 #include "base/text.h"
 #include "tools/common/replies.h"
+#include "tools/status/following.h"
 
 namespace quoris::tools {
 
@@ -19,25 +20,11 @@ constexpr uint64_t kStatusSilenceUs = 5'000'000;
 constexpr auto kVerdicts =
     std::to_array<std::string_view>({"healthy", "degraded", "unavailable", "unknown"});
 
-struct Report {
-  Health health = Health::healthy;
-  std::vector<std::string> problems;
-  std::vector<std::string> details;
-
-  void add(Health level, std::string problem) {
-    health = std::max(health, level);
-    problems.push_back(std::move(problem));
-  }
-};
-
-void judge_node(const resp::Value& info, Report& report) {
+void judge_node(const resp::Value& info, StatusFindings& report) {
   if (info_field(info, "loading") == "1") {
     report.add(Health::unavailable, "the node is loading");
   } else if (info_field(info, "master_sync_in_progress") == "1") {
     report.add(Health::degraded, "a full sync from the REPLICAOF source is running");
-  } else if (info_field(info, "master_link_status") == "down" &&
-             info_field(info, "cluster_state").empty()) {
-    report.add(Health::degraded, "the link to the REPLICAOF source is down");
   }
   const std::string paused = info_field(info, "paused_actions");
   if (paused == "write") report.add(Health::degraded, "writes are paused by CLIENT PAUSE");
@@ -70,7 +57,7 @@ std::vector<std::string> nodes_above_maxmemory(const resp::Value& info) {
 }
 
 // A cache is above its limit now and then. It refuses writes only if it has nothing to evict.
-Status judge_memory(Client& server, const resp::Value& info, Report& report) {
+Status judge_memory(Client& server, const resp::Value& info, StatusFindings& report) {
   constexpr int kSamples = 5;
   constexpr uint64_t kSamplePauseUs = 100'000;
   const std::string policy = info_field(info, "maxmemory_policy");
@@ -91,14 +78,14 @@ Status judge_memory(Client& server, const resp::Value& info, Report& report) {
 }
 
 // INFO doesn't show whether a full sync makes reads fail.
-Status judge_replica(Client& server, const resp::Value& info, const Report& report) {
+Status judge_replica(Client& server, const resp::Value& info, const StatusFindings& report) {
   if (info_field(info, "role") != "slave" || report.health == Health::unavailable) return ok();
   const Result<resp::Value> size = server.call({"DBSIZE"});
   return size ? ok() : Status(size.error());
 }
 
 // Returns true if a split is due or under way. Releases before 0.4.0 lack these fields.
-bool judge_split(const resp::Value& plan, Report& report) {
+bool judge_split(const resp::Value& plan, StatusFindings& report) {
   const std::string state = field_of(plan, "split").text;
   const std::string detail = field_of(plan, "split-detail").text;
   if (detail.empty()) return false;
@@ -111,7 +98,7 @@ bool judge_split(const resp::Value& plan, Report& report) {
   return true;
 }
 
-void judge_plan(const resp::Value& plan, Report& report) {
+void judge_plan(const resp::Value& plan, StatusFindings& report) {
   const auto number = [&plan](std::string_view name) { return field_of(plan, name).integer; };
   const int64_t down = number("copies-down");
   const int64_t behind = number("behind");
@@ -136,7 +123,7 @@ void judge_plan(const resp::Value& plan, Report& report) {
     report.details.push_back("warning: " + warning.text);
 }
 
-Status judge_cluster(Client& server, Report& report) {
+Status judge_cluster(Client& server, StatusFindings& report) {
   const Result<resp::Value> table = server.query({"NODES"});
   if (!table) return table.error();
   for (const resp::Value& row : table->items) report.details.push_back(row.text);
@@ -161,10 +148,11 @@ Status judge_cluster(Client& server, Report& report) {
   return ok();
 }
 
-Status judge(Client& server, Report& report) {
+Status judge(Client& server, StatusFindings& report) {
   const Result<resp::Value> info = server.query({"INFO"});
   if (!info) return info.error();
   judge_node(*info, report);
+  judge_following(server, *info, report);
   if (Status judged = judge_memory(server, *info, report); !judged) return judged;
   if (Status judged = judge_replica(server, *info, report); !judged) return judged;
   if (!info_field(*info, "cluster_state").empty()) return judge_cluster(server, report);
@@ -197,7 +185,7 @@ Result<StatusOptions> status_options(const Arguments& arguments) {
 
 Health run_status(const Client::Edge& edge, const StatusOptions& options, const LineSink& print) {
   Client server(edge, options.server.client, [] {});
-  Report report;
+  StatusFindings report;
   if (const Status judged = judge(server, report); !judged) {
     const bool is_down = judged.error().code == Errc::io || report.health == Health::unavailable;
     report.add(is_down ? Health::unavailable : Health::unknown, judged.error().message);

@@ -245,6 +245,16 @@ def full(second: float) -> Status:
     return status
 
 
+def standby(second: float) -> Status:
+    """It lags behind its source, and has followers of its own."""
+    source = {"address": "10.1.0.1:6379", "state": "connected", "problem": "",
+              "needs_operator": False, "lag_ms": 42_000}
+    followers = [{"address": "10.0.0.9:0", "state": "online", "silent_s": 30, "lag_bytes": 3 * MB},
+                 {"address": "10.0.0.8:6379", "state": "send_bulk", "silent_s": 0,
+                  "lag_bytes": None}]
+    return {**healthy(second), "source": source, "followers": followers}
+
+
 def outside(second: float) -> Status:
     """It waits to be let in."""
     status = cluster(second, [node(1, state="joining")], leader=0, places=[[1]])
@@ -279,5 +289,5 @@ def simulation(second: float) -> Status:
 HISTORIES: dict[str, Callable[[float], Status]] = {
     case.__name__: case
     for case in (alone, healthy, two, dead, two_dead, split, moving, paused, twelve, names, nulls,
-                 fault, test_cluster, full, outside, simulation)
+                 fault, test_cluster, full, standby, outside, simulation)
 }

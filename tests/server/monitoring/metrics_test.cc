@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <set>
 
+#include "server/admin/monitoring/following_report.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/table_report.h"
 #include "server/admin/monitoring/transaction_info.h"
@@ -55,8 +56,8 @@ TEST_CASE("metrics: buckets count all that took no longer", "[metrics]") {
 
 TEST_CASE("metrics: rows of the table", "[metrics]") {
   std::set<std::string_view> names;
-  for (const auto metrics :
-       {node_metrics(), cluster_metrics(), transaction_metrics(), table_metrics()}) {
+  for (const auto metrics : {node_metrics(), cluster_metrics(), transaction_metrics(),
+                             table_metrics(), following_metrics()}) {
     for (const Metric& metric : metrics) {
       INFO(metric.name);
       CHECK(names.insert(metric.name).second);

@@ -5,6 +5,7 @@
 
 #include "server/admin/modules.h"
 #include "server/interop/followers/followers.h"
+#include "server/interop/journal/disk_backlog.h"
 #include "server/interop/journal/journal_client.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/stats/info_writer.h"
@@ -37,7 +38,13 @@ void write_journal_fields(Modules& node, InfoWriter& out) {
   out.add("repl_backlog_size", node.runtime.values().repl_backlog_size);
   out.add("repl_backlog_first_byte_offset", journal.is_on() ? journal.first + 1 : 0);
   out.add("repl_backlog_histlen", journal.end - journal.first);
-  if (journal.is_on()) out.add("repl_unportable_commands", journal.header.unportable);
+  if (!journal.is_on()) return;
+  out.add("repl_unportable_commands", journal.header.unportable);
+  const DiskBacklog::Extent& files = node.disk_backlog->extent();
+  out.add("repl_backlog_disk_first_byte_offset", files.id.empty() ? 0 : files.first + 1);
+  out.add("repl_backlog_disk_histlen", files.end - files.first);
+  out.add("repl_backlog_disk_bytes", files.disk_bytes);
+  out.add("repl_backlog_disk_seconds", node.disk_backlog->retained_s());
 }
 
 void write_master_role(Modules& node, resp::ReplyWriter& reply) {

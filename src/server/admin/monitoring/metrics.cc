@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "server/admin/monitoring/following_report.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
 #include "server/admin/monitoring/table_report.h"
@@ -33,7 +34,8 @@ std::string metrics_text(Modules& node) {
   std::string text;
   MetricWriter out(text);
   for (const std::span<const Metric> metrics :
-       {node_metrics(), cluster_metrics(), transaction_metrics(), table_metrics()}) {
+       {node_metrics(), cluster_metrics(), transaction_metrics(), table_metrics(),
+        following_metrics()}) {
     for (const Metric& metric : metrics) {
       if (metric.of_cluster && !scrape.is_member) continue;
       write_metric(metric, scrape, out);

@@ -13,6 +13,7 @@
 #include "cluster/topology/split_policy.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/modules.h"
+#include "server/admin/monitoring/following_report.h"
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/monitoring/recorder.h"
 #include "server/exec/access_level.h"
@@ -344,6 +345,7 @@ std::string status_text(Modules& node, Session* requester) {
   write_members(look, out);
   write_partitions(look, out);
   write_figures(look, out);
+  write_following_status(node, out);
   write_slow(look, out);
   write_hot(look, out);
   out.number("history_revision", node.recorder->revision());

@@ -1,0 +1,16 @@
+// Followers and a standby's lag, as metrics and as part of STATUS.
+#pragma once
+
+#include <span>
+
+#include "base/json_writer.h"
+#include "server/admin/monitoring/metrics.h"
+
+namespace quoris::server {
+
+[[nodiscard]] std::span<const Metric> following_metrics();
+
+// Writes the members `followers` and `source`.
+void write_following_status(Modules& node, JsonWriter& out);
+
+}  // namespace quoris::server
