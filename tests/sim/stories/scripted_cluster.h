@@ -102,6 +102,8 @@ class Connection {
 
   [[nodiscard]] bool has_reply() const { return !asker_.received.empty(); }
 
+  [[nodiscard]] const std::string& unparsed() const { return asker_.received; }
+
  private:
   void write(const std::string& command);
 

@@ -1,0 +1,171 @@
+"""`quoris backup --follow`, and restoring from it. Damage and gaps: tests/tools/continuous_test."""
+
+import os
+import re
+import subprocess
+import tarfile
+import unittest
+
+from support.datasets.all_types import fill
+from support.datasets.stored_data import FOLDER
+from support.fixtures.bank import Bank
+from support.fixtures.restoring import moment
+from support.fixtures.tools import ToolTest, url
+from support.following import PATIENCE_S, FollowingTest, call
+from support.harness import QUORIS, clean_environment, wait_until
+
+LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
+
+
+class ContinuousTest(ToolTest, FollowingTest):
+    def follow(self, source, *flags, login=""):
+        """Starts the backup, and waits until it follows."""
+        with open(self.folder / "output", "wb") as output:
+            process = subprocess.Popen(
+                [QUORIS, "backup", "--follow", "--from", url(source, login), self.backup, *flags],
+                stdout=output, stderr=output, env=clean_environment())
+        self.addCleanup(self.end, process)
+        self.wait(lambda: "following" in self.said())
+        return process
+
+    @staticmethod
+    def end(process):
+        process.kill()
+        process.wait()
+
+    def said(self):
+        return (self.folder / "output").read_text()
+
+    def wait(self, holds):
+        try:
+            wait_until(holds, "the backup goes on", PATIENCE_S)
+        except AssertionError:
+            self.fail(self.said())
+
+    def journal(self):
+        """The last two files."""
+        return b"".join(path.read_bytes() for path in sorted(self.backup.glob("*.qjnl"))[-2:])
+
+    def catch_up(self, source):
+        token = os.urandom(8).hex().encode()
+        with source.client() as client:
+            self.wait(lambda: not client.ask("SET", "token", token).is_error)
+        self.wait(lambda: token in self.journal())
+
+    def next_heartbeat(self):
+        """Waits for one that follows all writes so far, and returns its time."""
+        now = float(moment())
+
+        def last():
+            return int([0, *re.findall(rb"PING\r\n\$13\r\n(\d{13})", self.journal())][-1]) / 1000
+        self.wait(lambda: last() > now)
+        return f"{last():.3f}"
+
+    def check_current(self, source):
+        self.catch_up(source)
+        self.quoris("verify", self.backup, url(source), says="no differences")
+
+
+class Standalone(ContinuousTest):
+    def test_a_minimal_user_resumes_after_a_restart_and_undoes_mistakes(self):
+        source, = self.site()
+        call(source, "ACL", "SETUSER", "keeper", "on", ">secret", "+psync", "+replconf", "+asking",
+             "+nodes", "+function|list")
+        with source.client() as client:
+            client.call("SET", "balance", 1)
+            self.end(self.follow(source, "--data-only", login="keeper:secret@"))
+            with open(max(self.backup.glob("*.qjnl")), "ab") as file:
+                file.write(b"a torn write")
+            fill(client)
+            client.call("FUNCTION", "LOAD", LIBRARY)
+        self.follow(source)
+        self.assertNotIn("new base", self.said())
+        self.check_current(source)
+        before = self.next_heartbeat()
+        call(source, "INCR", "balance")
+        call(source, "FLUSHALL")
+        self.catch_up(source)
+        self.quoris("restore", self.backup, "--until", before, *self.to)
+        self.assertEqual(call(self.target, "GET", "balance"), b"1")
+        self.assertEqual(call(self.target, "FCALL", "one", 0), 1)
+        self.quoris("restore", self.backup, "--before-flush", "--replace", "--match", "bal*",
+                    *self.to)
+        self.assertEqual(call(self.target, "GET", "balance"), b"2")
+
+    def test_mistakes_on_the_command_line_end_it_at_once(self):
+        command = ("backup", "--from", url(self.target))
+        call(self.target, "ACL", "SETUSER", "weak", "on", ">x", "+@all", "-psync")
+        for words, error in (
+                (("--follow", "-"), "needs a directory"),
+                (("--retention", "1d", self.backup), "needs --follow"),
+                (("--follow", "--retention", "5", self.backup), "needs a duration"),
+                (("--follow", self.target.folder), "name a new directory"),
+                (("--follow", "--user", "weak", "--password", "x", self.backup), "NOPERM")):
+            self.quoris(*command, *words, status=1, says=error)
+        self.follow(self.target)
+        self.quoris(*command, "--follow", self.backup, status=1, says="in use")
+
+    def test_a_backup_in_format_10_is_restored(self):
+        with tarfile.open(os.path.join(FOLDER, "format10-backup.tar.xz")) as archive:
+            archive.extractall(self.folder)
+        self.quoris("check", self.backup, says="sound")
+        self.quoris("restore", self.backup, "--before-flush", *self.to)
+        self.assertEqual(call(self.target, "MGET", "greeting", "order:1"), [b"hello", b"paid"])
+
+
+class ThreeNodes(ContinuousTest):
+    NODES = 3
+
+    def test_it_survives_a_failover_and_takes_bases_under_load(self):
+        owner, *others = self.site()
+        self.follow(owner, "--base-interval", "1s")
+        with Bank(others) as bank:
+            self.wait(lambda: self.said().count("new base") >= 2)
+            bank.wait_for_transfers()
+            self.quoris("restore", self.backup, *self.to)
+        self.check_books(self.target, [0, 0])
+        owner.kill()
+        self.check_current(others[0])
+        self.assertNotIn("gap", self.said())
+
+
+class FromRedis(ContinuousTest):
+    def test_old_files_go_by_size_and_by_age(self):
+        source = self.redis()
+        process = self.follow(source, "--max-size-mb", "1")
+        for _ in range(30):
+            call(source, "SET", "key", os.urandom(100_000))
+            self.catch_up(source)
+        self.end(process)
+        self.assertLess(sum(path.stat().st_size for path in self.backup.iterdir()), 1_400_000)
+        self.assertEqual(self.quoris("check", self.backup).count(b"restorable from"), 1)
+        moment(0.5)
+        self.follow(source, "--retention", "1s")
+        self.assertEqual(len(list(self.backup.glob("base-*"))), 1)
+        self.check_current(source)
+
+    def test_a_new_id_is_followed_and_a_lost_history_is_kept(self):
+        source, successor, stranger = self.redis(), self.redis(), self.redis("--requirepass", "x")
+        call(successor, "REPLICAOF", "127.0.0.1", source.port)
+        self.follow(source, "--from", url(successor), "--from", url(stranger))
+        self.catch_up(source)
+        self.wait(lambda: call(successor, "INFO", "keyspace").count(b"db0"))
+        source.kill()
+        call(successor, "REPLICAOF", "NO", "ONE")
+        call(successor, "SET", "precious", 1)
+        self.check_current(successor)
+        self.assertNotIn("gap", self.said())
+        lost = moment()
+        successor.kill()
+        with stranger.client() as client:
+            client.call("AUTH", "x")
+            client.call("CONFIG", "SET", "requirepass", "")
+        self.wait(lambda: self.said().count("new base") == 2)
+        self.check_current(stranger)
+        self.quoris("restore", self.backup, "--until", lost, *self.to, status=1, says="a gap")
+        self.quoris("restore", self.backup, "--until", lost, "--partial", *self.to)
+        self.assertEqual(call(self.target, "GET", "precious"), b"1")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,57 @@
+"""Followers and a standby's lag in METRICS, STATUS and `quoris status`."""
+
+import json
+import unittest
+
+from support.fixtures.tools import ToolTest, url
+from support.following import PATIENCE_S, FollowingTest, call, follow
+from support.harness import wait_until
+from support.metrics import read_metrics
+
+
+def samples(server, name):
+    return list(read_metrics(call(server, "METRICS")).get(name, {}).values())
+
+
+class Monitoring(ToolTest, FollowingTest):
+    NODES = 3
+
+    def test_every_node_of_a_standby_shows_its_lag_and_differing_users(self):
+        source, nodes = self.target, self.site()
+        follow(nodes[0], source)
+        for node in nodes:
+            wait_until(lambda node=node: samples(node, "quoris_standby_lag_seconds"), "a lag",
+                       PATIENCE_S)
+            link = json.loads(call(node, "STATUS"))["source"]
+            self.assertEqual(link["address"], f"127.0.0.1:{source.port}")
+            self.assertGreaterEqual(link["lag_ms"], 0)
+        wait_until(lambda: b"settled" in call(nodes[1], "CLUSTER", "PLAN"), "settled", PATIENCE_S)
+        self.assertNotIn(b"users", self.quoris("status", url(nodes[1]), says=" s behind"))
+        call(source, "ACL", "SETUSER", "app", "on", ">new")
+        call(source, "ACL", "SETUSER", "worker", "on")
+        call(nodes[1], "ACL", "SETUSER", "app", "on", ">old")
+        self.quoris("status", url(nodes[1]), says="users differ from the source's: app, worker\n")
+        source.kill()
+        wait_until(lambda: samples(nodes[1], "quoris_standby_lag_seconds") > [1.5]
+                   and samples(nodes[1], "redis_master_link_up") == [0], "the lag grows",
+                   PATIENCE_S)
+        self.quoris("status", url(nodes[1]), status=1, says="source is down")
+
+    def test_a_source_shows_how_far_its_followers_are_behind(self):
+        source = self.target
+        for follower in self.raw_follower(source), self.raw_follower(source):
+            follower.psync()
+            follower.snapshot()
+            follower.acknowledge()
+        call(source, "SET", "key", "v" * 50_000)
+        wait_until(lambda: samples(source, "quoris_disk_backlog_bytes") > [50_000], "the files")
+        self.assertEqual(samples(source, "quoris_followers"), [2])
+        self.assertEqual(samples(source, "quoris_follower_full_syncs_total"), [2])
+        self.assertEqual(call(source, "METRICS").count(b"quoris_follower_lag_bytes{"), 1)
+        self.assertGreater(samples(source, "quoris_follower_lag_bytes"), [50_000])
+        self.assertGreater(json.loads(call(source, "STATUS"))["followers"][1]["lag_bytes"], 50_000)
+        self.assertRegex(self.quoris("status", url(source)), rb"127.0.0.1:0: 5\d{4} bytes behind")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,167 @@
+// Which state a restore takes from a continuous backup.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <catch2/catch.hpp>
+#include <list>
+#include <set>
+
+#include "base/text.h"
+#include "sim/env/sim_env.h"
+#include "tools/continuous/replay.h"
+
+namespace quoris::tools::continuous::continuous_test {
+namespace {
+
+using namespace std::string_literals;
+
+constexpr int64_t kStartS = 1'700'000'000;  // 2023-11-14T22:13:20Z
+
+std::string ping(int second) { return fmt::format("PING {}000", kStartS + second); }
+
+std::string at(int second, int ms = 0) { return fmt::format("{}.{:03}", kStartS + second, ms); }
+
+std::string encoded(const std::vector<std::string>& commands) {
+  std::string bytes;
+  for (const std::string& command : commands) {
+    const auto words = split_arguments(command).value_or(std::vector<std::string>());
+    bytes += fmt::format("*{}\r\n", words.size());
+    for (const std::string& word : words) bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
+  }
+  return bytes;
+}
+
+class Directory {
+ public:
+  Directory() { add_base(0, 'A', true); }
+
+  // The base holds one key in database 0.
+  void add_base(int second, char key, bool begins_history = false) {
+    if (begins_history) {
+      REQUIRE(env.disk().make_directory("backup"));
+      REQUIRE(journals_.emplace_back(catalog_.journal_of(journals_.size() + 1)).start("id", 0));
+    }
+    const Base base{journals_.size(), journals_.back().end(), (kStartS + second) * 1'000};
+    std::string file;
+    ArchiveWriter writer([&file](std::string_view bytes) {
+      file += bytes;
+      return ok();
+    });
+    REQUIRE(writer.add("REDIS0010\0\1"s + key + "\1v\xff" + std::string(8, '\0')));
+    REQUIRE(writer.finish({.keys = 1, .stream_offset = base.offset}));
+    env.disk().put(catalog_.path_of(base), file);
+  }
+
+  void add_bytes(std::string_view bytes, int second = 0) {
+    REQUIRE(journals_.back().append(bytes, (kStartS + second) * 1'000));
+    REQUIRE(journals_.back().sync());
+  }
+
+  void add(const std::vector<std::string>& commands, int second = 0) {
+    add_bytes(encoded(commands), second);
+  }
+
+  // Returns the names of the keys, or the error.
+  std::string restored(std::optional<std::string> until = std::nullopt) {
+    options.until = std::move(until);
+    std::list<std::string> mapped;
+    Reader reader{.catalog = catalog_,
+                  .map = [&](const std::string& path) -> Result<FileBytes> {
+                    return FileBytes{mapped.emplace_back(env.disk().content(path).value_or(""))};
+                  },
+                  .print = [this](std::string_view line) { printed += line; }};
+    const Result<Replayed> state = replay(reader, options, env.env().rng, env.clock());
+    if (!state) return state.error().message;
+    std::set<std::string> names;
+    REQUIRE(state->keys([&names](SourceKey&& key) {
+      names.insert(key.name);
+      return ok();
+    }));
+    return fmt::format("{}", fmt::join(names, ""));
+  }
+
+  sim::SimEnv env{1};
+  restore::Options options;
+  std::string printed;
+
+ private:
+  Catalog catalog_{.disk = env.disk(), .directory = "backup"};
+  std::list<persistence::JournalFiles> journals_;
+};
+
+TEST_CASE_METHOD(Directory, "continuous backup: a transaction cut at any byte is left out",
+                 "[tools]") {
+  add({"SET a 1", "REPLCONF GETACK *"});
+  for (const char byte : encoded({"MULTI", "SET b 1", "SET c 1", "EXEC"})) {
+    REQUIRE(restored() == "Aa");
+    add_bytes({&byte, 1});
+  }
+  CHECK(restored() == "Aabc");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: --until goes by the source's clock", "[tools]") {
+  add({"SET a 1", ping(1), "SET b 1", ping(2), "SET c 1"}, 500);
+  add_base(1, 'B');  // dated by a clock that is behind
+  add({ping(3), "SET d 1", ping(4), "SET e 1"}, 500);
+  CHECK(restored(at(-1)).ends_with("The earliest restorable time is 2023-11-14T22:13:20.000Z"));
+  CHECK(restored(at(0, 999)) == "A");
+  CHECK(restored(at(1)) == "Aa");
+  CHECK(restored(at(2, 500)) == "Aab");
+  CHECK(restored(at(3)) == "B");
+  CHECK(restored(at(4)) == "Bd");
+  CHECK(restored(at(5)).starts_with("the backup has not reached"));
+  CHECK(restored() == "Bde");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: without the source's times, the arrival counts",
+                 "[tools]") {
+  add({"SET a 1", "MULTI", "SET b 1"}, 1);
+  add({"EXEC"}, 3);
+  add({"PING"}, 9);
+  CHECK(restored(at(2)) == "Aa");
+  CHECK(restored(at(8)) == "Aab");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: --before-flush can name each flush", "[tools]") {
+  options.is_before_flush = true;
+  CHECK(restored().starts_with("the journal holds no such flush"));
+  add({ping(1), "SET a 1", "MULTI", "SET b 1", "FLUSHALL", "EXEC", "SET c 1", "SELECT 2",
+       "FLUSHDB"});
+  add_base(2, 'B');
+  add({ping(3)});
+  CHECK(restored() == "c");
+  CHECK(printed.find("add --until 2023-11-14T22:13:21.000Z") != std::string::npos);
+  CHECK(restored(at(1)) == "Aa");
+  options.filler.selection.databases = {DbIndex{0}};
+  CHECK(restored() == "Aa");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: a gap is not passed over in silence", "[tools]") {
+  add({"FLUSHALL", "SET a 1", ping(1)});
+  add_base(10, 'B', true);
+  add({ping(11)});
+  CHECK(restored(at(1)) == "a");
+  CHECK(restored(at(5)).starts_with("the backup has a gap until"));
+  options.is_before_flush = true;
+  CHECK(restored().starts_with("the backup has a gap, so a flush"));
+  options.is_partial = true;
+  CHECK(restored() == "A");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: damage and unknown commands need --partial",
+                 "[tools]") {
+  const std::string path = "backup/journal-000001-00000000000000000000.qjnl";
+  add({"SET a 1", ping(1), ping(2)});
+  const size_t size = env.disk().content(path).value_or("").size();
+  add({"TS.ADD series 1 1"});
+  add({"SET b 1"});
+  CHECK(restored().find("TS.ADD") != std::string::npos);
+  env.disk().flip_byte(path, size + 20);
+  CHECK(restored().starts_with(fmt::format("{} is damaged at byte {}", path, size)));
+  CHECK(restored(at(1)) == "Aa");
+  options.is_partial = true;
+  CHECK(restored() == "Aa");
+}
+
+}  // namespace
+}  // namespace quoris::tools::continuous::continuous_test
