@@ -208,6 +208,11 @@ class Context {
     mailbox_.requests.emplace_back(std::forward<Message>(message));
   }
 
+  // While writes are journalled, makes the node stamp its next writes above all that are known here.
+  void pass_clock(NodeNumber to) {
+    if (parts_.outbox.text() != nullptr && count_ > 1 && to != parts_.self) peers_.tell_newest(to);
+  }
+
   // Queues a hint for a partition led by this node, in order with the requests of local clients.
   void deliver_hint_locally(Hint hint);
 

@@ -66,6 +66,10 @@ bool Requests::is_primary(PartitionIndex partition) const {
   return replicator_.is_primary(partition);
 }
 
+Epoch Requests::epoch_of(PartitionIndex partition) const {
+  return replicator_.partition(partition).entry().epoch;
+}
+
 void Requests::prefetch(std::span<const PartitionIndex> partitions) const {
   replicator_.prefetcher().for_partitions(partitions);
 }

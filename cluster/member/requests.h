@@ -73,6 +73,8 @@ class Requests {
   [[nodiscard]] bool may_batch_reads() const;
   // Returns true if the map names this node as the primary, even if it does not serve yet.
   [[nodiscard]] bool is_primary(PartitionIndex partition) const;
+  // Returns the epoch that this node's data path has entered.
+  [[nodiscard]] Epoch epoch_of(PartitionIndex partition) const;
   // Prefetches what commands for these partitions will touch, if they run in place.
   void prefetch(std::span<const PartitionIndex> partitions) const;
 

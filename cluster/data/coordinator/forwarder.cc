@@ -5,6 +5,7 @@
 
 #include "base/fault_point.h"
 #include "base/invariant.h"
+#include "base/planted.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/data/replica/replica_state.h"
 #include "cluster/data/request_faults.h"
@@ -63,6 +64,7 @@ uint64_t Forwarder::send(NodeNumber to, const Request& request) {
     return request.id;
   }
   invalidations_.tell(to);
+  if (!QUORIS_PLANTED("spools: requests carry no clock")) context_.pass_clock(to);
   if (!request.attachments.empty()) return send_with_attachments(to, request);
   if (request.retry) {
     context_.peers().send(to, EncodedItem(ordinal_of<RetryableRequest>(), request, request.retry));

@@ -13,6 +13,7 @@
 #include "cluster/data/transactions/pending_notices.h"
 #include "cluster/data/watcher.h"
 #include "cluster/member/contract/timing.h"
+#include "store/spool/spool_format.h"
 
 namespace quoris::data {
 
@@ -189,7 +190,9 @@ void Participant::apply() {
   const std::optional<std::string_view> encoded = context_.records().prepared_mutations(index_);
   const auto mutations = encoded ? replica_store.read(index_, *encoded) : std::nullopt;
   // The mutations point into the record, so they must not change it.
-  const auto is_record = [&](const auto& one) { return replica_store.layout().is_records(one.db); };
+  const auto is_record = [&](const auto& one) {
+    return replica_store.layout().is_records(one.db) && !store::is_cut(replica_store.layout(), one);
+  };
   if (!mutations || std::ranges::any_of(*mutations, is_record)) {
     return report_loss(
         "a committed cross-slot transaction has just lost its writes to this partition, because "

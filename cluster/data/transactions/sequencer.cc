@@ -314,6 +314,8 @@ void Sequencer::begin_batch() {
 void Sequencer::decide() {
   RequestRunner& runner = own().leadership().runner();
   ReplyGate::Condition condition;
+  // The batch's text for the journal is in the same change as its commit record.
+  context_.parts().outbox.begin();
   context_.transactions().on_decided();
   if (batch_->level() == Level::all) replica_due_us_.reset();
   // Messages need a commit record too, or a retry after a failover would publish them again.
@@ -324,6 +326,9 @@ void Sequencer::decide() {
     }
     commits_.commit(batch_->id(),
                     batch_->has_written() ? batch_->partitions() : std::vector<PartitionIndex>());
+  }
+  context_.parts().outbox.end();
+  if (commits) {
     condition = {.level = batch_->level(), .count = count()};
     if (QUORIS_PLANTED("transactions: a reply does not wait for the commit")) {
       condition.level = Level::one;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
@@ -42,6 +43,7 @@ SentStep StepSender::send(Purpose purpose, PartitionIndex partition, BatchId bat
   const topology::Partition* const entry = context_.entry(partition);
   if (!can_reach(entry)) return {};
   const SentStep sent{.id = new_id(purpose, partition), .epoch = entry->epoch};
+  if (!QUORIS_PLANTED("spools: steps carry no clock")) context_.pass_clock(entry->primary.node);
   context_.send(entry->primary.node,
                 BatchStep{.where = {.partition = partition, .epoch = entry->epoch},
                           .id = sent.id,

@@ -9,6 +9,7 @@
 #include "cluster/data/transactions/pin_keeper.h"
 #include "cluster/data/transport/key_prefetch.h"
 #include "store/link_marker_key.h"
+#include "store/spool/spool_format.h"
 #include "store/type_info.h"
 
 namespace quoris::data {
@@ -16,8 +17,9 @@ namespace quoris::data {
 namespace {
 
 // Every partition has a marker of the same name, so the server addresses it to the partition.
-bool is_link_marker(const store::PartitionLayout& layout, const store::Mutation& mutation) {
-  return !layout.is_workspace(mutation.db) && mutation.key == store::kLinkMarkerKey;
+bool is_partition_marker(const store::PartitionLayout& layout, const store::Mutation& mutation) {
+  return !layout.is_workspace(mutation.db) &&
+         (mutation.key == store::kLinkMarkerKey || store::is_cut(layout, mutation));
 }
 
 void put_placeholder(store::Keyspace& keyspace, const store::HashedKey& key, store::Type type,
@@ -265,7 +267,7 @@ void Workspace::on_flush(DbIndex /*db*/) {
 
 void Workspace::end_request(std::span<const store::Mutation> mutations) {
   for (const store::Mutation& mutation : mutations) {
-    if (is_link_marker(layout_, mutation)) {
+    if (is_partition_marker(layout_, mutation)) {
       QUORIS_ASSERT(locks_.find_share(layout_.partition_of(mutation.db)) != nullptr);
       continue;
     }
@@ -292,7 +294,7 @@ void Workspace::split(std::span<const store::Mutation> mutations) {
     share->encoder->emit(mutation);
   };
   for (const store::Mutation& mutation : mutations) {
-    if (is_link_marker(layout_, mutation)) {
+    if (is_partition_marker(layout_, mutation)) {
       add(layout_.partition_of(mutation.db), mutation);
     } else if (mutation.kind != store::MutationKind::flush) {
       add(context_.partition_of(mutation.key), mutation);

@@ -21,6 +21,7 @@
 #include "server/routing/inline_scripts.h"
 #include "server/routing/scatter_plans.h"
 #include "server/routing/shared_data.h"
+#include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/local_journal.h"
@@ -232,6 +233,7 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   breathe();
   RemoteRequestReader request(content);
   if (reports_newer_batch(request, partitions, reply)) return;
+  if (shared_.spools().serve(request, partitions, reply)) return;
   ForwardedCaller caller(request.address(), request.name());
   begin(request, partitions.front(), caller);
   databases_.clear();
@@ -368,6 +370,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     }
     return;
   }
+  if (shared_.spools().serve(request, {&partition, 1}, reply)) return;
   if (request.kind() == RemoteRequestKind::has_position) {
     const member::Position position{.synced = Epoch{request.number()}, .count = request.number()};
     if (runtime_.replication()->has_passed(partition, position)) reply = kInSyncReply;

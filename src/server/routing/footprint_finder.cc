@@ -52,11 +52,13 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   if (request.kind() != Kind::command) footprint.is_splittable = false;
 
   // The link must know beforehand in which partitions a request takes its place in the order.
-  footprint.is_whole = is_link_transaction && footprint.is_open_ended;
+  footprint.is_whole =
+      (is_link_transaction && footprint.is_open_ended) || request.kind() == Kind::cut;
 }
 
 void FootprintFinder::add_request(RemoteRequestReader& request, Footprint& footprint) {
   using Kind = RemoteRequestKind;
+  if (request.kind() == Kind::spool_read) return;
   DbIndex database = request.database();
   if (request.kind() == Kind::versions) {
     request.words(words_);

@@ -54,6 +54,9 @@ enum class RemoteRequestKind : uint8_t {
   stamped_read = 17,
   // One word, a JournalRequest. The reply is a JournalAnswer (storage/journal_protocol.h).
   journal = 18,
+  // One word each (spools/protocol.h).
+  spool_read = 20,
+  cut = 21,
 };
 
 // Says where and when one part of a snapshot read has run. docs/protocol.md, "Snapshot reads".

@@ -22,6 +22,7 @@
 #include "server/routing/shared_data.h"
 #include "server/routing/slot_checks.h"
 #include "server/routing/sort_patterns.h"
+#include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/routing/transaction_plans.h"
 #include "server/runtime/runtime.h"
@@ -409,6 +410,9 @@ void Router::scatter(Route route, Session& session, const command::Command& comm
       return std::as_const(storage_.store()).db(replication_.keyspace(one, db)).size();
     };
   }
+  options.tries_sequencer =
+      is_keyless_write(command) && !session.policy.has_fixed_routes && has_transactions(session) &&
+      shared_.spools().wants_transaction(command.has(command::swaps_databases), arguments);
   auto plan = plan_scatter(command, arguments, std::move(options), reply);
   if (plan != nullptr) driver_.run(session, std::move(plan), {}, rank_of(session, command));
 }

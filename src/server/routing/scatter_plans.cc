@@ -234,6 +234,33 @@ class SplitPlan final : public Plan {
   unsigned outdated_ = 0;
 };
 
+// Runs a flush or SWAPDB as a transaction, or in each partition if it is too large for that.
+class WholeWritePlan final : public Plan {
+ public:
+  WholeWritePlan(const command::Command& command, Words arguments)
+      : words_(arguments.begin(), arguments.end()),
+        views_(words_.begin(), words_.end()),
+        split_(command, views_, {}) {}
+
+  Step start(const PlanContext& context) override {
+    return send_one(Request::of(context.levels, member::sequencer_of(context.partition_count()),
+                                false, encode_command(context.client, views_)));
+  }
+
+  Step next(const PlanContext& context, Responses responses) override {
+    if (is_split_) return split_.next(context, responses);
+    const std::string& reply = responses.front().reply;
+    is_split_ = reply.find(command::errors::kSequencedTooLarge) != std::string::npos;
+    return is_split_ ? split_.start(context) : step::Reply{reply};
+  }
+
+ private:
+  std::vector<std::string> words_;
+  std::vector<std::string_view> views_;
+  SplitPlan split_;
+  bool is_split_ = false;
+};
+
 // The plan of SCAN. The client's cursor has the partition in its high bits and that partition's
 // cursor in its low bits. It stays below 2^53, because some clients store numbers as doubles.
 class ScanPlan final : public Plan {
@@ -441,6 +468,7 @@ std::unique_ptr<Plan> plan_scatter(const command::Command& command, Words argume
     return nullptr;
   };
   const command::Split split = command.spec->split;
+  if (options.tries_sequencer) return std::make_unique<WholeWritePlan>(command, arguments);
   if (split == command::Split::random_key) return std::make_unique<RandomKeyPlan>();
   if (split == command::Split::scan) {
     const auto cursor = command::parse_cursor(arguments[1]);

@@ -67,9 +67,10 @@ struct ScatterOptions {
   ReplicaFilter filter = {};  // without a filter, only primaries answer
   Batching batching = Batching::never;
   ReadIsolation isolation = ReadIsolation::none;
-  bool follows_reads = false;  // the connection has open split reads
-  bool is_strict = false;      // the connection's next command waits for the reply
-  KeyCounter count_keys = {};  // lets SCAN ask only the partitions that it needs
+  bool follows_reads = false;    // the connection has open split reads
+  bool is_strict = false;        // the connection's next command waits for the reply
+  KeyCounter count_keys = {};    // lets SCAN ask only the partitions that it needs
+  bool tries_sequencer = false;  // a write is split only if it is too large for a transaction
 };
 
 // Plans a command that spans partitions; returns null and writes an error for invalid arguments.

@@ -5,6 +5,7 @@
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
+#include "server/routing/spools/spool_service.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -35,7 +36,10 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
       subscribers_(runtime, node_queries_, exec.pubsub()),
       message_gate_(runtime, storage, exec.pubsub()),
       scripts_(runtime, node_queries_, exec.scripts()),
-      key_merge_(runtime, storage, cluster, replication_) {}
+      key_merge_(runtime, storage, cluster, replication_),
+      spools_(std::make_unique<SpoolService>(runtime, storage, exec)) {}
+
+SharedData::~SharedData() = default;
 
 bool SharedData::is_wanted() const { return cluster_.is_member() && cluster_.map().shares_data(); }
 
@@ -49,7 +53,8 @@ void SharedData::begin() {
 
 bool SharedData::has_work() const {
   return replication_.has_work() || router_.has_work() || key_merge_.has_events() ||
-         subscribers_.has_changes() || scripts_.has_changes() || exec_.waiting().has_ready();
+         subscribers_.has_changes() || scripts_.has_changes() || exec_.waiting().has_ready() ||
+         spools_->has_work();
 }
 
 void SharedData::share_tables() {
@@ -71,6 +76,7 @@ void SharedData::run() {
   subscribers_.send_changes();
   message_filter_.end_turn();
   scripts_.send_changes();
+  spools_->run();
   replication_.run();
 }
 
@@ -103,6 +109,7 @@ void SharedData::report_tables(TableSizes& tables) {
   router_.segments().report_tables(tables);
   node_queries_.report_tables(tables);
   isolation_.report_tables(tables);
+  spools_->report_tables(tables);
   replication_.report_tables(tables);
 }
 

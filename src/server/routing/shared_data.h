@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "cluster/member/replication.h"
@@ -29,6 +30,7 @@ namespace quoris::server {
 
 class Connections;
 class Exec;
+class SpoolService;
 class Storage;
 class Tracer;
 
@@ -36,6 +38,7 @@ class SharedData final : private member::Journal {
  public:
   SharedData(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
              member::Member& cluster, Tracer& tracer);
+  ~SharedData() override;
   SharedData(const SharedData&) = delete;
   SharedData& operator=(const SharedData&) = delete;
 
@@ -96,6 +99,8 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] SharedScripts& scripts() { return scripts_; }
 
+  [[nodiscard]] SpoolService& spools() { return *spools_; }
+
   // Starts the exchange of subscriptions and scripts. REQUIRES: the runtime has the replication.
   void share_tables();
 
@@ -132,6 +137,7 @@ class SharedData final : private member::Journal {
   MessageGate message_gate_;
   SharedScripts scripts_;
   KeyMerge key_merge_;
+  std::unique_ptr<SpoolService> spools_;
   Isolation isolation_{runtime_, connections_, replication_, router_};
   SplitProgress split_progress_{runtime_, storage_, connections_, *this};
 };

@@ -15,6 +15,7 @@
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
 #include "server/routing/shared_data.h"
+#include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -124,6 +125,7 @@ std::vector<uint64_t> TransactionRunner::watch_tokens(PartitionIndex partition,
 }
 
 void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {
+  shared_.spools().on_applied(mutations);
   for (const store::Mutation& mutation : mutations) {
     store::KeyWaiters* const waiters = exec_.listeners().waiters;
     if (waiters == nullptr) return;
@@ -168,7 +170,9 @@ TransactionRunner::Mark TransactionRunner::mark() {
   return {.messages = exec_.pubsub().held(),
           .random = exec_.scripts().random_state(),
           .stats = runtime_.stats().keyspace,
-          .reports = reports_.mark()};
+          .reports = reports_.mark(),
+          .text_units = storage_.outbox().open_text().end_unit(),
+          .mutations = storage_.outbox().open_batch().size()};
 }
 
 void TransactionRunner::begin_request(uint64_t seed, member::Refusals refusals) {
@@ -181,6 +185,7 @@ void TransactionRunner::end_run(size_t kept) {
   marks_.push_back(mark());
   const Mark& end = marks_[kept];
   messages_ = exec_.pubsub().copy_held(end.messages);
+  shared_.spools().keep_run(end.text_units, end.mutations);
   exec_.undo().roll_back(start_);
   exec_.undo().commit();
   exec_.scripts().set_random_state(end.random);
@@ -194,7 +199,10 @@ void TransactionRunner::end_run(size_t kept) {
   runtime_.pin_time(std::nullopt);
 }
 
-void TransactionRunner::on_decided() { reports_.release(); }
+void TransactionRunner::on_decided() {
+  reports_.release();
+  shared_.spools().commit_run();
+}
 
 void TransactionRunner::publish() {
   for (const PubSub::Message& message : std::exchange(messages_, {})) {

@@ -79,6 +79,8 @@ class TransactionRunner final : public member::TransactionRunner {
     Scripts::RandomState random;
     store::KeyspaceStats stats;
     HeldStats::Mark reports;
+    size_t text_units = 0;
+    size_t mutations = 0;
   };
 
   [[nodiscard]] Mark mark();

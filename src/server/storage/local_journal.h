@@ -18,6 +18,7 @@
 #include "server/storage/journal_protocol.h"
 #include "server/storage/journal_trimming.h"
 #include "store/journal/stored_journal.h"
+#include "store/spool/spools.h"
 
 namespace quoris::server {
 
@@ -39,6 +40,9 @@ class LocalJournal final : private store::TextListener {
   // Returns JournalHeader::generation as this turn's cluster map has it, or 0 if nothing is to be
   // rendered. The map never returns to an earlier generation.
   [[nodiscard]] uint64_t map_generation() const { return map_generation_; }
+
+  // With many partitions, text goes here first.
+  [[nodiscard]] store::Spools& spools();
 
   // Returns true if the owner may add commands of its own now.
   [[nodiscard]] bool may_insert();
@@ -94,6 +98,7 @@ class LocalJournal final : private store::TextListener {
   Runtime& runtime_;
   Storage& storage_;
   std::optional<store::StoredJournal> stored_;  // exists once the data is loaded
+  std::optional<store::Spools> spools_;
   JournalTrimming trimming_;
   int64_t idle_seconds_ = 0;  // without a follower
   bool is_rendering_ = false;

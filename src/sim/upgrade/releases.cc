@@ -46,6 +46,7 @@ constexpr auto kWireRanges = std::to_array<WireRange>({
     {"0.4.0", WireFamily::notification, 48, 48},
     {"0.4.0", WireFamily::map_change, 17, 22},
     {"0.4.0", WireFamily::notification, 51, 51},
+    {"0.4.0", WireFamily::request, 20, 21},
     {"0.4.0", WireFamily::item, 48, 48},
     {"0.4.0", WireFamily::notification, 40, 41, "upgrade: directed messages begin"},
 });
