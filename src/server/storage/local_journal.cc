@@ -28,11 +28,11 @@ std::string journal_ping(int64_t now_ms) {
   return fmt::format("{}${}\r\n{}\r\n", kJournalPingStart, time.size(), time);
 }
 
+}  // namespace
+
 bool is_journal_ping(std::string_view text) {
   return text.starts_with(kJournalPingStart) && text.find('*', 1) == std::string_view::npos;
 }
-
-}  // namespace
 
 // Keeps a batch of the outbox open for changes of the journal.
 class LocalJournal::Change {
@@ -72,8 +72,14 @@ bool LocalJournal::may_insert() {
 
 // --- appending ----------------------------------------------------------------------------------
 
+store::Spools& LocalJournal::spools() {
+  if (!spools_) spools_.emplace(storage_.store(), storage_.outbox());
+  spools_->set_generation(map_generation_);
+  return *spools_;
+}
+
 void LocalJournal::on_text(const store::TextUnit& unit) {
-  if (raw(storage_.store().partitions()) > 1) return;
+  if (raw(storage_.store().partitions()) > 1) return spools().append(unit, runtime_.data_time_ms());
   if (status().header.generation != 0) append(unit, true);
 }
 
@@ -97,7 +103,7 @@ void LocalJournal::append(const store::TextUnit& unit, bool outlives_batch) {
 void LocalJournal::insert(std::string_view commands) {
   const DbIndex db = status().header.database.value_or(DbIndex{0});
   const store::TextUnit unit{.text = commands, .first_db = db, .last_db = db};
-  if (raw(storage_.store().partitions()) > 1) return;
+  if (raw(storage_.store().partitions()) > 1) return on_text(unit);
   append(unit);
 }
 
@@ -343,8 +349,11 @@ void LocalJournal::on_recovered() {
 }
 
 void LocalJournal::on_takeover(PartitionIndex partition, member::Continuity continuity) {
-  if (partition != PartitionIndex{0}) return;
-  resume(continuity);
+  read_map();
+  if (partition == PartitionIndex{0}) resume(continuity);
+  if (continuity >= member::Continuity::lossy && raw(storage_.store().partitions()) > 1) {
+    spools().drop(partition, true, runtime_.data_time_ms());
+  }
   update_rendering();
 }
 

@@ -25,6 +25,8 @@ namespace quoris::server {
 class Runtime;
 class Storage;
 
+[[nodiscard]] bool is_journal_ping(std::string_view text);
+
 class LocalJournal final : private store::TextListener {
  public:
   LocalJournal(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}

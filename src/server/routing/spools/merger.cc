@@ -160,8 +160,7 @@ void SpoolMerger::merge(Round& round) {
 
 void SpoolMerger::append(const store::TextUnit& unit) {
   // The journal treats a PING specially, and a large unit is not worth another copy.
-  const bool is_alone =
-      unit.text.size() >= kMergeJoinedBytes || unit.text.starts_with("*2\r\n$4\r\nPING\r\n");
+  const bool is_alone = unit.text.size() >= kMergeJoinedBytes || is_journal_ping(unit.text);
   if (is_alone || joined_text_.size() >= kMergeJoinedBytes) flush_text();
   if (is_alone) return storage_.journal().append(unit, true);
   if (joined_text_.empty()) {

@@ -25,6 +25,9 @@ constexpr uint64_t kSpoolThoroughSweepUs = 2'000'000;
 // A SWAPDB at the sequencer rewrites each key while all partitions are locked.
 constexpr size_t kJournalledSwapBytesMax = size_t{8} << 20;
 
+// A later watermark could exhaust the version clock.
+constexpr int64_t kWatermarkMsMax = version_ms(store::Version{UINT64_MAX}) - (int64_t{1} << 31);
+
 }  // namespace
 
 uint64_t SpoolService::now_us() const { return runtime_.env().clock.monotonic_ns() / kNsPerUs; }
@@ -87,7 +90,8 @@ std::string SpoolService::serve_read(std::span<const PartitionIndex> partitions,
   if (!read || exec_.sequenced() != nullptr || spools.generation() == 0) return {};
   if (const auto* const query = std::get_if<store::SpoolQuery>(&*read)) {
     const bool is_valid =
-        query->generation == spools.generation() && raw(query->watermark) <= INT64_MAX &&
+        query->generation == spools.generation() &&
+        version_ms(query->watermark) < kWatermarkMsMax &&
         std::ranges::equal(query->cursors, partitions, {}, &store::SpoolCursor::partition);
     return is_valid ? encode_fields(spools.collect(*query, runtime_.data_time_ms())) : "";
   }
