@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/planted.h"
+
 namespace quoris::data {
 
 Context::Context(const ReplicatorParts& parts, uint16_t capacity, const Partitions& partitions,
@@ -75,7 +77,9 @@ void Context::answer(NodeNumber to, Answer&& answer) {
   if (to == parts_.self) return mailbox_.add(std::move(answer));
   // Send this node's newest version before the answer. The client may write again as soon as it has
   // the answer, and that write must get a higher version.
-  peers_.tell_newest(to);
+  if (answer.attempt != kStepAttempt || !QUORIS_PLANTED("spools: grants carry no clock")) {
+    peers_.tell_newest(to);
+  }
   peers_.send(to, answer);
 }
 

@@ -111,6 +111,7 @@ void SimFollower::load(std::string_view snapshot) {
   parser_ = {};
   is_in_multi_ = false;
   queued_.clear();
+  if (listener_) listener_({});
   phase_ = Phase::stream;
 }
 
@@ -161,6 +162,7 @@ void SimFollower::on_command(std::vector<std::string> words) {
     queued_.push_back(std::move(words));
   }
   if (is_in_multi_) return;
+  if (listener_ && !queued_.empty()) listener_(queued_);
   for (const std::vector<std::string>& queued : std::exchange(queued_, {})) run(queued);
 }
 

@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "sim/check/reference_store.h"
@@ -17,7 +19,21 @@ namespace quoris::sim {
 
 class SimFollower {
  public:
-  explicit SimFollower(World& world) : world_(world), asker_(world, "10.9.7.1") {}
+  using Commands = std::vector<std::vector<std::string>>;
+
+  explicit SimFollower(World& world, const std::string& host = "10.9.7.1")
+      : world_(world), asker_(world, host) {}
+
+  // The listener gets each command or transaction before it runs, and no commands after a full copy.
+  void set_listener(std::function<void(const Commands&)> listener) {
+    listener_ = std::move(listener);
+  }
+
+  // Closes the connection, and makes the next one ask for a full copy.
+  void forget() {
+    id_.clear();
+    close();
+  }
 
   // Gives up any connection, and sends PSYNC to the machine.
   void connect(size_t machine);
@@ -54,6 +70,7 @@ class SimFollower {
 
   World& world_;
   Asker asker_;
+  std::function<void(const Commands&)> listener_;
   size_t machine_ = 0;
   HashSecret secret_;  // the source's, so that content hashes can be compared
   Phase phase_ = Phase::closed;

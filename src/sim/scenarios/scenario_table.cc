@@ -19,6 +19,7 @@ extern const ScenarioRow kFlushesScenario;
 extern const ScenarioRow kFullNodeScenario;
 extern const ScenarioRow kHangUpsScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
+extern const ScenarioRow kJournalOrderScenario;
 extern const ScenarioRow kKeyChainScenario;
 extern const ScenarioRow kLargeRenamesScenario;
 extern const ScenarioRow kLargeTransfersScenario;
@@ -92,6 +93,7 @@ constexpr std::array kScenarioRows = {
     &kFullNodeScenario,              //
     &kHangUpsScenario,               //
     &kIdempotentProducersScenario,   //
+    &kJournalOrderScenario,          //
     &kKeyChainScenario,              //
     &kLargeRenamesScenario,          //
     &kLargeTransfersScenario,        //

@@ -138,10 +138,6 @@ void SpoolMerger::merge(Round& round) {
   storage_.outbox().begin();
   round.state.merge(round.extracts, *this);
   flush_text();
-  if (QUORIS_PLANTED("spools: cursors are stored apart from the journal")) {
-    storage_.outbox().end();
-    storage_.outbox().begin();
-  }
   bool has_merged = false;
   {
     store::SpoolRecords own = records();
