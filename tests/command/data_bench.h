@@ -44,14 +44,16 @@ class Bench : Breather {
     const std::vector<std::string_view> arguments(words.begin(), words.end());
     ByteChain out;
     resp::ReplyWriter reply(out, protocol);
-    store::Writer writer(store, db, stats, rng, now_ms, {.sink = sink_, .events = events});
+    store::Writer writer(store, db, stats, rng, now_ms, {.sink = sink_, .events = events},
+                         is_follower ? store::ExpiredKeys::keep : store::ExpiredKeys::remove);
     DataContext context({.writer = writer,
                          .reply = reply,
                          .rng = rng,
                          .settings = settings,
                          .breather = this,
                          .blocker = blocker,
-                         .no_touch = false},
+                         .no_touch = false,
+                         .is_replayed = is_follower},
                         arguments);
     dispatch(context);
     return text_of(out);
@@ -67,6 +69,7 @@ class Bench : Breather {
   uint64_t breaths = 0;
   store::KeyspaceEvents* events = nullptr;
   Blocker* blocker = nullptr;
+  bool is_follower = false;
 
  private:
   void breathe() override { ++breaths; }

@@ -73,7 +73,7 @@ class Run {
     for (size_t i = 0; i < commands; ++i) {
       move_time();
       bench_.db = DbIndex{static_cast<uint16_t>(draw_.below(Draw::kDatabases))};
-      provide_stream();
+      testing::provide_stream(bench_);
       const Words words = next_request();
       const size_t before = mutations();
       const size_t expired_before = replica.emitted[MutationKind::expire];
@@ -101,16 +101,6 @@ class Run {
   void move_time() {
     bench_.now_ms += static_cast<int64_t>(draw_.below(20));
     if (draw_.one_in(50)) bench_.now_ms -= 15;
-  }
-
-  // Random commands seldom build a stream with pending entries before a flush removes it, and XACK
-  // and its like change nothing without one.
-  void provide_stream() {
-    store::Keyspace& keyspace = bench_.store.db(bench_.db);
-    if (keyspace.find(keyspace.hashed("stream")) != nullptr) return;
-    for (int i = 0; i < 8; ++i) bench_("XADD stream 5-* field value");
-    bench_("XGROUP CREATE stream g 0");
-    bench_("XREADGROUP GROUP g ann COUNT 6 STREAMS stream >");
   }
 
   Words next_request() {

@@ -133,6 +133,16 @@ inline constexpr auto kKeyAndStringGenerators = std::to_array<WriteGenerator>({
      }},
 });
 
+// Random commands seldom build a stream with pending entries before a flush removes it, and XACK
+// and its like change nothing without one.
+inline void provide_stream(Bench& bench) {
+  store::Keyspace& keyspace = bench.store.db(bench.db);
+  if (keyspace.find(keyspace.hashed("stream")) != nullptr) return;
+  for (int i = 0; i < 8; ++i) bench("XADD stream 5-* field value");
+  bench("XGROUP CREATE stream g 0");
+  bench("XREADGROUP GROUP g ann COUNT 6 STREAMS stream >");
+}
+
 // A new write command needs a row in its family's table: a test compares these with the rows.
 inline const std::vector<WriteGenerator>& write_generators() {
   static const std::vector<WriteGenerator> all = [] {

@@ -2,12 +2,12 @@
 #include <algorithm>
 #include <cstring>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "rdb/payload.h"
 #include "rdb/value_writer.h"
-#include "resp/reply_parser.h"
 #include "store/keyspace/defragmenter.h"
 #include "store/keyspace/eviction.h"
 #include "store/snapshot/replay.h"
@@ -17,6 +17,7 @@
 #include "store/write/corrupt.h"
 #include "store/write/renames.h"
 #include "store/write/undo_log.h"
+#include "tests/command/text_follower.h"
 #include "tests/fails_with.h"
 #include "tests/tools/entry_commands.h"
 #include "tests/types/subject.h"
@@ -327,22 +328,51 @@ TEST_CASE("conformance: the commands of a backup rebuild the value", "[types]") 
     const size_t count = tools::testing::write_entry(*entry_of(subject.node), out);
     std::string bytes;
     out.copy_to(bytes);
-    resp::ReplyParser parser;
-    parser.feed(bytes);
+    const std::vector<CommandLine> commands = command::testing::commands_in(bytes);
+    CHECK(commands.size() == count);
     Bench target;
     target.run({"SET", kKey, "replaced"});
-    for (size_t i = 0; i < count; ++i) {
-      CommandLine words;
-      const auto parsed = parser.next();
-      if (!parsed) FAIL("the commands are malformed");
-      for (const resp::Value& word : parsed->value_or(resp::Value()).items)
-        words.push_back(word.text);
+    for (const CommandLine& words : commands) {
       if (words.at(0) == "MULTI" || words[0] == "EXEC") continue;
       const std::string reply = target.run(words);
       if (reply.starts_with('-')) FAIL(words[0] << ": " << reply);
     }
     CHECK(subject.view(target) == subject.view());
   });
+}
+
+TEST_CASE("conformance: a follower that applies the rendered commands is equal", "[types]") {
+  std::set<std::string, std::less<>> rendered;
+  for_each_subject([&rendered](Subject& subject) {
+    store::CommandText text;
+    command::testing::TextFollower follower;
+    const auto run = [&](const CommandLine& words) {
+      subject.node.run(words);
+      if (text.bytes() > 0) rendered.insert(words[0]);
+      follower.apply(text);
+    };
+    subject.log.set_text(&text);
+    for (int round = 0; round < 2; ++round) {
+      if (entry_of(subject.node) != nullptr) {
+        run({"RESTORE", kKey, "100000", dump_of(subject.node), "REPLACE"});
+      }
+      for (int i = 0; i < 100; ++i) run(subject.driver.change(kKey, subject.rng));
+      REQUIRE(subject.view(follower.node) == subject.view());
+    }
+    run({"DEL", kKey});
+    for (const CommandLine& words : subject.driver.create(kKey, kSmallSize, subject.rng))
+      run(words);
+    REQUIRE(subject.view(follower.node) == subject.view());
+    subject.log.set_text(nullptr);
+  });
+  // tests/command/rendering_test.cc covers the other write commands.
+  for (const auto family : command::data_command_families()) {
+    for (const command::CommandSpec& row : family) {
+      if (row.group != command::CommandGroup::module || !row.has(command::write)) continue;
+      INFO("add " << row.name << " to its type's driver");
+      CHECK(rendered.contains(row.name));
+    }
+  }
 }
 
 TEST_CASE("conformance: eviction frees the value's memory, on a replica too", "[types]") {

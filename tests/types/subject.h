@@ -22,6 +22,8 @@ inline const std::string kKey = "key";
 // Keeps mutations as they are after a trip through the codec of the log and the cluster.
 class Log final : public store::MutationSink {
  public:
+  using MutationSink::set_text;
+
   void emit(const store::Mutation& mutation) override {
     const std::span one(&mutation, 1);
     std::string& bytes = encoded_.emplace_back(persistence::MutationEncoder::size_max(one), '\0');

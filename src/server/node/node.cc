@@ -12,6 +12,7 @@
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/rows/rows.h"
+#include "server/exec/command_memory.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/journal/function_journal.h"
 #include "server/interop/journal/journal_client.h"
@@ -63,6 +64,8 @@ Node::Node(const Parts& parts)
                .control = *this},
       recorder_(std::make_unique<Recorder>(modules_)) {
   modules_.recorder = recorder_.get();
+  storage_.outbox().open_text().set_size_check(
+      [this](size_t bytes) { return has_room_for_text(runtime_, storage_, bytes); });
   runtime_.identify(parts.directory != nullptr ? &parts.directory->identity().node_id : nullptr);
   if (parts.cluster != nullptr) {
     map_watch_ = std::make_unique<MapWatch>(modules_, *parts.cluster);
