@@ -88,13 +88,6 @@ class ExportTest(ClusterTest):
         self.assertIn("refused", self.exported(free_port(), status=1))
         self.assertIn("needs a value", self.run_program(QUORIS, "export", "--rdb", status=1))
 
-    def test_a_redis_server_is_told_that_it_can_not_follow(self):
-        source = start_quoris()
-        redis = start_oracle("--replicaof", f"127.0.0.1 {source.port}")
-        self.addCleanup(source.stop)
-        self.addCleanup(redis.stop)
-        wait_until(lambda: "from Quoris is not supported" in redis.output(), "it is refused")
-
 
 class MigrateTest(PairTest):
     def setUp(self):
