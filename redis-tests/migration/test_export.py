@@ -11,8 +11,7 @@ from support.cluster import SHARDED, ClusterTest
 from support.compare import PairTest
 from support.datasets.encodings import commands, value_of
 from support.fixtures.moving import check_same
-from support.harness import (PEERS, QUORIS, free_port, need_oracle, start_oracle, start_quoris,
-                             wait_until)
+from support.harness import PEERS, QUORIS, free_port, need_oracle, start_oracle, start_quoris
 
 
 class ExportTest(ClusterTest):
