@@ -21,8 +21,10 @@
 #include "server/routing/inline_scripts.h"
 #include "server/routing/scatter_plans.h"
 #include "server/routing/shared_data.h"
+#include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -231,6 +233,7 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   breathe();
   RemoteRequestReader request(content);
   if (reports_newer_batch(request, partitions, reply)) return;
+  if (shared_.spools().serve(request, partitions, reply)) return;
   ForwardedCaller caller(request.address(), request.name());
   begin(request, partitions.front(), caller);
   databases_.clear();
@@ -296,6 +299,10 @@ void Executor::serve_blocked_clients() { exec_.waiting().serve(); }
 
 void Executor::publish_committed() { shared_.message_gate().release(); }
 
+void Executor::on_takeover(PartitionIndex partition, member::Continuity continuity) {
+  storage_.journal().on_takeover(partition, continuity);
+}
+
 bool Executor::has_only_read() const { return exec_.dispatcher().has_only_read(); }
 
 uint64_t Executor::take_traced() { return shared_.tracer().runs().take_last(); }
@@ -356,6 +363,14 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     }
     return;
   }
+  if (request.kind() == RemoteRequestKind::journal) {
+    const auto step = decode_fields<JournalRequest>(request.word());
+    if (step && exec_.sequenced() == nullptr && storage_.journal().is_owner()) {
+      reply = encode_fields(storage_.journal().serve(*step));
+    }
+    return;
+  }
+  if (shared_.spools().serve(request, {&partition, 1}, reply)) return;
   if (request.kind() == RemoteRequestKind::has_position) {
     const member::Position position{.synced = Epoch{request.number()}, .count = request.number()};
     if (runtime_.replication()->has_passed(partition, position)) reply = kInSyncReply;
