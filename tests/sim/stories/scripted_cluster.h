@@ -102,6 +102,8 @@ class Connection {
 
   [[nodiscard]] bool has_reply() const { return !asker_.received.empty(); }
 
+  [[nodiscard]] const std::string& unparsed() const { return asker_.received; }
+
  private:
   void write(const std::string& command);
 
@@ -115,6 +117,8 @@ class ScriptedCluster final : private FaultPoints {
  public:
   explicit ScriptedCluster(const Setup& setup = {});
   ~ScriptedCluster() override;
+
+  [[nodiscard]] World& world() { return world_; }
 
   [[nodiscard]] Connection& connect(Role node = kCoordinator);
 
