@@ -195,9 +195,18 @@ class KeyRenderer {
 
   // --- field times ------------------------------------------------------------------------------
 
-  // Redis ignores HPERSIST and HPEXPIREAT for a field whose old time has passed on the way. HSET
-  // clears that time in any case.
   void set_field_times(std::string_view run) {
+    bool persists = false;
+    for (const char* at = run.data(); at != end_of(run) && !persists;) {
+      take(at);
+      persists = time_of(take(at)) == kNoExpiry;
+    }
+    if (persists) persist_fields(run);
+    expire_fields(run, false);
+  }
+
+  // Redis 8 ignores HPERSIST for a field whose time has passed on the way. HSET always clears it.
+  void persist_fields(std::string_view run) {
     const HashView hash(entry(), HashView::kNothingOver);
     write_run("HSET", run, [&](const char* at, const auto& put) {
       const WordText field(take(at));
@@ -208,7 +217,6 @@ class KeyRenderer {
       put(*WordText(found->value));
       return at;
     });
-    expire_fields(run, false);
   }
 
   // Neighbouring fields with the same time share a command.
