@@ -12,6 +12,7 @@
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/rows/rows.h"
+#include "server/exec/command_memory.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/journal/disk_backlog.h"
@@ -70,6 +71,8 @@ Node::Node(const Parts& parts)
   disk_backlog_ = std::make_unique<DiskBacklog>(runtime_, storage_, *journal_);
   modules_.disk_backlog = disk_backlog_.get();
   modules_.recorder = recorder_.get();
+  storage_.outbox().open_text().set_size_check(
+      [this](size_t bytes) { return has_room_for_text(runtime_, storage_, bytes); });
   modules_.followers = followers_.get();
   runtime_.identify(parts.directory != nullptr ? &parts.directory->identity().node_id : nullptr);
   if (parts.cluster != nullptr) {
