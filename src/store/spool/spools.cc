@@ -66,7 +66,7 @@ SpoolHeader Spools::open(SpoolRecords& records) const {
 
 void Spools::append(const TextUnit& unit, int64_t now_ms) {
   // No command flushes or swaps only one partition's keys at a follower.
-  if (unit.is_global) return drop(unit.partition, false, now_ms);
+  if (unit.is_global || unit.is_lost) return drop(unit.partition, false, now_ms);
   append(SpoolEntry{.partition = unit.partition,
                     .first_db = unit.first_db,
                     .last_db = unit.last_db,

@@ -13,6 +13,7 @@
 #include "resp/refusals.h"
 #include "server/exec/exports/exports.h"
 #include "server/routing/remote_request.h"
+#include "server/routing/spools/cuts.h"
 #include "server/runtime/runtime.h"
 #include "server/settings/versions.h"
 
@@ -108,8 +109,21 @@ void SnapshotExport::begin() {
   for (uint16_t i = 0; i < count; ++i) partitions.push_back(PartitionIndex{i});
   const Action for_copy =
       options_.dialect == rdb::Dialect::valkey ? Action::begin_valkey_copy : Action::begin_copy;
+  if (options_.cut && count > 1 && !runtime_.upstream().is_active()) return begin_at_cut(for_copy);
   request(options_.cut ? for_copy : Action::begin, partitions,
           [this](const Responses& responses) { on_begun(responses); });
+}
+
+void SnapshotExport::begin_at_cut(Action action) {
+  take_cut(runtime_, ExportRequest{.action = action, .id = id_, .attempt = attempt_},
+           [this, lifetime = std::weak_ptr(lifetime_)](Result<Cut> cut) {
+             if (lifetime.expired()) return;
+             if (!cut) return end(cut.error().message);
+             point_ = {.id = cut->id, .offset = cut->offset, .db = cut->database};
+             Responses responses;
+             for (ExportAnswer& answer : cut->partitions) responses.push_back({std::move(answer)});
+             on_begun(responses);
+           });
 }
 
 void SnapshotExport::on_begun(const Responses& responses) {
@@ -150,6 +164,7 @@ void SnapshotExport::finish_cut(const Responses& responses) {
     if (!note) return end(command::errors::kNotKnownThere);
     notes_.push_back(*std::move(note));
   }
+  if (!point_.id.empty()) return on_cut(point_);
   options_.cut->finish(notes_, [this](Result<CopyPoint> point) {
     later(0, [this, point = std::move(point)] { on_cut(point); });
   });

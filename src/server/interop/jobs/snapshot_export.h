@@ -89,6 +89,8 @@ class SnapshotExport {
   void on_cut(const Result<CopyPoint>& point);
 
   void begin();
+  // The same for a full copy of a source with many partitions (routing/spools/cuts.h).
+  void begin_at_cut(Action action);
   void on_begun(const Responses& responses);
   void on_versions(const Responses& responses);
   void read();
@@ -107,6 +109,7 @@ class SnapshotExport {
   Exports& exports_;
   Sink& sink_;
   std::vector<CutNote> notes_;
+  CopyPoint point_;  // from begin_at_cut()
   Options options_;
   rdb::FileWriter file_;
   TimerId timer_{0};

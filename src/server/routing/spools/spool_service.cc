@@ -134,7 +134,8 @@ void SpoolService::keep_run(size_t units, size_t mutations) {
     kept_.push_back({.entry = {.first_db = unit.first_db,
                                .last_db = unit.last_db,
                                .unportable = unit.unportable},
-                     .text = std::string(unit.text)});
+                     .text = std::string(unit.text),
+                     .is_lost = unit.is_lost});
   }
   // Markers come last, because the snapshots begin when the whole batch is applied.
   for (const store::Mutation& mutation : storage_.outbox().open_batch().first(mutations)) {
@@ -145,6 +146,10 @@ void SpoolService::keep_run(size_t units, size_t mutations) {
 
 void SpoolService::commit_run() {
   for (Kept& kept : std::exchange(kept_, {})) {
+    if (kept.is_lost) {
+      storage_.journal().spools().drop(PartitionIndex{0}, false, runtime_.data_time_ms());
+      continue;
+    }
     kept.entry.text = kept.text;
     storage_.journal().spools().append(kept.entry, runtime_.data_time_ms());
     if (kept.entry.cut != 0) merger_.hurry();

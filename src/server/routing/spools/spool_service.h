@@ -63,6 +63,7 @@ class SpoolService {
   struct Kept {
     store::SpoolEntry entry;  // without its text
     std::string text = {};
+    bool is_lost = false;
   };
 
   [[nodiscard]] std::string serve_read(std::span<const PartitionIndex> partitions,
