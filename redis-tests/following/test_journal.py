@@ -85,6 +85,7 @@ class NewHistories(JournalTest):
         node.start()
         wait_for_data(node)
         later = self.raw_follower(node)
+        later.ask("REPLCONF", "capa", "psync2")
         _, later.id = later.ask("PSYNC", follower.id, follower.offset + 1).split()
         later.offset = follower.offset
         call(node, "SET", "k", "v")

@@ -18,8 +18,9 @@ void SimFollower::connect(size_t machine) {
   input_.clear();
   heard_us_ = world_.now_us();
   repeated_ = tail_;
-  asker_.ask(machine, id_.empty() ? "PSYNC ? -1"
-                                  : fmt::format("PSYNC {} {}", id_, offset_ - tail_.size() + 1));
+  const std::string from =
+      id_.empty() ? "? -1" : fmt::format("{} {}", id_, offset_ - tail_.size() + 1);
+  asker_.ask(machine, "REPLCONF capa psync2\r\nPSYNC " + from);
 }
 
 void SimFollower::close() {
@@ -76,6 +77,7 @@ bool SimFollower::step() {
 
 void SimFollower::on_answer() {
   constexpr size_t kIdDigits = 40;
+  if (answer_ == "+OK") return;
   offered_id_ = answer_.substr(answer_.find(' ') + 1, kIdDigits);
   if (answer_.starts_with("+CONTINUE")) {
     QUORIS_REACHED("sim: a follower resumes");
