@@ -33,7 +33,7 @@ void Job::ask(const std::string& commands, size_t count, std::function<void(Answ
   InnerClient::Owner& self = *this;
   if (!inner_) {
     inner_ = std::make_unique<InnerClient>(runtime_, connections_, "errand", self);
-    if (Session* const session = connections_.clients().find(inner_->session())) session->db = db_;
+    if (Session* const session = inner_->session()) session->db = db_;
   }
   asked_ = count;
   answers_.clear();
