@@ -92,9 +92,10 @@ std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
   if (!is_growable(map)) return "the number of partitions was fixed when the cluster was created";
   if (is_split(map)) return "the cluster is already split";
   if (is_automatic && !is_split_due(map)) return "the split is no longer due";
-  // The link's marker key exists once per partition.
-  if (follows_source(map) && !QUORIS_PLANTED("split: it runs under REPLICAOF")) {
-    return "the cluster follows another server; REPLICAOF NO ONE ends that";
+  // The split would make the full sync start again.
+  if (follows_source(map) && map.find_setting(kSourceLoadingSetting) != nullptr &&
+      !QUORIS_PLANTED("split: it runs during a full sync")) {
+    return "a full sync from the REPLICAOF source is loading";
   }
   if (is_forming(map)) return "the cluster is still forming";
   if (map.is_merging()) return "the first node's keys are still being imported";

@@ -52,7 +52,8 @@ Node::Node(const Parts& parts)
       tracer_(std::make_unique<Tracer>(runtime_, storage_, connections_)),
       journal_(std::make_unique<JournalClient>(runtime_, storage_)),
       function_journal_(std::make_unique<FunctionJournal>(storage_.journal(), exec_.functions())),
-      replicaof_(std::make_unique<Replicaof>(runtime_, storage_, connections_)),
+      replicaof_(std::make_unique<Replicaof>(
+          LinkParts{runtime_, storage_, connections_, exec_, *journal_})),
       jobs_(std::make_unique<Jobs>()),
       followers_(std::make_unique<Followers>(
           FullCopies::Parts{runtime_, storage_, exec_.exports(), *journal_, *replicaof_},
@@ -168,6 +169,8 @@ void Node::run_turn() {
   const bool hands_over = runtime_.is_merging() && shared != nullptr && !runtime_.is_sealed();
   if (hands_over) [[unlikely]]
     shared->key_merge().go_on();
+  if (replicaof_->wants_turn() && !runtime_.is_sealed()) [[unlikely]]
+    replicaof_->run_turn();
   if (!runtime_.is_sealed()) exec_.command_batches().run();
   if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
     say_good_bye();
@@ -193,6 +196,7 @@ void Node::run_turn() {
 
 bool Node::wants_turn() const {
   const bool has_requests = !modules_.exec.command_batches().is_idle() ||
+                            replicaof_->wants_turn() ||
                             (shared_data() != nullptr && shared_data_->has_work());
   return (has_requests && !runtime_.is_sealed()) || !modules_.connections.replies().is_idle() ||
          modules_.connections.clients().has_closed();

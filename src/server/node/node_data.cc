@@ -18,8 +18,8 @@ void Node::data_is_ready() {
   runtime_.refresh_time();
   runtime_.enter(DataPhase::ready);
   disk_backlog_->on_recovered();
-  replicaof_->on_recovered();
   storage_.journal().on_recovered();
+  replicaof_->on_recovered();
   if (shared_data_) {
     if (shared_data_->is_wanted()) {
       share_data();

@@ -139,7 +139,8 @@ void LocalJournal::trim() {
 JournalAnswer LocalJournal::serve(const JournalRequest& request) {
   JournalAnswer answer;
   if (request.is_follower) idle_seconds_ = 0;
-  if (request.generation && *request.generation != runtime_.upstream().generation()) {
+  if (request.generation && (*request.generation != runtime_.upstream().generation() ||
+                             !runtime_.upstream().is_active())) {
     answer.outcome = JournalOutcome::fenced;
   } else {
     const Change change(*this);

@@ -1,12 +1,14 @@
 // Store: its partitions, and the split.
 #include "store/write/split.h"
 
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "base/assert.h"
 #include "base/key_slot.h"
 #include "base/planted.h"
+#include "store/link_marker_key.h"
 #include "store/partition_layout.h"
 #include "store/store.h"
 
@@ -22,6 +24,21 @@ void for_each_unsplit(Store& store, const Visit& visit) {
     Keyspace* const keyspace = store.find(layout.keyspace(PartitionIndex{0}, DbIndex{number}));
     if (keyspace != nullptr) visit(DbIndex{number}, *keyspace);
     if (QUORIS_PLANTED("store: a split divides only database 0")) return;
+  }
+}
+
+// Every new partition has followed a REPLICAOF source exactly as far as the old one.
+void spread_link_marker(Store& store, const Entry& marker) {
+  const std::string value(marker.string().bytes);
+  Mutation copy = {.kind = MutationKind::put_string,
+                   .encoding = Encoding::raw,
+                   .version = marker.version(),
+                   .expire_at_ms = marker.expire_at_ms(),
+                   .key = kLinkMarkerKey,
+                   .value = value};
+  for (uint16_t i = 0; i < raw(store.capacity()); ++i) {
+    copy.db = DbIndex{i};
+    apply(store, copy);
   }
 }
 
@@ -82,6 +99,7 @@ bool Store::split(const Mutation& mutation) {
   for_each_unsplit(*this, [&](DbIndex number, Keyspace&) {
     before_replace(layout.keyspace(PartitionIndex{0}, number));
   });
+  const Entry* const marker = db(DbIndex{0}).find(db(DbIndex{0}).hashed(kLinkMarkerKey));
   while (!prepare_split(Breath::kUnits)) breath_.work(Breath::kUnits);
   for_each_unsplit(*this, [&](DbIndex number, Keyspace& keyspace) {
     if (keyspace.size() == 0) return;
@@ -92,6 +110,10 @@ bool Store::split(const Mutation& mutation) {
   cancel_split();
   partitions_ = PartitionCount{raw(capacity)};
   has_split_ = true;
+  if (marker != nullptr && marker->type() == Type::string &&
+      !QUORIS_PLANTED("store: a split leaves the link's marker in one partition")) {
+    spread_link_marker(*this, *marker);
+  }
   return true;
 }
 

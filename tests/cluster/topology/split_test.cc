@@ -111,7 +111,7 @@ TEST_CASE("split: no node is admitted and no move begins during an attempt", "[t
 }
 
 TEST_CASE("split: a due split waits for its obstacles, and says which", "[topology]") {
-  fails_with("split: it runs under REPLICAOF");
+  fails_with("split: it runs during a full sync");
   fails_with("split: a member may be down");
   fails_with("split: a moving partition is sealed");
   Growable cluster;
@@ -124,7 +124,9 @@ TEST_CASE("split: a due split waits for its obstacles, and says which", "[topolo
     CHECK_FALSE(cluster.propose(BeginSplit{.is_automatic = true}));
   };
   cluster.set(kSourceSetting, "none 6379 1 1 9 9 1");  // a host of that name
-  waits_for("REPLICAOF NO ONE");
+  CHECK(split_obstacle(cluster.map, true).empty());
+  cluster.set(kSourceLoadingSetting, "9 0");
+  waits_for("a full sync");
   cluster.set(kSourceSetting, "none 7");
   cluster.set_state(node(5), MemberState::down);
   waits_for("node5 is not up");

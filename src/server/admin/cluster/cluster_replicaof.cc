@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/planted.h"
+#include "base/units.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/admin/map/map_changes.h"
@@ -38,6 +39,35 @@ void fence_partitions(Modules& node, SessionId client, const ChangeDone& done) {
   });
 }
 
+// Waits until the link's holder has applied the stored stream and removed the source.
+void await_promoted_map(Modules& node, SessionId client, uint64_t began_ns,
+                        const ChangeDone& done) {
+  // Long enough for another node to replace a holder that has just failed.
+  constexpr uint64_t kPatienceNs = 10 * kNsPerSecond;
+  constexpr uint64_t kMapPollUs = 2'000;
+  if (node.connections.clients().find(client) == nullptr) return;
+  const topology::ClusterMap& map = node.runtime.cluster()->map();
+  const std::optional<SourceSetting> source = source_in(map);
+  if (!source) {
+    return node.replicaof.at_next_turn(
+        [&node, client, done] { fence_partitions(node, client, done); });
+  }
+  if (!source->is_promoting) {
+    return done(
+        std::string(is_loading_from_source(map)
+                        ? kPromotionWhileLoading
+                        : "TRYAGAIN a full sync or another REPLICAOF has cancelled the promotion"));
+  }
+  if (node.runtime.env().clock.monotonic_ns() > began_ns + kPatienceNs) {
+    return done(
+        "UNCERTAIN the promotion continues until all received writes are applied; see "
+        "master_link_problem in INFO. REPLICAOF NO ONE FORCE drops those that are left");
+  }
+  static_cast<void>(node.runtime.env().timers.schedule(kMapPollUs, [&node, client, began_ns, done] {
+    await_promoted_map(node, client, began_ns, done);
+  }));
+}
+
 // A forced promotion leaves the flag behind.
 std::optional<topology::MapChange> remove_obsolete_loading_flag(const topology::ClusterMap& map) {
   if (source_in(map) || map.find_setting(kSourceLoadingSetting) == nullptr) return std::nullopt;
@@ -47,7 +77,7 @@ std::optional<topology::MapChange> remove_obsolete_loading_flag(const topology::
 // A change is proposed whatever this node's map says, because the map may be stale.
 void end_cluster_source(NodeContext& context, bool is_forced) {
   Modules& node = context.node();
-  const std::string none = fmt::format("none {}", node.runtime.env().rng.below(UINT64_MAX));
+  const std::string none = format_no_source(node.runtime.env().rng.below(UINT64_MAX));
   // Shared by the step and the fence, which both outlive this call.
   const auto is_refused = std::make_shared<bool>(false);
   const auto step = [none, is_forced, is_refused](
@@ -58,14 +88,21 @@ void end_cluster_source(NodeContext& context, bool is_forced) {
       return topology::SetSetting{.name = name, .value = none};
     }
     *is_refused = is_loading_from_source(map);
-    if (!*is_refused) return while_loading_unchanged(map, name, none);
+    if (!*is_refused) {
+      if (!topology::supports(map, topology::Feature::journal)) {
+        return while_loading_unchanged(map, name, none);
+      }
+      const std::optional<SourceSetting> source = source_in(map);
+      if (source && source->is_fenced()) return begin_promotion(map);
+      return while_source_unchanged(map, name, none);
+    }
     const std::string flag(kSourceLoadingSetting);
     return while_loading_unchanged(map, flag, *map.find_setting(flag));
   };
   const auto fence = [&node, is_refused, client = context.session().id()](const ChangeDone& done) {
     if (*is_refused) return done(std::string(kPromotionWhileLoading));
     if (node.shared_data == nullptr) return done({});
-    node.replicaof.at_next_turn([&node, client, done] { fence_partitions(node, client, done); });
+    await_promoted_map(node, client, node.runtime.env().clock.monotonic_ns(), done);
   };
   change_map(context, {step, &remove_obsolete_loading_flag}, {}, fence);
 }
@@ -79,15 +116,24 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
     const member::Member& cluster = *node.runtime.cluster();
     const std::string name(kSourceSetting);
     const std::optional<SourceSetting> present = source_in(map);
-    *was_followed = present && present->address == address;
-    const SourceSetting wanted{
-        .address = address, .holder = cluster.number(), .home = cluster.number()};
+    const bool is_stopped =
+        present && (present->is_stopped || node.replicaof.status().needs_operator);
+    *was_followed = present && present->address == address && !is_stopped &&
+                    !present->is_promoting && present->handover_id.empty();
+    SourceSetting wanted{.address = address, .holder = cluster.number(), .home = cluster.number()};
     if (!can_fence_links(node.runtime)) {
       if (*was_followed) return std::nullopt;
       return topology::SetSetting{.name = name, .value = format_source(wanted)};
     }
     // Propose a no-op, which the Raft leader refuses if this node's map is stale.
     if (*was_followed) return while_source_unchanged(map, name, *map.find_setting(name));
+    // With the same origin, the link offers the history that it has. Otherwise it takes a full sync.
+    if (present && !present->is_stopped && !(is_stopped && present->address == address) &&
+        topology::supports(map, topology::Feature::journal)) {
+      wanted.generation = present->generation;
+      wanted.origin = present->origin;
+    }
+    wanted.was_demoted = present && present->was_demoted;
     return claim_link(map, wanted, cluster.number(), cluster.boot());
   };
   change_map(context, {step}, [was_followed](resp::ReplyWriter& reply) {

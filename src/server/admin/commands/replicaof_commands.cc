@@ -46,7 +46,7 @@ void handle_replicaof(NodeContext& context) {
   if (!parsed) return context.reply().error("ERR " + parsed.error());
   Replicaof& replica = node.replicaof;
   const bool is_followed = !ends && replica.is_active() && replica.source() == wanted.replicaof;
-  if (is_followed && node.runtime.cluster() == nullptr) {
+  if (is_followed && node.runtime.cluster() == nullptr && !replica.repeat()) {
     return context.reply().raw(kAlreadyConnectedReply);
   }
   node.runtime.log().write(LogLevel::warning, "REPLICAOF {}{} requested by client {}",

@@ -20,6 +20,7 @@ void StandbyCut::prepare(std::function<void(Status)> done) {
 }
 
 void StandbyCut::poll() {
+  replicaof_.hold_stream();
   timer_ = timers_.schedule(kStandbyCutPollUs, [this] { poll(); });
   ++polls_;
   if (!on_prepared_ || std::exchange(is_asking_, true)) return;

@@ -29,11 +29,10 @@ Applier::Applier(Runtime& runtime, Connections& connections, std::string address
       connections_(connections),
       address_(std::move(address)),
       sequencer_(sequencer),
-      events_(std::move(events)) {
+      events_(std::move(events)),
+      timer_(runtime, [this] { go_on(); }) {
   if (sequencer != nullptr) batcher_.emplace(runtime.commands(), address_, sequencer->partitions());
 }
-
-Applier::~Applier() { runtime_.env().timers.cancel(timer_); }
 
 void Applier::add(Parcel parcel) {
   enqueue_batches();
@@ -77,16 +76,24 @@ void Applier::note_offset(uint64_t offset) {
   }
 }
 
+void Applier::open_client() {
+  if (client_) return;
+  InnerClient::Owner& self = *this;
+  client_ = std::make_unique<InnerClient>(runtime_, connections_, address_, self, kLinkPolicy,
+                                          sequencer_);
+  client_db_ = DbIndex{0};
+}
+
+Session* Applier::session() {
+  open_client();
+  return client_->session();
+}
+
 void Applier::flush() {
   if (parcels_.empty()) enqueue_batches();
   // Behind one that has failed nothing is sent.
   if (is_pausing_ || answered_ > 0) return;
-  if (sent_ < parcels_.size() && !client_) {
-    InnerClient::Owner& self = *this;
-    client_ = std::make_unique<InnerClient>(runtime_, connections_, address_, self, kLinkPolicy,
-                                            sequencer_);
-    client_db_ = DbIndex{0};
-  }
+  if (sent_ < parcels_.size()) open_client();
   for (; sent_ < parcels_.size(); ++sent_) {
     Parcel& parcel = parcels_[sent_];
     parcel.awaited = parcel.commands;
@@ -136,14 +143,14 @@ void Applier::conclude() {
   if (has_failed && answered_ == 0) problem_ = parcel.error;
   if (has_failed || answered_ > 0) {
     ++answered_;
-    if (answered_ == sent_) wake(0);
+    if (answered_ == sent_) timer_.set(0);
     return;
   }
   const bool ends_batches = !parcel.batch.empty() && parcel.end_offset != 0;
   drop_front();
   problem_.clear();
   pause_us_ = 0;
-  if (ends_batches || parcels_.empty() || parcels_.size() == kParcelsMax / 2) wake(0);
+  if (ends_batches || parcels_.empty() || parcels_.size() == kParcelsMax / 2) timer_.set(0);
 }
 
 void Applier::drop_front() {
@@ -167,14 +174,6 @@ void Applier::on_gone() {
 
 // --- outside of turns ----------------------------------------------------------------------------
 
-void Applier::wake(uint64_t delay_us) {
-  if (timer_ != TimerId{0}) return;
-  timer_ = runtime_.env().timers.schedule(delay_us, [this] {
-    timer_ = TimerId{0};
-    go_on();
-  });
-}
-
 void Applier::go_on() {
   if (answered_ > 0 && answered_ == sent_) return try_again();
   flush();
@@ -184,7 +183,7 @@ void Applier::go_on() {
 void Applier::try_again() {
   if (!std::exchange(is_pausing_, true)) {
     pause_us_ = std::clamp(pause_us_ * 2, kPauseUs, kPauseMaxUs);
-    return wake(pause_us_);
+    return timer_.set(pause_us_);
   }
   is_pausing_ = false;
   std::deque<Parcel> tried(

@@ -21,6 +21,7 @@
 #include "base/ids.h"
 #include "server/interop/replicaof/inner_client.h"
 #include "server/interop/replicaof/link_sequencer.h"
+#include "server/interop/replicaof/link_timer.h"
 #include "server/interop/replicaof/parcel.h"
 #include "server/interop/replicaof/write_batcher.h"
 
@@ -47,7 +48,6 @@ class Applier final : private InnerClient::Owner {
   // `sequencer`: of a cluster's fenced link, else null. It outlives this.
   Applier(Runtime& runtime, Connections& connections, std::string address, LinkSequencer* sequencer,
           Events events);
-  ~Applier() override;
   Applier(const Applier&) = delete;
   Applier& operator=(const Applier&) = delete;
 
@@ -78,6 +78,9 @@ class Applier final : private InnerClient::Owner {
   // Why it doesn't get on; empty: it does.
   [[nodiscard]] const std::string& problem() const { return problem_; }
 
+  // Returns the link's session, or null for a moment after it was killed.
+  [[nodiscard]] Session* session();
+
  private:
   void on_reply(resp::Value&& reply) override;
   void on_gone() override;
@@ -89,7 +92,7 @@ class Applier final : private InnerClient::Owner {
   void report_refused_writes(const Parcel& parcel, const resp::Value& reply) const;
   void conclude();
   void drop_front();
-  void wake(uint64_t delay_us);
+  void open_client();
   void go_on();
   void try_again();
 
@@ -114,7 +117,7 @@ class Applier final : private InnerClient::Owner {
   std::string problem_;
   uint64_t pause_us_ = 0;  // before the next try
   bool is_pausing_ = false;
-  TimerId timer_{0};
+  LinkTimer timer_;
 };
 
 }  // namespace quoris::server

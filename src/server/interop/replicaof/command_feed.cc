@@ -19,7 +19,7 @@ namespace {
 
 using command::is;
 
-// A transaction above this goes in parts, for the node limits what one may hold.
+// In a cluster, a larger transaction goes in parts, because a request is limited.
 constexpr size_t kTransactionMax = size_t{64} << 20;
 
 // Fault point: every other holder splits all but the shortest transactions, as if they were too
@@ -46,9 +46,7 @@ std::string command_name(std::string_view word) {
 
 }  // namespace
 
-void CommandFeed::begin(bool is_full_copy) {
-  if (is_open_) db_ = db_before_;
-  if (is_full_copy) db_ = 0;
+void CommandFeed::reset() {
   is_open_ = false;
   transaction_ = Parcel();
 }
@@ -105,7 +103,7 @@ std::optional<Parcel> CommandFeed::take_translated(const command::Translation& t
     note_slots(*runtime_.commands().find_original_request(each), each);
     add_to_transaction(DbIndex{static_cast<uint16_t>(db_)}, each);
   }
-  if (was_open && transaction_.bytes.size() < kTransactionMax) return std::nullopt;
+  if (was_open && has_room()) return std::nullopt;
   return close();
 }
 
@@ -128,7 +126,7 @@ std::optional<Parcel> CommandFeed::take_command(Words words) {
   if (is_open_) {
     note_slots(*command, words);
     add_to_transaction(db, words);
-    if (transaction_.bytes.size() < kTransactionMax) return std::nullopt;
+    if (has_room()) return std::nullopt;
     return close();
   }
   lies_apart_ = false;
@@ -171,6 +169,10 @@ std::string CommandFeed::reason_against(const command::Command* command, Words w
 // --- transactions --------------------------------------------------------------------------------
 
 bool CommandFeed::has_sequencer() const { return runtime_.upstream().generation() != 0; }
+
+bool CommandFeed::has_room() const {
+  return transaction_.bytes.size() < kTransactionMax || runtime_.cluster() == nullptr;
+}
 
 void CommandFeed::open() {
   is_open_ = true;

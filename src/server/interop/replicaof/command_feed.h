@@ -40,8 +40,8 @@ class CommandFeed {
   // MULTI was there, and EXEC not yet.
   [[nodiscard]] bool is_within_transaction() const { return is_open_; }
 
-  // What follows begins a connection: after a full copy with database 0, else where it was.
-  void begin(bool is_full_copy);
+  // Drops an open transaction.
+  void reset();
 
   // The database that the stream has selected behind the last complete command or transaction.
   [[nodiscard]] uint64_t database() const { return is_open_ ? db_before_ : db_; }
@@ -64,6 +64,7 @@ class CommandFeed {
   void select(Words words);
   // Returns true if the link can use the sequencer, which an unfenced link can't.
   [[nodiscard]] bool has_sequencer() const;
+  [[nodiscard]] bool has_room() const;
   void open();
   void add_to_transaction(DbIndex db, Words words);
   [[nodiscard]] Parcel close();

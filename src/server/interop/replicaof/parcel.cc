@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <limits>
 #include <utility>
 
 #include "resp/request_reader.h"
@@ -36,10 +35,7 @@ void Parcel::split() {
   commands -= 2;
 }
 
-void Parcel::parse(resp::RequestReader& reader) const {
-  constexpr size_t kNoLimit = std::numeric_limits<size_t>::max() / 2;
-  reader.feed(bytes, {.bulk_max = kNoLimit, .buffer_max = kNoLimit});
-}
+void Parcel::parse(resp::RequestReader& reader) const { reader.feed(bytes, kNoRequestLimits); }
 
 std::string Parcel::first_words() const {
   resp::RequestReader reader;

@@ -7,15 +7,16 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "resp/request_reader.h"
 #include "server/exec/link_protocol.h"
-
-namespace quoris::resp {
-class RequestReader;
-}
 
 namespace quoris::server {
 
 inline constexpr std::string_view kMultiRequest = "*1\r\n$5\r\nMULTI\r\n";
+
+// For bytes that StreamFramer has checked.
+inline constexpr resp::RequestLimits kNoRequestLimits{.bulk_max = SIZE_MAX / 2,
+                                                      .buffer_max = SIZE_MAX / 2};
 
 struct Parcel {
   DbIndex db{0};

@@ -3,33 +3,25 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "base/text.h"
-#include "base/units.h"
 #include "cluster/member/member.h"
-#include "command/args.h"
-#include "rdb/left_out.h"
-#include "rdb/payload.h"
-#include "server/connection/connections.h"
+#include "cluster/member/replication.h"
 #include "server/exec/link_gate.h"
-#include "server/runtime/runtime.h"
+#include "server/interop/replicaof/link_holder.h"
 #include "server/stats/info_writer.h"
+#include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
-#include "store/type_info.h"
 
 namespace quoris::server {
 
-namespace {
-
-// Between two links.
-constexpr uint64_t kPauseNs = kNsPerSecond / 4;
-constexpr uint64_t kPauseMaxNs = 15 * kNsPerSecond;
-
-}  // namespace
+Replicaof::Replicaof(const LinkParts& parts)
+    : parts_(parts),
+      memory_(std::make_unique<HolderMemory>(HolderMemory{
+          .loading_flag = LoadingFlag(runtime_), .may_discard_history = may_discard_history})),
+      soon_(runtime_, [this] { tick(); }) {}
 
 Replicaof::~Replicaof() = default;
 
@@ -41,6 +33,7 @@ std::optional<SourceSetting> Replicaof::wanted() const {
   if (runtime_.cluster() != nullptr) return source_in(runtime_.cluster()->map());
   const HostPort& address = runtime_.values().replicaof;
   if (address.host.empty()) return std::nullopt;
+  if (source_ && source_->address == address) return source_;
   return SourceSetting{.address = address};
 }
 
@@ -60,21 +53,49 @@ void Replicaof::look() {
     if (std::exchange(map_version_, version) == version) return;
   }
   std::optional<SourceSetting> now = wanted();
+  if (holder_) holder_->on_map();
   if (now == source_) return;
-  end();
-  source_ = std::move(now);
-  is_lost_ = false;
-  copy_ = FullCopyId();
-  if (!keeps_link() || source_->is_fenced()) upstream_.is_copying = false;
-  if (!source_) {
-    runtime_.log().write(LogLevel::notice,
-                         "REPLICAOF has ended: no longer replicating from another server");
+  soon_.set(0);
+  if (now && source_ && now->is_same_link(*source_)) {
+    *source_ = std::move(*now);
+    return;
   }
+  const bool is_same_source = now && source_ && now->address == source_->address;
+  memory_->source_time_ms = is_same_source ? status().source_time_ms : 0;
+  holder_.reset();
+  source_ = std::move(now);
+  may_resume_ = true;
+  if (!keeps_link() || source_->is_fenced()) upstream_.is_copying = false;
+  if (source_) return;
+  if (runtime_.cluster() == nullptr) storage_.journal().refresh();
+  runtime_.log().write(LogLevel::notice,
+                       "REPLICAOF has ended: no longer replicating from another server");
+}
+
+void Replicaof::hand_over(const HostPort& target, std::string id, bool is_forced) {
+  static_cast<void>(runtime_.settings().take_over(*find_setting("replicaof"),
+                                                  fmt::format("{} {}", target.host, target.port)));
+  look();
+  if (!source_) return;
+  source_->handover_id = std::move(id);
+  source_->is_handover_forced = is_forced;
+}
+
+bool Replicaof::repeat() {
+  const bool is_stopped = status().needs_operator;
+  if (!is_stopped && source_->handover_id.empty()) return false;
+  holder_.reset();
+  source_ = SourceSetting{.address = source_->address};
+  may_resume_ = !is_stopped;
+  return true;
 }
 
 void Replicaof::on_recovered() {
-  if (runtime_.cluster() != nullptr || !is_within_full_copy(storage_, DbIndex{0})) return;
+  if (runtime_.cluster() != nullptr) return;
   look();
+  // A restart is no consent to replace the data.
+  if (source_) source_->is_guarded = storage_.journal().status().header.is_following;
+  if (!is_within_full_copy(storage_, DbIndex{0})) return;
   upstream_.is_copying = is_active();
   runtime_.log().write(LogLevel::warning,
                        "this node stopped during a REPLICAOF full sync, and holds only a part of "
@@ -105,93 +126,22 @@ void Replicaof::tick() {
   const bool is_serving = !storage_.is_loading() && !runtime_.is_stopping() &&
                           (generation() == 0 || runtime_.replication() != nullptr);
   if (is_serving) claim_if_due();
-  if (!is_serving || !keeps_link()) return end();
-  if (sequencer_ && sequencer_->has_lost_writes()) copy_anew("a partition has lost writes");
-  const bool was_lost = std::exchange(is_lost_, false);
-  if (was_lost) end();
-  if (!applier_) begin(!was_lost);
-  if (is_resuming_ && applier_->is_through()) resume();
-  if (link_ && link_->state() == SourceLink::State::ended) link_.reset();
-  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
-  // Without a lease the map may be stale, and nothing stops the full copy of an unfenced link.
-  const bool is_current = runtime_.cluster() == nullptr || runtime_.cluster()->has_lease();
-  if (!link_ && now_ns >= retry_ns_ && is_current && !is_resuming_) connect();
-  update_loading_flag();
-  if (sequencer_) reports_.publish(status());
-  if (!link_ || now_ns < told_ns_ + kNsPerSecond) return;
-  told_ns_ = now_ns;
-  if (link_->state() == SourceLink::State::stream && applier_->has_room()) add_checkpoint();
-  link_->tick();
-}
-
-// --- incomplete data -----------------------------------------------------------------------------
-
-bool Replicaof::is_incomplete() const {
-  if (!sequencer_) return upstream_.is_copying;
-  if (copy_ == FullCopyId()) return sequencer_->has_loading_partition();
-  return sequencer_->lowest_position() < position_at(0);
-}
-
-void Replicaof::update_loading_flag() {
-  if (!sequencer_ || is_resuming_) return;
-  loading_flag_.request((link_ && link_->is_loading()) || is_incomplete());
-}
-
-bool Replicaof::prepare_to_load() {
-  update_loading_flag();
-  return !sequencer_ || loading_flag_.is_committed();
-}
-
-bool Replicaof::has_data_to_keep() {
-  // Pending parcels may complete the data.
-  if (!applier_->is_through()) return true;
-  if (is_incomplete()) return false;
-  const bool is_shared = runtime_.replication() != nullptr;
-  if (is_shared) {
-    const member::Member& cluster = *runtime_.cluster();
-    const auto is_here = [&](const topology::Partition& partition) {
-      return topology::contains(partition.replicas, cluster.number());
-    };
-    if (!std::ranges::all_of(cluster.map().partitions, is_here)) return true;
-    if (sequencer_ && sequencer_->highest_position().is_in_stream) return true;
+  if (!is_serving || !keeps_link()) return holder_.reset();
+  if (holder_ && holder_->end() != LinkHolder::End::none) {
+    may_resume_ = holder_->end() == LinkHolder::End::may_resume;
+    holder_.reset();
+  } else if (!holder_) {
+    log_start();
   }
-  store::Store& store = storage_.store();
-  return std::ranges::any_of(store.created(), [&](DbIndex db) {
-    return store.db(db).size() > 0 && (!is_shared || runtime_.layout().holds_keys(db));
-  });
+  if (!holder_)
+    holder_ =
+        std::make_unique<LinkHolder>(parts_, *source_, *memory_, std::exchange(may_resume_, true));
+  holder_->tick();
+  if (source_->is_fenced()) reports_.publish(holder_->status());
 }
 
-// --- the link ------------------------------------------------------------------------------------
-
-void Replicaof::begin(bool may_resume) {
-  if (source_->is_fenced()) {
-    sequencer_ = std::make_unique<LinkSequencer>(runtime_.commands(), generation(),
-                                                 runtime_.cluster()->map().partitions.size());
-  }
+void Replicaof::log_start() {
   const std::string address = format_host_port(source_->address);
-  applier_ = std::make_unique<Applier>(
-      runtime_, connections_, address, sequencer_.get(),
-      Applier::Events{.on_progress =
-                          [this] {
-                            if (link_) link_->go_on();
-                            if (sequencer_ && is_loading_from_source(runtime_.cluster()->map()))
-                              update_loading_flag();
-                          },
-                      .on_lost = [this](const std::string& why) { copy_anew(why); },
-                      .on_refused =
-                          [this](std::string_view error, std::string_view first_words) {
-                            leave_out(fmt::format("a command that failed with {}",
-                                                  error.substr(0, error.find(' '))),
-                                      first_words);
-                          }});
-  feed_ = std::make_unique<CommandFeed>(
-      runtime_, [this](const std::string& kind, std::string_view name) { leave_out(kind, name); });
-  place_ = StreamPlace();
-  left_out_ = LeftOut();
-  pause_ns_ = retry_ns_ = down_since_ns_ = 0;
-  is_resuming_ = sequencer_ != nullptr;
-  may_resume_ = may_resume;
-  if (is_resuming_) add_probe(LinkMarker());
   if (source_->generation != source_->origin) {
     return runtime_.log().write(
         LogLevel::notice,
@@ -204,255 +154,34 @@ void Replicaof::begin(bool may_resume) {
                        address);
 }
 
-// Continues behind what earlier links have applied since REPLICAOF, if the partitions agree.
-void Replicaof::resume() {
-  is_resuming_ = false;
-  const std::optional<LinkCheckpoint> checkpoint = sequencer_->common_checkpoint();
-  const FullCopyId copy = sequencer_->lowest_position().copy;
-  replayed_until_ = sequencer_->highest_position();
-  if (!may_resume_ || !checkpoint || copy.generation < source_->origin) return;
-  QUORIS_REACHED("server: a link resumes from a checkpoint");
-  copy_ = copy;
-  checkpoint_ = *checkpoint;
-  place_ = {.id = checkpoint->replication_id, .offset = checkpoint->offset};
-  feed_->select_database(checkpoint->database);
-  feed_->set_major_version(copy.major_version());
-  applier_->note_offset(checkpoint->offset);
+bool Replicaof::has_commands() const { return holder_->replayer().wants_turn(); }
+
+void Replicaof::run_turn() {
+  if (holder_ && has_commands()) holder_->replayer().run_turn();
 }
 
-LinkPosition Replicaof::position_at(uint64_t offset) const {
-  return {.copy = copy_, .is_in_stream = true, .number = offset};
+void Replicaof::hold_stream() {
+  if (generation() == 0 || !can_store_stream(runtime_)) return;
+  if (source_->holder == runtime_.cluster()->number()) return on_hold();
+  runtime_.replication()->notify(
+      source_->holder, {.kind = member::Notification::Kind::link_hold, .subject = {}, .text = {}});
 }
 
-// DBSIZE reaches every partition and changes no key: it moves their markers, and fetches them.
-void Replicaof::add_probe(const LinkMarker& marker) {
-  Parcel parcel{.end_offset = place_.offset, .marker = marker};
-  parcel.add(std::array<std::string_view, 1>{"DBSIZE"});
-  applier_->add(std::move(parcel));
-  applier_->flush();
+void Replicaof::on_hold() {
+  if (holder_) holder_->hold_stream();
 }
 
-// The first checkpoint after a snapshot also opens the partitions to readers.
-void Replicaof::add_checkpoint() {
-  const LinkCheckpoint checkpoint{
-      .replication_id = place_.id, .offset = place_.offset, .database = feed_->database()};
-  if (!sequencer_ || std::exchange(checkpoint_, checkpoint) == checkpoint) return;
-  add_probe({.position = position_at(place_.offset), .checkpoint = checkpoint});
-}
-
-void Replicaof::end() {
-  link_.reset();
-  applier_.reset();
-  sequencer_.reset();
-  feed_.reset();
-  parcel_.reset();
-}
-
-void Replicaof::connect() {
-  Transport* const transport = runtime_.edge().transport();
-  if (transport == nullptr) {
-    problem_ = "outgoing connections are not available";
-    return;
-  }
-  SourceLink::Taker& self = *this;
-  link_ = std::make_unique<SourceLink>(runtime_, storage_, *transport,
-                                       SourceLink::Options{.source = source_->address,
-                                                           .user = runtime_.values().masteruser,
-                                                           .password = runtime_.values().masterauth,
-                                                           .from = place_},
-                                       self);
-}
-
-// Called by the link, which goes with the next tick.
-void Replicaof::on_ended(const std::string& why) {
-  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
-  if (std::exchange(was_up_, false)) down_since_ns_ = now_ns;
-  pause_ns_ = std::clamp(pause_ns_ * 2, kPauseNs, kPauseMaxNs);
-  retry_ns_ = now_ns + pause_ns_;
-  if (std::exchange(problem_, why) != why) {
-    runtime_.log().write(LogLevel::warning,
-                         "the REPLICAOF link to {} is down, reconnecting: {}. If this persists, "
-                         "check that server and the network",
-                         format_host_port(source_->address), why);
-  }
-}
-
-// Called by the applier, which goes with the next tick.
-void Replicaof::copy_anew(const std::string& why) {
-  is_lost_ = true;
-  runtime_.log().write(LogLevel::warning,
-                       "starting a full sync from {}, because some replicated writes may not have "
-                       "been applied ({}). It replaces all keys, and reads get -LOADING while it "
-                       "loads. No action is needed unless this repeats",
-                       format_host_port(source_->address), why);
-}
-
-// --- what comes over it --------------------------------------------------------------------------
-
-void Replicaof::begin_snapshot(uint64_t major_version) {
-  runtime_.log().write(LogLevel::notice, "full sync: replacing all data with the snapshot from {}",
-                       format_host_port(source_->address));
-  ++full_copies_;
-  keys_ = 0;
-  place_ = StreamPlace();
-  feed_->begin(true);
-  feed_->set_major_version(major_version);
-  copy_ = FullCopyId::of(generation(), full_copies_, major_version);
-  checkpoint_ = LinkCheckpoint();
-  upstream_.is_copying = !sequencer_;
-  for (const auto& words : {std::array<std::string_view, 2>{"FLUSHALL", "ASYNC"},
-                            std::array<std::string_view, 2>{"FUNCTION", "FLUSH"}}) {
-    Parcel parcel;
-    parcel.add(words);
-    add_to_snapshot(std::move(parcel));
-  }
-}
-
-void Replicaof::add_to_snapshot(Parcel parcel) {
-  parcel.marker.position = {.copy = copy_, .number = ++snapshot_parcels_};
-  applier_->add(std::move(parcel));
-}
-
-void Replicaof::take_key(const rdb::FileKey& key) {
-  if (!key.library.empty()) {
-    Parcel parcel;
-    parcel.add(std::array<std::string_view, 4>{"FUNCTION", "LOAD", "REPLACE", key.library});
-    return add_to_snapshot(std::move(parcel));
-  }
-  ++keys_;
-  if (!feed_->takes_database(raw(key.db), key.key)) return;
-  if (!key.left_out.empty()) return leave_out(key.left_out, key.key);
-  const store::TypeInfo* const info = store::find_type_info(key.value.type);
-  if (info != nullptr && !runtime_.allows_format(info->format)) {
-    return leave_out(
-        fmt::format("a value of the type {}, which needs all nodes upgraded to 0.3.0", info->name),
-        key.key);
-  }
-  if (!key.value.lacks.empty()) leave_out(std::string(key.value.lacks), key.key);
-  std::string payload;
-  payload.reserve(key.bytes_of_value.size() + 16);
-  payload += static_cast<char>(key.type);
-  payload += key.bytes_of_value;
-  rdb::append_footer(payload);
-  if (payload.size() > storage_.data_settings().proto_max_bulk_len) {
-    return leave_out("a value above proto-max-bulk-len", key.key);
-  }
-  const std::string expiry = std::to_string(key.expire_at_ms < 0 ? 0 : key.expire_at_ms);
-  const bool has_idle = key.idle_s >= 0;
-  const std::string access = std::to_string(has_idle ? key.idle_s : key.frequency);
-  const std::array<std::string_view, 8> words{
-      "RESTORE", key.key, expiry, payload, "REPLACE", "ABSTTL", has_idle ? "IDLETIME" : "FREQ",
-      access};
-  const bool has_access = has_idle || key.frequency >= 0;
-  Parcel parcel{.db = key.db};
-  parcel.add(std::span(words).first(has_access ? words.size() : words.size() - 2));
-  add_to_snapshot(std::move(parcel));
-}
-
-void Replicaof::begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) {
-  const std::string address = format_host_port(source_->address);
-  if (snapshot != nullptr) {
-    for (uint64_t i = 0; i < snapshot->notes_of_modules(); ++i) leave_out("a module's data", "");
-    runtime_.log().write(
-        LogLevel::notice, "full sync: received {} from {}; now streaming its changes{}",
-        counted(keys_, "key"), address,
-        left_out_.empty()
-            ? ""
-            : fmt::format(". Data that could not be applied was skipped and is missing here (count "
-                          "by kind: {}). Copy that data another way if you need it",
-                          left_out_.counts()));
-    applier_->note_offset(place.offset);
-    feed_->select_database(snapshot->stream_database());
-    upstream_.is_copying = false;
-    unmark_loaded_node(runtime_, storage_);
-  } else {
-    // The source has failed over. It vouches for the old stream up to the requested offset,
-    // but an earlier link may have applied more of it.
-    if (sequencer_ && place.id != place_.id &&
-        sequencer_->highest_position() > position_at(place_.offset)) {
-      return copy_anew("the source has a new replication id");
-    }
-    feed_->begin(false);
-    runtime_.log().write(LogLevel::notice, "resumed replication from {} without a full sync",
-                         address);
-  }
-  place_ = place;
-  pause_ns_ = 0;
-  was_up_ = true;
-  problem_.clear();
-  add_checkpoint();
-}
-
-void Replicaof::take_command(std::span<const std::string_view> words) {
-  if (is_lost_) return;
-  const bool is_new = position_at(place_.offset) >= replayed_until_ ||
-                      QUORIS_PLANTED("server: replayed writes of the source are batched");
-  is_gathered_ = sequencer_ && is_new && feed_->is_plain(words) &&
-                 applier_->gather(static_cast<DbIndex>(feed_->database()), words);
-  if (!is_gathered_) parcel_ = feed_->take(words);
-}
-
-void Replicaof::note_offset(uint64_t offset) {
-  if (is_lost_) return;
-  if (is_gathered_) {
-    applier_->end_gathered(position_at(offset));
-  } else if (parcel_) {
-    parcel_->end_offset = offset;
-    parcel_->marker.position = position_at(offset);
-    applier_->add(std::move(*parcel_));
-    parcel_.reset();
-  } else if (!feed_->is_within_transaction()) {
-    applier_->note_offset(offset);
-  }
-  if (!feed_->is_within_transaction()) place_.offset = offset;
-}
-
-void Replicaof::leave_out(const std::string& kind, std::string_view name) {
-  if (!left_out_.add(kind, name)) return;
-  constexpr size_t kNameShown = 80;
-  runtime_.log().write(LogLevel::warning,
-                       "REPLICAOF skipped data from {} that it could not apply (NOT TAKEN: {}{}). "
-                       "That data is missing here; copy it another way if you need it",
-                       format_host_port(source_->address), kind,
-                       name.empty() ? "" : ": " + quote_for_display(name.substr(0, kNameShown)));
-}
-
-// --- what is said of it --------------------------------------------------------------------------
-
-SourceStatus::Phase Replicaof::phase() const {
-  using Phase = SourceStatus::Phase;
-  using State = SourceLink::State;
-  const State state = link_ ? link_->state() : State::ended;
-  if (state == State::ended) return Phase::down;
-  if (state < State::waiting) return Phase::connecting;
-  const bool is_flagged = sequencer_ && is_loading_from_source(runtime_.cluster()->map());
-  return state != State::stream || is_flagged || is_incomplete() ? Phase::syncing : Phase::up;
-}
+// --- the status ----------------------------------------------------------------------------------
 
 SourceStatus Replicaof::status() const {
   if (!source_) return {};
-  if (!keeps_link()) return reports_.status();
-  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
-  const auto seconds_since = [now_ns](uint64_t then_ns) {
-    return static_cast<int64_t>((now_ns - then_ns) / kNsPerSecond);
-  };
-  const SourceLink::Progress progress = link_ ? link_->progress() : SourceLink::Progress();
-  // A client that waits for the source's offset must then be able to promote this cluster.
-  const bool has_offset =
-      applier_ && !(sequencer_ && is_loading_from_source(runtime_.cluster()->map()));
-  return {.generation = generation(),
-          .phase = phase(),
-          .replication_id = applier_ ? place_.id : "",
-          .read_offset = place_.offset,
-          .applied_offset = has_offset ? applier_->offset() : 0,
-          .silent_s = link_ ? seconds_since(link_->heard_ns()) : -1,
-          .down_s = down_since_ns_ == 0 ? -1 : seconds_since(down_since_ns_),
-          .snapshot_read = progress.read,
-          .snapshot_total = progress.total,
-          .problem = applier_ && !applier_->problem().empty() ? applier_->problem() : problem_,
-          .full_syncs = full_copies_,
-          .not_taken = left_out_.total(),
-          .not_taken_kinds = left_out_.counts()};
+  SourceStatus status{.generation = generation(), .full_syncs = memory_->full_syncs};
+  if (holder_) status = holder_->status();
+  if (!keeps_link()) status = reports_.status();
+  if (status.source_time_ms != 0) {
+    status.lag_ms = std::max<int64_t>(runtime_.now_ms() - status.source_time_ms, 0);
+  }
+  return status;
 }
 
 void Replicaof::write_info(InfoWriter& out) const {
@@ -475,6 +204,11 @@ void Replicaof::write_more_info(InfoWriter& out) const {
   out.add(Aliased{"master_full_syncs", "master_full_copies"}, link.full_syncs);
   out.add("master_not_taken", link.not_taken);
   out.add("master_not_taken_kinds", link.not_taken_kinds);
+  out.add("slave_stored_repl_offset", link.stored_offset);
+  out.add("master_last_applied_time_ms", link.source_time_ms);
+  out.add("master_lag_ms", link.lag_ms);
+  out.add("master_link_needs_operator", link.needs_operator ? 1 : 0);
+  out.add("master_promotion_in_progress", source_->is_promoting ? 1 : 0);
 }
 
 void Replicaof::write_role(resp::ReplyWriter& reply) const {

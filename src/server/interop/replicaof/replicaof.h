@@ -1,15 +1,11 @@
-// Replicaof: this node, or its whole cluster, as a copy of a Redis or Valkey (REPLICAOF): the way
-// to move in while the old server goes on.
+// Replicaof: this node, or its whole cluster, as a standby of Redis, Valkey or Quoris.
 //
 // A node alone copies what the setting `replicaof` says. In a cluster the map says it, and which
 // node keeps the link; that one writes through the cluster like any client. Meanwhile clients only
 // read (`replica-read-only`), on all nodes, and no key expires by itself: the source says when one
 // does.
 //
-// A link that ends is made again after a while, and goes on where it stood if the source still has
-// what was missed; else all is copied anew, in place of what is here. In a cluster the
-// primaries fence the link and record how far they are (link_sequencer.h), so that another node can
-// take it over and continue the stream.
+// This class decides which process holds the link, and shows the status. LinkHolder does the work.
 #pragma once
 
 #include <cstdint>
@@ -23,13 +19,10 @@
 
 #include "base/host_port.h"
 #include "base/ids.h"
-#include "base/left_out.h"
 #include "resp/reply_writer.h"
-#include "server/interop/replicaof/applier.h"
-#include "server/interop/replicaof/command_feed.h"
-#include "server/interop/replicaof/link_sequencer.h"
+#include "server/interop/replicaof/link_parts.h"
+#include "server/interop/replicaof/link_timer.h"
 #include "server/interop/replicaof/loading_flag.h"
-#include "server/interop/replicaof/source_link.h"
 #include "server/interop/replicaof/source_status.h"
 #include "server/runtime/caller.h"
 #include "server/runtime/runtime.h"
@@ -37,9 +30,9 @@
 
 namespace quoris::server {
 
-class Connections;
 class InfoWriter;
-class Storage;
+class LinkHolder;
+struct HolderMemory;
 
 inline constexpr std::string_view kAlreadyConnectedReply =
     "+OK Already connected to specified master\r\n";
@@ -50,15 +43,10 @@ inline constexpr std::string_view kPromotionWhileLoading =
 // The node's cluster can use a fenced link: it replicates its data.
 [[nodiscard]] bool can_fence_links(Runtime& runtime);
 
-class Replicaof final : private SourceLink::Taker {
+class Replicaof {
  public:
-  Replicaof(Runtime& runtime, Storage& storage, Connections& connections)
-      : runtime_(runtime),
-        storage_(storage),
-        connections_(connections),
-        upstream_(runtime.upstream()) {}
-
-  ~Replicaof() override;
+  explicit Replicaof(const LinkParts& parts);
+  ~Replicaof();
   Replicaof(const Replicaof&) = delete;
   Replicaof& operator=(const Replicaof&) = delete;
 
@@ -79,6 +67,27 @@ class Replicaof final : private SourceLink::Taker {
 
   // Runs `work` in the next begin_turn(): requests that it submits carry the newest map.
   void at_next_turn(std::function<void()> work) { deferred_.push_back(std::move(work)); }
+
+  // There is deferred work, or a standalone node has commands of the source to run.
+  [[nodiscard]] bool wants_turn() const {
+    return !deferred_.empty() || (holder_ && has_commands());
+  }
+
+  // REQUIRES: a turn runs, but no command.
+  void run_turn();
+
+  // Demotes a standalone node whose journal has this id, and asks `target` to take over.
+  void hand_over(const HostPort& target, std::string id, bool is_forced);
+
+  // A standalone node got REPLICAOF for its present source. Returns false if that changes nothing.
+  [[nodiscard]] bool repeat();
+
+  // Keeps a cluster's journal at its end for a second, so that the data catches up with it.
+  void hold_stream();
+  void on_hold();
+
+  // If set, this is polled before a full sync drops the journal and the data of a former source.
+  std::function<bool()> may_discard_history;
 
   // Called when the data has been loaded from disk.
   void on_recovered();
@@ -107,79 +116,24 @@ class Replicaof final : private SourceLink::Taker {
   void write_role(resp::ReplyWriter& reply) const;
 
  private:
-  // --- SourceLink::Taker
-  [[nodiscard]] bool has_room() override { return applier_->has_room(); }
-
-  [[nodiscard]] bool is_through() override { return applier_->is_through(); }
-
-  [[nodiscard]] uint64_t applied_offset() override { return applier_->offset(); }
-
-  void note_major_version(uint64_t version) override { feed_->set_major_version(version); }
-
-  [[nodiscard]] bool has_data_to_keep() override;
-  [[nodiscard]] bool prepare_to_load() override;
-  void begin_snapshot(uint64_t major_version) override;
-  void take_key(const rdb::FileKey& key) override;
-  void begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) override;
-  void take_command(std::span<const std::string_view> words) override;
-  void note_offset(uint64_t offset) override;
-
-  void end_share() override { applier_->flush(); }
-
-  void on_ended(const std::string& why) override;
-
   [[nodiscard]] std::optional<SourceSetting> wanted() const;
+  [[nodiscard]] bool has_commands() const;
   void claim_if_due();
-  void begin(bool may_resume);
-  void resume();
-  // A full sync has begun to replace the data, and has not finished.
-  [[nodiscard]] bool is_incomplete() const;
-  void update_loading_flag();
-  [[nodiscard]] SourceStatus::Phase phase() const;
-  void add_to_snapshot(Parcel parcel);
-  void add_probe(const LinkMarker& marker);
-  void add_checkpoint();
-  [[nodiscard]] LinkPosition position_at(uint64_t offset) const;
-  void end();
-  void connect();
-  void copy_anew(const std::string& why);
-  void leave_out(const std::string& kind, std::string_view name);
+  void log_start();
 
-  Runtime& runtime_;
-  Storage& storage_;
-  Connections& connections_;
-  Upstream& upstream_;
+  LinkParts parts_;
+  Runtime& runtime_ = parts_.runtime;
+  Storage& storage_ = parts_.storage;
+  Upstream& upstream_ = runtime_.upstream();
   std::optional<SourceSetting>& source_ = upstream_.source;
   LogIndex map_version_{0};  // that source_ is from
   std::vector<std::function<void()>> deferred_;
   bool is_claiming_ = false;
   SourceReports reports_{runtime_};
-  LoadingFlag loading_flag_{runtime_};
-
-  // Of the node that keeps the link.
-  std::unique_ptr<LinkSequencer> sequencer_;  // null: the link is unfenced
-  std::unique_ptr<Applier> applier_;
-  std::unique_ptr<CommandFeed> feed_;
-  std::unique_ptr<SourceLink> link_;  // null: the next one is made at retry_ns_
-  StreamPlace place_;                 // where the next link goes on
-  std::optional<Parcel> parcel_;      // of the command at hand
-  bool is_gathered_ = false;          // that command went into a batch instead
-  LinkPosition replayed_until_;       // earlier links may have applied the commands up to here
-  FullCopyId copy_;
-  uint64_t snapshot_parcels_ = 0;
-  LinkCheckpoint checkpoint_;  // the last one that was sent
-  bool is_resuming_ = false;   // the partitions are being asked how far they are
-  bool may_resume_ = false;
-  LeftOut left_out_;
-  uint64_t keys_ = 0;  // of the last snapshot
-  uint64_t full_copies_ = 0;
-  uint64_t retry_ns_ = 0;
-  uint64_t pause_ns_ = 0;
-  uint64_t told_ns_ = 0;        // when the source last heard of us
-  uint64_t down_since_ns_ = 0;  // 0: it was never up
-  bool was_up_ = false;
-  bool is_lost_ = false;  // all is to be copied anew
-  std::string problem_;   // why there is no link
+  std::unique_ptr<HolderMemory> memory_;
+  std::unique_ptr<LinkHolder> holder_;
+  bool may_resume_ = true;  // for the next holder
+  LinkTimer soon_;
 };
 
 }  // namespace quoris::server

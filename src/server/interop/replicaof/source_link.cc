@@ -9,7 +9,7 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
-#include "command/args.h"
+#include "resp/psync_reply.h"
 #include "resp/reply_writer.h"
 #include "server/interop/replicaof/staged_snapshot.h"
 #include "server/runtime/runtime.h"
@@ -20,10 +20,9 @@ namespace quoris::server {
 
 namespace {
 
-using command::is;
-
-// A source says something every ten seconds at least, and while it makes a snapshot as well.
-constexpr uint64_t kSilenceNs = 60 * kNsPerSecond;
+// Quoris sends a PING every second.
+constexpr uint64_t kQuorisSilenceSeconds = 5;
+constexpr size_t kSourceAddressesMax = 16;
 
 constexpr size_t kLineMax = 4096;
 constexpr size_t kMarkSize = 40;
@@ -32,6 +31,11 @@ constexpr size_t kHelloBytesMax = size_t{64} << 10;
 // Bounds a slice of loading in which the taker doesn't fill up: a large key, or skipped ones.
 constexpr size_t kStagedBlocksPerSlice = 32;
 constexpr uint64_t kLoadPollUs = 5'000;
+
+// Ids and addresses go into INFO and the cluster map unquoted.
+bool is_unquoted_word(std::string_view word) {
+  return !word.empty() && std::ranges::all_of(word, [](char c) { return c > '\'' && c <= 'z'; });
+}
 
 std::string shown_line(std::string_view line) {
   constexpr size_t kLineShown = 200;
@@ -46,6 +50,7 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
       storage_(storage),
       options_(std::move(options)),
       taker_(taker),
+      timer_(runtime, [this] { go_on(); }),
       heard_ns_(runtime.env().clock.monotonic_ns()) {
   if (!options_.password.empty()) {
     std::vector<std::string> login{"AUTH", options_.password};
@@ -53,7 +58,8 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
     greetings_.push_back(std::move(login));
   }
   greetings_.push_back({"PING"});
-  // Only a node of a Redis Cluster answers with a number.
+  greetings_.push_back({"REPLCONF", "quoris", "1"});
+  // Apart from Quoris, only a node of a Redis Cluster answers with a number.
   greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
   greetings_.push_back(
       {"REPLCONF", "listening-port", std::to_string(client_port(runtime.values()))});
@@ -61,18 +67,12 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
   // Valkey writes its snapshot for this version. Without one it has no way to say when fields
   // expire, and breaks off. Redis answers with an error, which does no harm.
   greetings_.push_back({"REPLCONF", "version", "9.0.0"});
-  const StreamPlace& from = options_.from;
-  if (from.id.empty()) {
-    greetings_.push_back({"PSYNC", "?", "-1"});
-  } else {
-    // No snapshot will tell the version, and the source may have failed over to a newer one.
-    greetings_.push_back({"HELLO"});
-    greetings_.push_back({"PSYNC", from.id, std::to_string(from.offset + 1)});
-  }
+  // No snapshot will tell the version, and the source may have failed over to a newer one.
+  if (!options_.from.id.empty()) greetings_.push_back({"HELLO"});
   stream_ = transport.connect(options_.source, *this);
 }
 
-SourceLink::~SourceLink() { runtime_.env().timers.cancel(timer_); }
+SourceLink::~SourceLink() = default;
 
 // --- the connection ------------------------------------------------------------------------------
 
@@ -89,14 +89,6 @@ void SourceLink::disconnect(const std::string& why) {
   disconnected_ = why;
 }
 
-void SourceLink::go_on_after(uint64_t delay_us) {
-  if (timer_ != TimerId{0}) return;
-  timer_ = runtime_.env().timers.schedule(delay_us, [this] {
-    timer_ = TimerId{0};
-    go_on();
-  });
-}
-
 void SourceLink::say(std::span<const std::string_view> words) {
   if (!stream_) return;
   ByteChain bytes;
@@ -106,25 +98,29 @@ void SourceLink::say(std::span<const std::string_view> words) {
   stream_->write(std::move(bytes));
 }
 
-void SourceLink::say_next() {
-  const std::vector<std::string>& next = greetings_.front();
-  const std::vector<std::string_view> words(next.begin(), next.end());
-  say(words);
+void SourceLink::send_psync() {
+  const StreamPlace& from = options_.from;
+  if (from.id.empty()) return say(std::array<std::string_view, 3>{"PSYNC", "?", "-1"});
+  const std::string next = std::to_string(from.offset + 1);
+  const std::array<std::string_view, 4> words{"PSYNC", from.id, next, "FAILOVER"};
+  say(std::span(words).first(options_.asks_for_failover ? 4 : 3));
 }
 
 void SourceLink::on_connected() {
   heard_ns_ = runtime_.env().clock.monotonic_ns();
   state_ = State::greeting;
-  say_next();
+  for (const std::vector<std::string>& words : greetings_) {
+    say(std::vector<std::string_view>(words.begin(), words.end()));
+  }
 }
 
 bool SourceLink::wants_more() const {
+  if (state_ == State::stream) return taker_.has_room_for_stream();
   if (state_ == State::settling) return false;
   if (state_ == State::snapshot && is_all_there()) return false;
   if (state_ == State::snapshot && staged_) return true;
-  if (timer_ != TimerId{0}) return false;
-  if (state_ != State::snapshot && state_ != State::stream) return true;
-  return taker_.has_room();
+  if (timer_.is_set()) return false;
+  return state_ != State::snapshot || taker_.has_room();
 }
 
 std::span<char> SourceLink::read_buffer() {
@@ -158,7 +154,6 @@ void SourceLink::on_read(size_t count) {
 void SourceLink::go_on() {
   if (state_ == State::snapshot && is_loading()) read_keys();
   if (state_ == State::settling && taker_.is_through()) begin_stream();
-  if (state_ == State::stream) read_commands();
   if (state_ == State::stream && !stream_) fail(disconnected_);
   if (!stream_ || !has_stopped_ || !wants_more()) return;
   has_stopped_ = false;
@@ -170,8 +165,13 @@ void SourceLink::tick() {
   // What we don't read can't be heard.
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (has_stopped_ || !wants_more()) heard_ns_ = now_ns;
-  if (now_ns > heard_ns_ + kSilenceNs) return fail("no data received for a minute");
-  if (state_ == State::stream) return acknowledge();
+  auto limit_s = static_cast<uint64_t>(runtime_.values().repl_timeout_s);
+  const bool is_cheap_to_end = !greetings_.empty() || state_ == State::stream;
+  if (options_.has_alternatives && is_cheap_to_end)
+    limit_s = std::min(limit_s, kQuorisSilenceSeconds);
+  if ((now_ns - heard_ns_) / kNsPerSecond >= limit_s) {
+    return fail(fmt::format("no data received for {}", counted(limit_s, "second")));
+  }
   if (state_ != State::snapshot && state_ != State::settling) return;
   ByteChain sign_of_life;
   sign_of_life.append("\n");
@@ -182,13 +182,34 @@ void SourceLink::tick() {
 
 void SourceLink::take_line(std::string_view line) {
   if (state_ == State::waiting) return take_header(line);
-  if (greetings_.front().front() == "PSYNC") return take_psync_answer(line);
+  if (greetings_.empty()) return take_psync_answer(line);
   if (greetings_.front().front() == "HELLO") return take_hello(line);
   take_answer(line);
 }
 
+void SourceLink::end_greeting() {
+  greetings_.pop_front();
+  if (greetings_.empty()) send_psync();
+}
+
+// "+QUORIS", the node's own address, and those of the other members. If this node has reached it at
+// another address, a proxy or NAT is in between, and the addresses mean nothing here.
+void SourceLink::take_addresses(std::string_view line) {
+  peer_ = {.is_quoris = true};
+  const std::vector<std::string> words = split_arguments(line).value_or(std::vector<std::string>());
+  if (words.size() < 2) return;
+  if (words[1] != format_host_port(options_.source) && words[1] != stream_->peer_address()) return;
+  for (size_t i = 1; i < words.size() && i <= kSourceAddressesMax; ++i) {
+    const Result<HostPort> address = parse_host_port(words[i]);
+    if (address && is_unquoted_word(words[i])) peer_.addresses.push_back(*address);
+  }
+  std::ranges::sort(peer_.addresses);
+}
+
 void SourceLink::take_answer(std::string_view line) {
+  if (line.starts_with("+QUORIS")) take_addresses(line);
   const bool asks_for_cluster = greetings_.front().front() == "CLUSTER";
+  if (asks_for_cluster && peer_.is_quoris) return end_greeting();
   if (asks_for_cluster && line.front() == ':') {
     return fail(
         "the source is a Redis Cluster node, which holds only one shard: run `quoris import` with "
@@ -204,8 +225,7 @@ void SourceLink::take_answer(std::string_view line) {
   if (line.front() != '-' && line.front() != '+') {
     return fail("the server does not use the Redis protocol: " + shown_line(line));
   }
-  greetings_.pop_front();
-  say_next();
+  end_greeting();
 }
 
 // Any user may send HELLO. A source that lacks the command is too old for its version to matter.
@@ -224,25 +244,28 @@ void SourceLink::take_hello(std::string_view line) {
     taker_.note_major_version(parse_uint64(version.substr(0, version.find('.'))).value_or(0));
   }
   hello_bytes_ = 0;
-  greetings_.pop_front();
-  say_next();
+  end_greeting();
 }
 
 void SourceLink::take_psync_answer(std::string_view line) {
-  const auto words = split_arguments(line);
-  if (words && words->size() == 3 && words->front() == "+FULLRESYNC") {
-    const auto offset = parse_uint64((*words)[2]);
-    if (!offset) return fail("unexpected reply to PSYNC: " + shown_line(line));
-    place_ = {.id = (*words)[1], .offset = *offset};
-    state_ = State::waiting;
-    return;
+  // Redis says so if an earlier request has promoted it.
+  if (line.starts_with("-ERR PSYNC FAILOVER can't be sent to a") &&
+      std::exchange(options_.asks_for_failover, false)) {
+    return send_psync();
   }
-  if (words && !words->empty() && words->front() == "+CONTINUE" && !options_.from.id.empty()) {
+  const std::optional<resp::PsyncReply> reply = resp::parse_psync_reply(line);
+  const bool is_full = reply && reply->is_full;
+  if (is_full) {
+    place_ = {.id = reply->id, .offset = reply->offset};
+  } else if (reply && !options_.from.id.empty()) {
     place_ = options_.from;
-    if (words->size() > 1) place_.id = (*words)[1];
-    return begin_stream();
+    if (!reply->id.empty()) place_.id = reply->id;
   }
-  fail("unexpected reply to PSYNC: " + shown_line(line));
+  if (!is_unquoted_word(place_.id) || place_.offset > INT64_MAX)
+    return fail("unexpected reply to PSYNC: " + shown_line(line));
+  if (const std::string why = taker_.objection_to(place_, is_full); !why.empty()) return fail(why);
+  if (!is_full) return begin_stream();
+  state_ = State::waiting;
 }
 
 // --- the snapshot --------------------------------------------------------------------------------
@@ -299,7 +322,7 @@ bool SourceLink::is_loading() const {
 
 void SourceLink::read_keys() {
   using Found = rdb::FileStream::Found;
-  if (!has_snapshot_begun_ && !taker_.prepare_to_load()) return go_on_after(kLoadPollUs);
+  if (!has_snapshot_begun_ && !taker_.prepare_to_load()) return timer_.set(kLoadPollUs);
   for (size_t blocks = 0; !is_file_read_ && taker_.has_room();) {
     rdb::FileKey key;
     const auto found = file_->next(key, staged_ ? staged_->is_read() : is_all_there());
@@ -309,7 +332,7 @@ void SourceLink::read_keys() {
       if (*found == Found::key) taker_.take_key(key);
       is_file_read_ = *found == Found::end;
     } else if (!staged_ || ++blocks > kStagedBlocksPerSlice) {
-      if (staged_) go_on_after(0);
+      if (staged_) timer_.set(0);
       break;
     } else if (const Status read = staged_->read_block(*file_); !read) {
       return fail("its stored snapshot can't be read: " + read.error().message);
@@ -330,45 +353,22 @@ void SourceLink::end_snapshot() {
 
 void SourceLink::begin_stream() {
   state_ = State::stream;
-  received_ = place_.offset;
   taker_.begin_stream(place_, file_.get());
   file_.reset();
-  acknowledge();
   if (!ahead_.empty()) take_stream(std::exchange(ahead_, {}));
 }
 
 void SourceLink::take_stream(std::string_view bytes) {
   if (bytes.empty()) return;
-  received_ += bytes.size();
-  const resp::RequestLimits limits{.bulk_max = storage_.data_settings().proto_max_bulk_len,
-                                   .buffer_max = runtime_.values().client_query_buffer_limit};
-  if (reader_.feed(bytes, limits) == resp::ReadStatus::over_limit) {
-    return fail("one of its commands is larger than client-query-buffer-limit allows");
-  }
-  go_on();
+  const Status added =
+      framer_.add(bytes, {.bulk_max = storage_.data_settings().proto_max_bulk_len,
+                          .buffer_max = runtime_.values().client_query_buffer_limit});
+  if (StreamPiece piece = framer_.take(); !piece.bytes.empty()) taker_.take_piece(std::move(piece));
+  if (!added) fail(added.error().message);
 }
 
-void SourceLink::read_commands() {
-  while (!reader_.commands().empty() && taker_.has_room()) {
-    const std::span<const std::string_view> words = reader_.arguments(reader_.commands().front());
-    const bool asks = words.size() > 1 && is(words[0], "REPLCONF") && is(words[1], "GETACK");
-    taker_.take_command(words);
-    reader_.drop(1);
-    const uint64_t offset = received_ - reader_.buffered();
-    taker_.note_offset(offset);
-    if (asks) asked_at_ = offset;
-  }
-  taker_.end_share();
-  if (reader_.commands().empty() && !reader_.error().empty()) {
-    return fail(fmt::format("its replication stream is damaged: {}", reader_.error()));
-  }
-  if (asked_at_ && taker_.applied_offset() >= *asked_at_) acknowledge();
-}
-
-void SourceLink::acknowledge() {
-  asked_at_.reset();
-  const std::string offset = std::to_string(taker_.applied_offset());
-  say(std::array<std::string_view, 3>{"REPLCONF", "ACK", offset});
+void SourceLink::acknowledge(uint64_t offset) {
+  say(std::array<std::string_view, 3>{"REPLCONF", "ACK", std::to_string(offset)});
 }
 
 }  // namespace quoris::server

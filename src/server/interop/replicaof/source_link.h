@@ -1,4 +1,4 @@
-// SourceLink: the connection to the Redis or Valkey whose data this node copies, as one of its
+// SourceLink: the connection to the server whose data this node copies, as one of its
 // replicas: PSYNC, the snapshot, then its stream of commands.
 //
 // What comes is given to a Taker as fast as that has room; the rest waits in the socket. An end,
@@ -27,11 +27,11 @@
 #include "base/transport.h"
 #include "rdb/file_stream.h"
 #include "resp/reply_parser.h"
-#include "resp/request_reader.h"
+#include "server/interop/replicaof/link_timer.h"
+#include "server/interop/replicaof/stream_framer.h"
 
 namespace quoris::server {
 
-class Runtime;
 class StagedSnapshot;
 class Storage;
 
@@ -46,14 +46,16 @@ class SourceLink final : private ConnectHandler {
   class Taker {
    public:
     virtual ~Taker() = default;
-    [[nodiscard]] virtual bool has_room() = 0;
+    [[nodiscard]] virtual bool has_room() = 0;  // for keys
+    [[nodiscard]] virtual bool has_room_for_stream() = 0;
     // All that it was given is applied.
     [[nodiscard]] virtual bool is_through() = 0;
-    // All up to this place in the stream is applied.
-    [[nodiscard]] virtual uint64_t applied_offset() = 0;
 
     // The source is a Redis of this version. Called only before a partial sync is requested.
     virtual void note_major_version(uint64_t version) = 0;
+
+    // Returns why the answer to PSYNC is not acceptable, or nothing.
+    [[nodiscard]] virtual std::string objection_to(const StreamPlace& offer, bool is_full) = 0;
 
     // There is data that must survive if the transfer of a snapshot fails.
     [[nodiscard]] virtual bool has_data_to_keep() = 0;
@@ -64,10 +66,8 @@ class SourceLink final : private ConnectHandler {
     virtual void take_key(const rdb::FileKey& key) = 0;
     // Commands follow from `place` on. `snapshot`: if there was one.
     virtual void begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) = 0;
-    virtual void take_command(std::span<const std::string_view> words) = 0;
-    // The stream's offset behind the last command.
-    virtual void note_offset(uint64_t offset) = 0;
-    // All that has come so far was given.
+    virtual void take_piece(StreamPiece&& piece) = 0;
+    // All keys that have come so far were given.
     virtual void end_share() = 0;
 
     virtual void on_ended(const std::string& why) = 0;
@@ -78,6 +78,14 @@ class SourceLink final : private ConnectHandler {
     std::string user;      // empty: the default one
     std::string password;  // empty: none
     StreamPlace from;      // where to go on; without an id: from the beginning
+    bool asks_for_failover = false;
+    bool has_alternatives = false;  // other nodes can serve the stream, so silence ends it sooner
+  };
+
+  // What the handshake tells.
+  struct Peer {
+    bool is_quoris = false;
+    std::vector<HostPort> addresses{};  // of its cluster, sorted; none if a proxy is in between
   };
 
   SourceLink(Runtime& runtime, Storage& storage, Transport& transport, Options options,
@@ -89,8 +97,12 @@ class SourceLink final : private ConnectHandler {
   // The taker has got on. REQUIRES: no turn runs.
   void go_on();
 
-  // A second is over: the source is told where we are.
+  // Called once a second.
   void tick();
+
+  void acknowledge(uint64_t offset);
+
+  [[nodiscard]] const Peer& peer() const { return peer_; }
 
   enum class State : uint8_t { connecting, greeting, waiting, snapshot, settling, stream, ended };
 
@@ -123,10 +135,11 @@ class SourceLink final : private ConnectHandler {
   void on_closed() override { disconnect("the connection was closed"); }
 
   void say(std::span<const std::string_view> words);
-  void say_next();
+  void send_psync();
+  void end_greeting();
+  void take_addresses(std::string_view line);
   void fail(const std::string& why);
   void disconnect(const std::string& why);
-  void go_on_after(uint64_t delay_us);
 
   void take_line(std::string_view line);
   void take_answer(std::string_view line);
@@ -140,8 +153,6 @@ class SourceLink final : private ConnectHandler {
   void end_snapshot();
   void begin_stream();
   void take_stream(std::string_view bytes);
-  void read_commands();
-  void acknowledge();
   [[nodiscard]] bool wants_more() const;
 
   Runtime& runtime_;
@@ -150,11 +161,12 @@ class SourceLink final : private ConnectHandler {
   Taker& taker_;
   std::unique_ptr<Stream> stream_;  // null: the connection is lost
   std::string disconnected_;        // why it was lost while a staged snapshot loads
-  TimerId timer_{0};
+  LinkTimer timer_;
+  Peer peer_;
   State state_ = State::connecting;
   bool has_stopped_ = false;  // reading
   uint64_t heard_ns_ = 0;
-  std::deque<std::vector<std::string>> greetings_;  // still to be said; the front one is under way
+  std::deque<std::vector<std::string>> greetings_;  // unanswered; PSYNC follows the last answer
   std::string line_;
   resp::ReplyParser hello_;
   size_t hello_bytes_ = 0;
@@ -170,11 +182,7 @@ class SourceLink final : private ConnectHandler {
   std::string tail_;   // the last bytes that came, as many as the mark has
   std::string ahead_;  // what came behind it
 
-  // The stream.
-  resp::RequestReader reader_;
-  uint64_t received_ = 0;             // bytes of the stream up to its offset
-  std::optional<uint64_t> asked_at_;  // the source wants to know when we are there
-
+  StreamFramer framer_;
   std::array<char, 64UL * 1024> buffer_{};
 };
 

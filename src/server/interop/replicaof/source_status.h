@@ -31,7 +31,7 @@ struct SourceStatus {
   std::string not_taken_kinds{};
   uint64_t stored_offset = 0;   // a promotion applies the stream up to here
   int64_t source_time_ms = 0;   // of the last applied PING; 0: unknown, as with Redis
-  int64_t lag_ms = -1;          // since that time; -1: unknown
+  int64_t lag_ms = -1;          // since that time; -1: unknown. Each node computes it.
   bool needs_operator = false;  // the link has stopped, and `problem` names the remedy
 
   [[nodiscard]] bool is_up() const { return phase == Phase::up; }
@@ -49,7 +49,7 @@ struct SourceStatus {
       &SourceStatus::down_s, &SourceStatus::snapshot_read, &SourceStatus::snapshot_total,
       &SourceStatus::problem, &SourceStatus::full_syncs, &SourceStatus::not_taken,
       &SourceStatus::not_taken_kinds, &SourceStatus::stored_offset, &SourceStatus::source_time_ms,
-      &SourceStatus::lag_ms, &SourceStatus::needs_operator>
+      &SourceStatus::needs_operator>
       kFields{};
 };
 
