@@ -10,14 +10,21 @@ from support.fixtures.replicaof import info_of
 from support.fixtures.saving import LOG
 from support.fixtures.tools import ToolTest, url
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs
-from support.generators.random_writes import Features, RandomWrites
+from support.generators.random_writes import COPY_BY_RESTORE, Features, RandomWrites
 from support.harness import wait_until
 from support.peers import newest
-from support.resp import encode
+from support.resp import Closed, Refused, encode
 
 SEED = int(os.environ.get("RANDOM_SEED", "1"))
 ROUNDS = int(os.environ.get("RANDOM_ROUNDS", "2"))
 COMMANDS = 400  # in a round
+
+
+def is_serving(node):
+    try:
+        return call(node, "DBSIZE") >= 0
+    except (OSError, Closed, Refused):
+        return False
 
 
 class AllWritesTest(FollowingTest, ToolTest):
@@ -37,19 +44,22 @@ class AllWritesTest(FollowingTest, ToolTest):
             self.quoris("verify", url(source), url(follower), "--tolerance=0")
 
 
-class RandomCommands:
+class EachShape:
     def run_round(self, node, commands, victim=None):
-        """Kills the victim halfway, and restarts it."""
+        """Kills the victim while the second half of the commands runs, and restarts it."""
+        first, second = commands[:len(commands) // 2], commands[len(commands) // 2:]
         with node.client() as client:
-            client.send_raw(b"".join(encode(words) for words in commands))
-            for number in range(len(commands)):
-                if victim and number == len(commands) // 2:
-                    victim.kill()
-                    if victim is node:
-                        break
-                client.read(PATIENCE_S)
+            client.pipeline(first)
+            client.send_raw(b"".join(encode(words) for words in second))
+            client.read(PATIENCE_S)
+            if victim:
+                victim.kill()
+            if victim is not node:
+                for _ in second[1:]:
+                    client.read(PATIENCE_S)
         if victim:
-            self.restart(victim)
+            victim.launch()
+            wait_until(lambda: is_serving(victim), "the node is back", PATIENCE_S)
 
     def test_followers_stay_equal_without_another_full_sync(self):
         rng = random.Random(SEED)
@@ -68,19 +78,26 @@ class RandomCommands:
             oldest.kill()
             del followers[oldest]
 
+    def test_a_text_beyond_the_memory_costs_a_full_sync_and_no_write(self):
+        (source, *_), follower = self.site("--memory-limit", "128mb"), self.redis()
+        with source.client() as client:
+            client.pipeline([("XADD", "s", "*", "f", "v")] * 2000)
+            follow(follower, source)
+            # Each XADD repeats the key, which makes 1 GB.
+            client.call("RESTORE", "k" * 500_000, 0, client.call("DUMP", "s"))
+            wait_until(lambda: full_syncs([source]) == 2, "a full sync begins", PATIENCE_S)
+            self.verify(source, [follower])
+            client.call("EVAL", COPY_BY_RESTORE, 2, "s", "t" * 500_000)
+        self.verify(source, [follower])
+        self.assertEqual(full_syncs([source]), 3)
 
-class OneNode(RandomCommands, AllWritesTest):
-    def restart(self, node):
-        node.launch()
-        wait_until(node._answers, "the node answers", PATIENCE_S)
+
+class OneNode(EachShape, AllWritesTest):
+    pass
 
 
-class OnePartition(RandomCommands, AllWritesTest):
+class OnePartition(EachShape, AllWritesTest):
     NODES = 3
-
-    def restart(self, node):
-        node.begin()
-        wait_until(lambda: node.ask("EXISTS", *range(50)) == 0, "the node is back", PATIENCE_S)
 
 
 class Sharded(OnePartition):
@@ -116,16 +133,6 @@ class SpecialCases(AllWritesTest):
             call(source, *words)
             catch_up(follower, source)
             self.assertEqual(call(follower, "PFCOUNT", "p"), call(source, "PFCOUNT", "p"))
-
-    def test_a_text_beyond_the_memory_costs_a_full_sync_and_no_write(self):
-        (source,), follower = self.site("--memory-limit", "128mb"), self.redis()
-        with source.client() as client:
-            client.pipeline([("XADD", "s", "*", "f", "v")] * 2000)
-            follow(follower, source)
-            # Each XADD repeats the key, which makes 1 GB.
-            client.call("RESTORE", "k" * 500_000, 0, client.call("DUMP", "s"))
-        self.verify(source, [follower])
-        self.assertEqual(full_syncs([source]), 2)
 
     def test_evictions_and_large_values_reach_the_follower(self):
         (source,), follower = self.site("--maxmemory-policy", "volatile-random"), self.redis()
