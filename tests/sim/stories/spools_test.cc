@@ -77,7 +77,7 @@ bool keeps_key_order(Role ahead) {
   // The mutations and the keys' versions must not carry the clock by themselves.
   if (ahead == kPrimaryY) site.advance_clock(ahead);
   local.expect("SET y 1", "OK");
-  local.expect("DEL y", "1");
+  if (ahead == kPrimaryY) local.expect("DEL y", "1");
   const Hold& prepare = site.cluster.hold<data::PrepareStep>(kSequencer, {kPrimaryY});
   site.client.send("MSET b 2 y 2");
   if (ahead == kSequencer) site.advance_clock(ahead);
@@ -107,7 +107,8 @@ TEST_CASE("spools: a follower never gets a write that a failover discards", "[si
 
 TEST_CASE("spools: a round asks a new primary again", "[sim][stories]") {
   tell("spools: a round ignores a new primary", [] {
-    Followed site;
+    // A replica that reads the journal would learn the watermark.
+    Followed site({.settings = {{"repl-backlog-disk-size", "0"}}});
     site.cluster.run(200);
     site.advance_clock(kSequencer);
     const Hold& round = site.stall_round(kPrimaryY);
