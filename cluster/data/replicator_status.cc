@@ -3,6 +3,7 @@
 #include <map>
 
 #include "cluster/data/replicator.h"
+#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -87,7 +88,11 @@ void Replicator::report_tables(TableSizes& tables) const {
   tables.add("queued_requests", queued);
   tables.add("deferred_request_bytes", admission_.memory());
   tables.add("unanswered_bytes", *context_.unanswered_bytes());
-  tables.add("result_bytes", *context_.result_bytes());
+  // Nodes read a journal even without clients, so their last replies are always kept.
+  constexpr size_t kJournalResultBytes = 8'192;
+  const bool has_journal = context_.map().find_setting(topology::kJournalSetting) != nullptr;
+  tables.add("result_bytes", *context_.result_bytes(),
+             has_journal ? kJournalResultBytes * context_.map().members.size() : 0);
   tables.add("peer_queue_bytes", peers().longest_queue_bytes());
   const ResyncCounts resyncs = resync_counts();
   tables.add("resyncs", resyncs.outgoing + resyncs.waiting + resyncs.incoming);

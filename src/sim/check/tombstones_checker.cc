@@ -19,8 +19,7 @@ void TombstonesChecker::on_batch(Machine& machine, std::span<const store::Mutati
     return;
   }
   for (const store::Mutation& mutation : batch) {
-    if (mutation.kind != store::MutationKind::remove || !layout.is_replicated(mutation.db))
-      continue;
+    if (mutation.kind != store::MutationKind::remove || !layout.holds_keys(mutation.db)) continue;
     const PartitionIndex index = layout.partition_of(mutation.db);
     const data::Partition& partition = replicator_of(machine)->partition(index);
     if (!partition.is_led_here() || mutation.version <= dropped_until_) continue;
