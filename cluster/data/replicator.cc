@@ -10,6 +10,7 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/data/format_keys.h"
+#include "cluster/member/contract/keyless_read.h"
 #include "cluster/member/contract/message_watcher.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/node_numbers.h"
@@ -459,6 +460,7 @@ bool Replicator::on_request(NodeNumber from, Request&& request) {
 }
 
 void Replicator::admit(NodeNumber from, Request&& request) {
+  if (request.write == member::kKeylessRead) return admission_.admit(from, std::move(request));
   access_sync_.note_used(context_.serving(request.where.partition));
   for (const PartitionIndex partition : request.batched) access_sync_.note_used(partition);
   admission_.admit(from, std::move(request));

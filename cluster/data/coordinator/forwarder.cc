@@ -10,6 +10,7 @@
 #include "cluster/data/replica/replica_state.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
+#include "cluster/member/contract/keyless_read.h"
 #include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
@@ -47,7 +48,8 @@ uint64_t Forwarder::send(NodeNumber to, const Request& request) {
                         hints.are_all_sent(where.partition, where.epoch));
   // A batched read may run in any epoch of its other partitions, even one without their hints.
   QUORIS_PEER_INVARIANT(std::ranges::all_of(request.batched, [&](PartitionIndex other) {
-    return other == where.partition || hints.are_all_sent(other, kMaxPosition.synced);
+    return other == where.partition || request.write == member::kKeylessRead ||
+           hints.are_all_sent(other, kMaxPosition.synced);
   }));
   context_.debug_log(LogTopic::replication,
                      "partition {}: forwarding request {} to node {}, epoch {}",

@@ -9,8 +9,11 @@
 namespace quoris::sim::stories::spools_test {
 namespace {
 
+// Ticks and the disk backlog ask the journal's owner, whose answers would spread its clock.
+Setup quiet_setup() { return {.settings = {{"hz", "1"}, {"repl-backlog-disk-size", "0"}}}; }
+
 struct Followed {
-  explicit Followed(const Setup& setup = {}) : cluster(setup) {
+  explicit Followed(const Setup& setup = quiet_setup()) : cluster(setup) {
     follower.set_listener([this](const SimFollower::Commands& commands) {
       for (const auto& words : commands) {
         if (words[0] == "SET") values += words[2].front();
@@ -107,8 +110,7 @@ TEST_CASE("spools: a follower never gets a write that a failover discards", "[si
 
 TEST_CASE("spools: a round asks a new primary again", "[sim][stories]") {
   tell("spools: a round ignores a new primary", [] {
-    // A replica that reads the journal would learn the watermark.
-    Followed site({.settings = {{"repl-backlog-disk-size", "0"}}});
+    Followed site;
     site.cluster.run(200);
     site.advance_clock(kSequencer);
     const Hold& round = site.stall_round(kPrimaryY);

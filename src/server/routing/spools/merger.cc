@@ -6,6 +6,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/member/contract/keyless_read.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/routing/spools/protocol.h"
@@ -68,15 +69,10 @@ void SpoolMerger::begin_round(uint64_t now_us) {
                            .watermark = storage_.store().versions().next(runtime_.data_time_ms()),
                            .state = read_state(),
                            .epochs = std::vector<Epoch>(runtime_.partitions())});
-  const member::Requests& requests = runtime_.replication()->requests();
   const topology::ClusterMap& map = runtime_.cluster()->map();
   std::map<NodeNumber, std::vector<PartitionIndex>> by_primary;
   for (uint16_t i = 0; i < runtime_.partitions(); ++i) {
-    if (requests.may_batch_reads()) {
-      by_primary[map.partitions[i].primary.node].push_back(PartitionIndex{i});
-    } else {
-      ask(round, {PartitionIndex{i}}, kMergePartitionBytes);
-    }
+    by_primary[map.partitions[i].primary.node].push_back(PartitionIndex{i});
   }
   for (auto& [node, partitions] : by_primary) {
     ask(round, std::move(partitions), kMergeRoundBytes / by_primary.size());
@@ -96,10 +92,11 @@ void SpoolMerger::ask(Round& round, std::vector<PartitionIndex> partitions, size
   member::Command command{
       .connection = kSpoolConnections,
       .partition = partitions.front(),
+      .write = member::kKeylessRead,
       .is_read = true,
       .content = spool_request(RemoteRequestKind::spool_read, SpoolRead(std::move(query)))};
   if (QUORIS_PLANTED("spools: uncommitted entries are merged")) command.read = Level::one;
-  if (partitions.size() > 1) command.batched = partitions;
+  if (round.passes == 0) command.batched = partitions;
   ++round.open;
   requests.submit(std::move(command), [&round, partitions = std::move(partitions)](
                                           member::Outcome outcome, const std::string& reply) {

@@ -1,0 +1,12 @@
+// Marks an internal read that uses no client's key. It may overtake hints, so it can always be
+// batched, and it does not make its partitions count as used.
+#pragma once
+
+#include "base/consistency.h"
+
+namespace quoris::member {
+
+// The read's write level. Clients' requests never have it, because ANY is sent as QUORUM.
+inline constexpr Level kKeylessRead = Level::any;
+
+}  // namespace quoris::member
