@@ -1,7 +1,10 @@
 """PSYNC: Redis, Valkey and tools follow a node or a cluster."""
 
+import contextlib
 import glob
 import os
+import select
+import shutil
 import threading
 
 from support.cluster import SHARDED
@@ -137,6 +140,40 @@ class Sharded(OnePartition):
     SHAPE = SHARDED
 
 
+class Resuming(PsyncTest):
+    def test_after_a_crash_of_a_standalone_node(self):
+        (node,), redis = self.site("--appendonly", "yes"), self.redis()
+        follow(redis, node)
+        catch_up(redis, node)
+        call(node, "INCR", "counter")
+        node.kill()
+        node.start()
+        follow(redis, node)
+        self.assert_same(redis, node)
+        self.assertEqual(full_syncs([node]), 0)
+
+    def test_after_the_split_and_a_restart_of_all_nodes(self):
+        cluster, redis = self.cluster(3), self.redis()
+        node = cluster.nodes[-1]
+        follow(redis, node)
+
+        def write_until(holds, what):
+            wait_until(lambda: node.reply("INCR", os.urandom(1).hex()) and holds(), what,
+                       PATIENCE_S)
+
+        write_until(lambda: node.reply("CLUSTER", "SPLIT").startswith("+"), "the split begins")
+        write_until(lambda: int(info_of(node)["partitions_led"]) > 1, "partitions have moved")
+        self.assert_same(redis, node)
+        self.assertEqual(full_syncs(cluster.nodes), 1)
+        for member in cluster.nodes:
+            member.kill()
+        for member in cluster.nodes:
+            member.begin()
+        cluster.wait_agreed(3)
+        self.assert_same(redis, node)
+        self.assertEqual(full_syncs(cluster.nodes), 0)
+
+
 class Protocol(PsyncTest):
     def test_only_a_known_position_resumes(self):
         node, = self.site()
@@ -172,6 +209,19 @@ class Protocol(PsyncTest):
         self.assertIn(b"expired", follower.snapshot())
         self.assertIsNone(call(node, "GET", "expired"))
         self.assertEqual(follower.next_write(), [b"UNLINK", b"expired"])
+
+    def test_a_failed_copy_is_an_error_reply(self):
+        node, = self.site()
+        call(node, "XADD", "stream", "IDMP", "producer", 1, "*", "field", 1)
+        valkey = self.raw_follower(node)
+        valkey.ask("REPLCONF", "version", "9.1.0")
+        self.assertRegex(valkey.ask("PSYNC", "?", -1), "^-NOMASTERLINK .*idempotent producers")
+        write_megabytes(node, 1)
+        moved = shutil.move(node.folder, node.folder + "-moved")
+        self.addCleanup(shutil.move, moved, node.folder)
+        self.assertRegex(self.raw_follower(node).ask("PSYNC", "?", -1), "^-NOMASTERLINK .*spill-")
+        wait_until(lambda: table_size(node, "full_copies") + table_size(node, "export_bytes") == 0,
+                   "nothing is left of the copies")
 
     def test_each_server_gets_a_format_that_it_reads(self):
         node, = self.site()
@@ -229,6 +279,26 @@ class SlowFollowers(PsyncTest):
             self.assertIn(table_size(node, "full_copy_file_bytes") >> 20, (limit, limit + 1))
             follower.close()
             wait_until(lambda: table_size(node, "full_copies") == 0, "the copy is removed")
+
+    def test_stalled_copies_give_way_to_a_new_follower(self):
+        node, = self.site("--client-output-buffer-limit", "replica 16mb 0 0")
+        *stalled, new = (self.raw_follower(node) for _ in range(3))
+        for follower in stalled:
+            follower.psync()
+            write_megabytes(node, 10)
+        new.send("PSYNC", "?", -1)
+
+        def has_reply():
+            for follower in stalled:
+                with contextlib.suppress(OSError):
+                    follower.socket.sendall(b"\n")
+            self.assertLessEqual(table_size(node, "full_copies"), 2)
+            return select.select([new.socket], [], [], 0)[0] and new.socket.recv(1) == b"+"
+
+        self.assertFalse(has_reply())
+        call(node, "CONFIG", "SET", "repl-timeout", 1)
+        wait_until(has_reply, "the third follower is served")
+        self.assertIn("it has stalled", node.output())
 
 
 class Secured(TlsTest):

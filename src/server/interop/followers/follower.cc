@@ -187,6 +187,7 @@ size_t Follower::room() const {
 
 size_t Follower::send_file(persistence::SpillFile& file, uint64_t offset) {
   advance_after(0);
+  copy_->last_read_ns = now_ns();
   std::string bytes;
   const Status read = file.read(offset, std::min<uint64_t>(room(), file.size() - offset), bytes);
   if (!read) copy_->fail(read.error().message);
@@ -205,7 +206,8 @@ void Follower::send(std::string_view bytes) {
 // --- liveness -----------------------------------------------------------------------------------
 
 void Follower::acknowledge(uint64_t offset) {
-  if (phase_ != Phase::streaming) return;
+  // Some tools acknowledge offset 0 while they load.
+  if (phase_ != Phase::streaming || (copy_ != nullptr && offset < copy_->point().offset)) return;
   acknowledged_ = std::max(acknowledged_, std::min(offset, offset_));
   has_acknowledged_ = true;
   heard_ns_ = now_ns();

@@ -47,6 +47,7 @@ std::shared_ptr<FullCopy> FullCopies::acquire(SessionId client, std::string_view
     if (copy->can_serve(id, dialect)) return copy;
   }
   Runtime& runtime = parts_.runtime;
+  if (copies_.size() == kCopiesMax) drop_stalled();
   if (copies_.size() == kCopiesMax || runtime.env().clock.monotonic_ns() < next_copy_ns_)
     return nullptr;
   const persistence::DataDirectory* const directory = parts_.storage.durability().directory();
@@ -57,6 +58,19 @@ std::shared_ptr<FullCopy> FullCopies::acquire(SessionId client, std::string_view
       .on_progress = on_progress_};
   return copies_.emplace_back(
       std::make_shared<FullCopy>(runtime, parts_.exports, parts_.journal, std::move(options)));
+}
+
+// Followers that stay connected without reading must not keep all others from syncing.
+void FullCopies::drop_stalled() {
+  const uint64_t now_ns = parts_.runtime.env().clock.monotonic_ns();
+  const auto idle_ns = [now_ns](const auto& copy) {
+    return now_ns - copy->last_read_ns.value_or(now_ns);
+  };
+  const auto& idlest = *std::ranges::max_element(copies_, {}, idle_ns);
+  if (idle_ns(idlest) / kNsPerSecond >=
+      static_cast<uint64_t>(parts_.runtime.values().repl_timeout_s)) {
+    idlest->fail("it has stalled, and another follower needs the disk space");
+  }
 }
 
 void FullCopies::tick() {

@@ -52,6 +52,7 @@ class FullCopies {
 
  private:
   [[nodiscard]] std::unique_ptr<CopyCut> make_copy_cut() const;
+  void drop_stalled();
   void note_end(const FullCopy& copy);
 
   Parts parts_;

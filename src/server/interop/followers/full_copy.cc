@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "server/interop/followers/journal_callback.h"
 #include "server/runtime/runtime.h"
 
@@ -90,7 +91,12 @@ void FullCopy::on_tail(const JournalAnswer& answer) {
   }
   failed_reads_ = 0;
   if (!answer.is_done()) return fail("the backlog lacks the writes since the snapshot began");
-  is_committed_ = true;
+  if (!std::exchange(is_committed_, true) &&
+      QUORIS_PLANTED("followers: a copy's offset is read after its snapshot began")) {
+    point_.offset = answer.status.end;
+    options_.on_progress();
+    return read_tail();
+  }
   if (answer.status.header.id != point_.id) return end_tail("the replication id has changed");
   if (tail_.size() >= tail_limit()) {
     has_tail_overflowed_ = true;

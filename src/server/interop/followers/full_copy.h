@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -57,7 +58,8 @@ class FullCopy final : private SnapshotExport::Sink {
   // Until this is false, destroying the copy would leave snapshots at the primaries.
   [[nodiscard]] bool is_exporting() const { return is_exporting_; }
 
-  bool was_loaded = false;  // a follower has acknowledged it
+  bool was_loaded = false;               // a follower has acknowledged it
+  std::optional<uint64_t> last_read_ns;  // when a follower last took bytes of it
 
  private:
   [[nodiscard]] Demand demand() override { return error_.empty() ? Demand::more : Demand::cancel; }
