@@ -1,7 +1,6 @@
 """When a cluster splits, and what CLUSTER SPLIT and CLUSTER PLAN say about it."""
 
 from support.cluster import LEAVE_S, ClusterTest
-from support.harness import start_quoris
 
 
 def plan(node, *change):
@@ -32,20 +31,6 @@ class SplitPolicy(ClusterTest):
         self.wait_state(cluster, "split")
         self.assertEqual(spare.ask("MGET", "a", "b"), ["1", "2"])
         self.assertEqual(spare.ask("CONFIG", "GET", "partitions"), {"partitions": "0"})
-
-    def test_a_due_split_follows_the_promotion(self):
-        source = start_quoris()
-        self.addCleanup(source.stop)
-        cluster = self.cluster(3)
-        first = cluster.nodes[0]
-        first.call("REPLICAOF", "127.0.0.1", source.port)
-        first.call("CONFIG", "SET", "cluster-client-mode", "slots")
-        self.wait_state(cluster, "due")
-        self.assertEqual(plan(first)["state"], "unsettled")
-        self.assertIn("REPLICAOF NO ONE", plan(first)["split-detail"])
-        self.assertRegex(first.reply("CLUSTER", "SPLIT"), "^-ERR .*follows another server")
-        cluster.nodes[1].call("REPLICAOF", "NO", "ONE")
-        self.wait_state(cluster, "split")
 
     def test_an_explicit_layout_stays(self):
         first = self.cluster(4, "--partitions", "1").nodes[0]

@@ -19,7 +19,8 @@ constexpr uint8_t kStreamOnly = 1;
 // Up to the answer to PSYNC.
 void greet(TestNode& node, Source& source) {
   source.accept();
-  for (const std::string_view answer : {"+PONG\r\n", "-ERR\r\n", "+OK\r\n", "+OK\r\n", "+OK\r\n"}) {
+  for (const std::string_view answer :
+       {"+PONG\r\n", "-ERR\r\n", "-ERR\r\n", "+OK\r\n", "+OK\r\n", "+OK\r\n"}) {
     source.say(node, answer);
   }
 }

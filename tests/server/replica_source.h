@@ -34,10 +34,11 @@ inline std::string dump(const std::vector<std::pair<std::string, std::string>>& 
 // Takes the node's connections, one after the other.
 class Source final : public Transport {
  public:
-  std::unique_ptr<Stream> connect(const HostPort& /*to*/, ConnectHandler& handler) override {
+  std::unique_ptr<Stream> connect(const HostPort& to, ConnectHandler& handler) override {
     handler_ = &handler;
     record_ = std::make_shared<MemoryStream::Record>();
     ++connections;
+    address = format_host_port(to);
     return std::make_unique<MemoryStream>(record_);
   }
 
@@ -66,10 +67,22 @@ class Source final : public Transport {
     node.advance_ms(1);
   }
 
+  // Answers the handshake, and returns the PSYNC. `kind` answers REPLCONF quoris.
+  template <class Running>
+  std::string greet(Running& node, std::string_view kind = "-ERR") {
+    accept();
+    say(node, "+PONG\r\n" + std::string(kind) + "\r\n");
+    std::string request;
+    while (is_connected() && (request = heard()).find("PSYNC") == std::string::npos)
+      say(node, "+OK\r\n");
+    return request;
+  }
+
   // What the node has said since.
   std::string heard() { return std::exchange(record_->received, {}); }
 
   int connections = 0;
+  std::string address;  // of the last connection
 
  private:
   ConnectHandler* handler_ = nullptr;

@@ -28,18 +28,15 @@ struct Copying {
   // Up to PSYNC; what the node asked for there.
   std::string greet() {
     source.accept();
-    CHECK(source.heard() == request({"PING"}));
-    source.say(node, "+PONG\r\n");
-    CHECK(source.heard() == request({"CLUSTER", "COUNTKEYSINSLOT", "0"}));
-    source.say(node, "-ERR This instance has cluster support disabled\r\n");
-    CHECK(source.heard() == request({"REPLCONF", "listening-port", "6379"}));
-    source.say(node, "+OK\r\n");
-    CHECK(source.heard() == request({"REPLCONF", "capa", "eof", "capa", "psync2"}));
-    source.say(node, "+OK\r\n");
-    CHECK(source.heard() == request({"REPLCONF", "version", "9.0.0"}));
-    source.say(node, "-ERR what?\r\n");
-    std::string next = source.heard();
-    if (next != request({"HELLO"})) return next;
+    const std::string handshake = request({"PING"}) + request({"REPLCONF", "quoris", "1"}) +
+                                  request({"CLUSTER", "COUNTKEYSINSLOT", "0"}) +
+                                  request({"REPLCONF", "listening-port", "6379"}) +
+                                  request({"REPLCONF", "capa", "eof", "capa", "psync2"}) +
+                                  request({"REPLCONF", "version", "9.0.0"});
+    const std::string heard = source.heard();
+    source.say(node, "+PONG\r\n-ERR what?\r\n-ERR no cluster\r\n+OK\r\n+OK\r\n-ERR what?\r\n");
+    if (heard == handshake) return source.heard();
+    CHECK(heard == handshake + request({"HELLO"}));
     source.say(node, hello, 5);
     return source.heard();
   }
@@ -183,7 +180,7 @@ TEST_CASE("replica: the stream begins in the database that the snapshot names", 
 TEST_CASE("replica: a node of a Redis Cluster is refused as the source", "[replica]") {
   Copying copying;
   copying.source.accept();
-  copying.source.say(copying.node, "+PONG\r\n:12539\r\n");
+  copying.source.say(copying.node, "+PONG\r\n-ERR\r\n:12539\r\n");
   CHECK_FALSE(copying.source.is_connected());
   CHECK(copying.info("master_link_problem").find("Redis Cluster") != std::string::npos);
 }

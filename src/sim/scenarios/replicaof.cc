@@ -4,7 +4,7 @@
 // that was read is never missing, no full copy is made without need, and the link of a node that is
 // down is taken over. Then either the cluster must catch up after the last fault, or the operator
 // sends REPLICAOF NO ONE while faults and the source go on, and overwrites the logs: those values
-// must stay.
+// must stay. Before that, the logs together must show one moment of the source.
 //
 // The source also works across slots. It passes a baton from key to key and appends to it, so that
 // a command out of order leaves a wrong value for good. It sets a pair of keys in one MULTI, and
@@ -26,6 +26,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
 #include "cluster/control/control.h"
 #include "command/errors.h"
 #include "server/runtime/source_setting.h"
@@ -266,8 +267,43 @@ class Replicaof final : public Scenario {
         return retry([this, bursts_left] { begin_burst_and_switch(bursts_left); });
       }
       phase_ = Phase::switched;
+      if (!context().options.is_search || context().upgrade.may_lack(topology::Feature::journal, 0))
+        return overwrite(0);
+      read_promoted_logs();
+    });
+  }
+
+  void read_promoted_logs() {
+    if (is_finished()) return;
+    std::vector<Words> reads;
+    reads.reserve(kLogs);
+    for (size_t i = 0; i < kLogs; ++i) reads.push_back({"GET", log_key(i)});
+    operator_.send(reads, [this](const Replies& replies) {
+      if (!std::ranges::all_of(replies, &Reply::is_ok))
+        return retry([this] { read_promoted_logs(); });
+      check_one_moment(replies);
       overwrite(0);
     });
+  }
+
+  // The entries of all logs are numbered in the order in which the source wrote them.
+  void check_one_moment(const Replies& logs) {
+    uint64_t newest = 0;
+    uint64_t first_missing = UINT64_MAX;
+    for (size_t i = 0; i < kLogs; ++i) {
+      const std::string_view have = logs[i].value.text;
+      const std::string_view all = source_.keys[log_key(i)];
+      newest = std::max(newest, parse_uint64(have.substr(have.rfind(',') + 1)).value_or(0));
+      if (have.size() >= all.size()) continue;
+      const std::string_view rest = all.substr(have.size() + 1);
+      first_missing =
+          std::min(first_missing, parse_uint64(rest.substr(0, rest.find(','))).value_or(0));
+    }
+    if (first_missing >= newest ||
+        excuse_if(context().losses.allowed() > 0, Excuse::replicaof_torn))
+      return;
+    complain(fmt::format("the promoted cluster has the source's write {}, but lacks write {}",
+                         newest, first_missing));
   }
 
   void overwrite(size_t log) {

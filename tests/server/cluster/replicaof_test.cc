@@ -22,8 +22,9 @@ struct SourcePerNode {
 
 class FollowingMembers : public SourcePerNode, public ThreeMembers {
  public:
-  explicit FollowingMembers(uint16_t partitions = kPartitions)
-      : ThreeMembers(0, partitions, "0.4.0") {
+  explicit FollowingMembers(uint16_t partitions = kPartitions, std::string_view release = "0.4.0",
+                            std::string_view source_kind = "-ERR")
+      : ThreeMembers(0, partitions, release), kind_(source_kind) {
     for (size_t i = 0; i < 3; ++i) machine(i).edge().outgoing = &sources[i];
     REQUIRE(ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
     REQUIRE(await_psync() == psync("?", -1));
@@ -43,10 +44,7 @@ class FollowingMembers : public SourcePerNode, public ThreeMembers {
     };
     REQUIRE(run_until(has_connected, 20'000));
     accepted_[holder] = sources[holder].connections;
-    sources[holder].accept();
-    std::string heard;
-    while (!has(heard = sources[holder].heard(), "PSYNC")) say("+OK\r\n");
-    return heard;
+    return sources[holder].greet(*this, kind_);
   }
 
   void advance_ms(uint64_t ms) { run(ms); }
@@ -100,6 +98,7 @@ class FollowingMembers : public SourcePerNode, public ThreeMembers {
   std::string stream;  // since the snapshot
 
  private:
+  std::string_view kind_;
   std::array<int, 3> accepted_{};
 };
 
@@ -127,7 +126,8 @@ TEST_CASE("cluster replicaof: a holder that restarts after NO ONE changes nothin
 
 TEST_CASE("cluster replicaof: what a cut-off holder has sent is fenced", "[replica]") {
   fails_with("server: an ended link is not fenced");
-  FollowingMembers members;
+  // With a journal, the commands do not even get stored.
+  FollowingMembers members(ThreeMembers::kPartitions, GENERATE("0.3.0", "0.4.0"));
   members.copy(dump({}));
   const size_t leader = members.world.leader();
   const size_t other = leader == kHome ? 0 : leader;
@@ -163,7 +163,7 @@ TEST_CASE("cluster replicaof: uncertain commands are applied once, without a ful
 
 TEST_CASE("cluster replicaof: another node continues the stream of a dead holder", "[replica]") {
   fails_with("server: no node takes over the link to a source");
-  FollowingMembers members;
+  FollowingMembers members(ThreeMembers::kPartitions, "0.3.0");  // it has no journal
   members.copy(dump({{"n", "100"}}));
   members.write({"SET", "session", "x", "PXAT", "1"});
   for (int i = 0; i < 5; ++i) members.write({"INCR", "n"});
@@ -205,9 +205,8 @@ TEST_CASE("cluster replicaof: commands across partitions are applied once", "[re
   SECTION("when the holder is killed") {
     members.await_stream();
     members.kill(kHome);
-    const uint64_t offset = members.await_resume();
-    REQUIRE(offset < kFirstOffset + members.stream.size());  // some commands come again
-    members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
+    REQUIRE(members.await_resume() == kFirstOffset + members.stream.size());
+    members.say("+CONTINUE\r\n");
   }
   SECTION("when another node is killed") { members.kill(GENERATE(size_t{0}, size_t{2})); }
   write_rounds();
@@ -415,7 +414,7 @@ TEST_CASE("cluster replicaof: writes share changes, and fail one by one", "[repl
 
 TEST_CASE("cluster replicaof: batched writes are applied once", "[replica]") {
   fails_with("server: replayed writes of the source are batched");
-  FollowingMembers members;
+  FollowingMembers members(ThreeMembers::kPartitions, "0.3.0");  // the source replays the writes
   members.copy(dump({}));
   const std::string key = members.key_led_by(2);
   const std::string increment = TestClient::request_of({"INCR", key});
@@ -432,10 +431,128 @@ TEST_CASE("cluster replicaof: batched writes are applied once", "[replica]") {
   primary.host().heap_bytes = size_t{1} << 30;
   primary.set("maxmemory", "10");
   members.write_all(increment, 300);
-  REQUIRE(members.run_until([&] { return members.shows(0, "master_link_problem:OOM"); }));
+  REQUIRE(
+      members.run_until([&] { return members.shows(members.holder, "master_link_problem:OOM"); }));
   primary.set("maxmemory", "0");
   members.await_stream();
   CHECK(members.ask(0, {"GET", key}) == "$3\r\n312\r\n");
+}
+
+TEST_CASE("cluster replicaof: a promotion applies all that is stored", "[replica]") {
+  fails_with("server: a promotion leaves the stored remainder");
+  fails_with("server: a new holder drops the stored stream");
+  const int kill_after_ms = GENERATE(0, 2, 5, 8, -1);
+  CAPTURE(kill_after_ms);
+  FollowingMembers members;
+  members.copy(dump({}));
+  const std::string a = members.key_led_by(0);
+  const std::string b = members.key_led_by(2);
+  const std::string both =
+      TestClient::request_of({"INCR", a}) + TestClient::request_of({"INCR", b});
+  members.write_all(both, 5);
+  members.await_stream();
+  ClientPause& pause = members.machine(kHome).node().connections().client_pause();
+  pause.begin(Pause::write, members.machine(kHome).node().runtime().now_ms() + 60'000);
+  members.write_all(both, 5);
+  const uint64_t end = kFirstOffset + members.stream.size();
+  members.say(TestClient::request_of({"MULTI"}) + both);
+  DurableMachine::Client client = members.machine(0).connect();
+  members.machine(0).send(client, {"REPLICAOF", "NO", "ONE"});
+  members.run(300);
+  REQUIRE(members.shows(2, "master_promotion_in_progress:1"));
+  CHECK(members.shows(2, fmt::format("slave_stored_repl_offset:{}\r", end)));
+  CHECK(members.ask(2, {"INCR", a}).starts_with("-READONLY"));
+  pause.end();
+  if (kill_after_ms >= 0) {
+    members.run(static_cast<uint64_t>(kill_after_ms));
+    members.kill(kHome);
+  }
+  REQUIRE(members.run_until([&] { return !client.record->received.empty(); }));
+  CHECK(client.received() == "+OK\r\n");
+  CHECK(members.ask(0, {"INCR", a}) == ":11\r\n");
+  CHECK(members.ask(0, {"INCR", b}) == ":11\r\n");
+  CHECK(members.shows(0, fmt::format("master_replid2:{}", kId)));
+  CHECK(members.shows(0, fmt::format("second_repl_offset:{}\r", end + 1)));
+}
+
+TEST_CASE("cluster replicaof: a full standby with one partition can be promoted", "[replica]") {
+  FollowingMembers members(1);
+  members.copy(dump({{"n", "1"}}));
+  for (size_t i = 0; i < 3; ++i) {
+    members.machine(i).host().heap_bytes = size_t{1} << 30;
+    members.machine(i).set("maxmemory", "10");
+  }
+  members.write({"INCR", "n"});
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n1\r\n");
+  CHECK_FALSE(members.shows(0, std::string(kId)));  // followers may have the INCR
+}
+
+TEST_CASE("cluster replicaof: the link and its connection survive the split", "[replica]") {
+  fails_with("store: a split leaves the link's marker in one partition");
+  FollowingMembers members(0);
+  members.copy(dump({}));
+  const std::string both =
+      TestClient::request_of({"INCR", "a"}) + TestClient::request_of({"INCR", "b"});
+  DurableMachine::Client client = members.machine(0).connect();
+  members.machine(0).send(client, {"CLUSTER", "SPLIT"});
+  int rounds = 0;
+  REQUIRE(members.run_until([&] {
+    members.write_all(both, 2);
+    rounds += 2;
+    return !client.record->received.empty();
+  }));
+  REQUIRE(client.received() == "+OK\r\n");
+  members.await_stream();
+  CHECK(members.sources[kHome].connections == 1);
+  const std::string count = std::to_string(rounds);
+  CHECK(members.ask(0, {"MGET", "a", "b"}) == TestClient::request_of({count, count}));
+}
+
+TEST_CASE("cluster replicaof: the journal begins under a running link", "[replica]") {
+  FollowingMembers members(ThreeMembers::kPartitions, "0.3.0");
+  members.copy(dump({}));
+  members.world.program = "0.4.0";
+  for (const size_t node : {kHome, size_t{0}, size_t{2}}) {
+    members.write({"INCR", "n"});
+    members.kill(node);
+    static_cast<void>(members.begin_life(node));
+    if (node == kHome) {
+      const uint64_t offset = members.await_resume();
+      members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
+    }
+    members.run(2'000);
+  }
+  members.write({"INCR", "n"});
+  members.await_stream();
+  CHECK(members.sources[kHome].connections == 2);
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n4\r\n");
+  CHECK(members.shows(0, fmt::format("master_replid2:{}", kId)));
+}
+
+TEST_CASE("cluster replicaof: the next holder knows that the source is Quoris", "[replica]") {
+  FollowingMembers members(1, "0.4.0", "+QUORIS source:6379 other:1");
+  members.copy(dump({{"n", "1"}}));
+  const bool has_failed = GENERATE(false, true);
+  if (has_failed) members.write({"LPUSH", "n", "x"});
+  members.run(300);
+  members.kill(kHome);
+  if (!has_failed) {
+    members.await_resume();
+    members.offer_snapshot(100);
+    CHECK(members.sources[members.holder].address == "other:1");
+    members.await_resume();
+    members.say(fmt::format("+FULLRESYNC {} 0\r\n", kMark));
+  }
+  members.run(4'000);
+  CHECK(members.shows(0, "master_link_needs_operator:1"));
+  CHECK(members.ask(2, {"GET", "n"}) == "$1\r\n1\r\n");
+  CHECK(members.ask(2, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+  CHECK(members.await_psync() == FollowingMembers::psync("?", -1));
+  members.stream.clear();
+  members.copy(dump({{"n", "2"}}));
+  CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n2\r\n");
 }
 
 }  // namespace quoris::server::replica_test

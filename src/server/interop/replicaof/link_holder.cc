@@ -310,7 +310,8 @@ void LinkHolder::note_applied() {
 void LinkHolder::acknowledge() {
   if (!is_streaming()) return;
   if (replayer_->is_streaming()) acknowledged_ = replayer_->offset();
-  if (runtime_.cluster() != nullptr) return link_->acknowledge(acknowledged_);
+  if (runtime_.cluster() != nullptr || !can_store_stream(parts_))
+    return link_->acknowledge(acknowledged_);
   // The journal's answer waits for the log, as a client's reply does.
   parts_.journal.submit({}, [self = self_.ref(), attempt = attempts_,
                              offset = acknowledged_](JournalAnswer&& answer) {

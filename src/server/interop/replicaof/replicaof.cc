@@ -161,7 +161,7 @@ void Replicaof::run_turn() {
 }
 
 void Replicaof::hold_stream() {
-  if (generation() == 0 || !can_store_stream(runtime_)) return;
+  if (generation() == 0 || !can_store_stream(parts_)) return;
   if (source_->holder == runtime_.cluster()->number()) return on_hold();
   runtime_.replication()->notify(
       source_->holder, {.kind = member::Notification::Kind::link_hold, .subject = {}, .text = {}});

@@ -166,9 +166,8 @@ void SourceLink::tick() {
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   if (has_stopped_ || !wants_more()) heard_ns_ = now_ns;
   auto limit_s = static_cast<uint64_t>(runtime_.values().repl_timeout_s);
-  const bool is_cheap_to_end = !greetings_.empty() || state_ == State::stream;
-  if (options_.has_alternatives && is_cheap_to_end)
-    limit_s = std::min(limit_s, kQuorisSilenceSeconds);
+  const bool expects_data = !greetings_.empty() || has_frequent_pings_;
+  if (options_.has_alternatives && expects_data) limit_s = std::min(limit_s, kQuorisSilenceSeconds);
   if ((now_ns - heard_ns_) / kNsPerSecond >= limit_s) {
     return fail(fmt::format("no data received for {}", counted(limit_s, "second")));
   }
@@ -363,7 +362,9 @@ void SourceLink::take_stream(std::string_view bytes) {
   const Status added =
       framer_.add(bytes, {.bulk_max = storage_.data_settings().proto_max_bulk_len,
                           .buffer_max = runtime_.values().client_query_buffer_limit});
-  if (StreamPiece piece = framer_.take(); !piece.bytes.empty()) taker_.take_piece(std::move(piece));
+  StreamPiece piece = framer_.take();
+  has_frequent_pings_ = has_frequent_pings_ || piece.time_ms != 0;
+  if (!piece.bytes.empty()) taker_.take_piece(std::move(piece));
   if (!added) fail(added.error().message);
 }
 

@@ -183,6 +183,7 @@ class SourceLink final : private ConnectHandler {
   std::string ahead_;  // what came behind it
 
   StreamFramer framer_;
+  bool has_frequent_pings_ = false;  // not if a Quoris standby relays the stream of a Redis
   std::array<char, 64UL * 1024> buffer_{};
 };
 

@@ -8,6 +8,8 @@
 #include "cluster/member/replication.h"
 #include "cluster/topology/features.h"
 #include "server/interop/journal/journal_client.h"
+#include "server/storage/local_journal.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -19,8 +21,9 @@ constexpr uint64_t kStreamRetryUs = 20'000;
 
 }  // namespace
 
-bool can_store_stream(Runtime& runtime) {
-  if (runtime.cluster() == nullptr) return true;
+bool can_store_stream(const LinkParts& parts) {
+  Runtime& runtime = parts.runtime;
+  if (runtime.cluster() == nullptr) return parts.storage.journal().is_owner();
   return runtime.upstream().generation() != 0 && runtime.replication() != nullptr &&
          runtime.replication()->supports(topology::Feature::journal);
 }
@@ -62,7 +65,7 @@ void StoredStream::restart(const LinkCheckpoint& start) {
 }
 
 void StoredStream::start_storing() {
-  if (journal_.is_on() || id_.empty() || !is_idle() || !can_store_stream(parts_.runtime)) return;
+  if (journal_.is_on() || id_.empty() || !is_idle() || !can_store_stream(parts_)) return;
   QUORIS_REACHED("server: a running link begins to store its stream");
   enqueue(Action::reset);
 }
@@ -115,7 +118,7 @@ void StoredStream::send() {
     const bool is_append = change.action == Action::append;
     const bool needs_journal = is_append || change.action == Action::follow;
     if ((needs_journal && !journal_.is_on()) || (is_append && runtime.cluster() == nullptr) ||
-        (runtime.cluster() != nullptr && generation_ == 0)) {
+        (generation_ == 0 && !can_store_stream(parts_))) {
       complete();
       continue;
     }
@@ -161,7 +164,7 @@ void StoredStream::complete() {
   changes_.pop_front();
 }
 
-const char* StoredStream::problem() const {
+std::string_view StoredStream::problem() const {
   return has_failed_ && parts_.runtime.split_gate() == SplitGate::open
              ? "the journal can't be written: check the disks and partition 0"
              : "";

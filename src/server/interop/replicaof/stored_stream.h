@@ -12,6 +12,7 @@
 #include <deque>
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "base/weak_self.h"
 #include "server/exec/link_protocol.h"
@@ -22,8 +23,8 @@
 
 namespace quoris::server {
 
-// Returns false while a member's release lacks the journal, and for an unfenced link.
-[[nodiscard]] bool can_store_stream(Runtime& runtime);
+// Returns false while a member's release lacks the journal, for an unfenced link, and without a data directory.
+[[nodiscard]] bool can_store_stream(const LinkParts& parts);
 
 // A database that no node has stays one.
 [[nodiscard]] DbIndex stream_database(uint64_t database);
@@ -64,7 +65,7 @@ class StoredStream {
   [[nodiscard]] bool is_idle() const { return changes_.empty(); }
 
   // Returns why the next change does not commit, or nothing.
-  [[nodiscard]] const char* problem() const;
+  [[nodiscard]] std::string_view problem() const;
 
   // --- receiving
   [[nodiscard]] bool has_room() const { return received_.offset - taken_ < kAheadBytesMax; }

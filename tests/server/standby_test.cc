@@ -1,0 +1,186 @@
+// A standalone standby with a journal and a disk. The test plays the source.
+#include <fmt/format.h>
+
+#include <catch2/catch.hpp>
+#include <string>
+
+#include "server/interop/replicaof/stream_framer.h"
+#include "server/storage/local_journal.h"
+#include "tests/fails_with.h"
+#include "tests/server/durable_machine.h"
+#include "tests/server/replica_source.h"
+
+namespace quoris::server::standby_test {
+namespace {
+
+using replica_test::kId;
+using replica_test::kMark;
+
+std::string request(std::initializer_list<std::string_view> words) {
+  return TestClient::request_of(words);
+}
+
+struct Standby {
+  explicit Standby(std::string_view source_kind = "+QUORIS") : kind(source_kind) {
+    machine.edge().outgoing = &source;
+    REQUIRE(machine.start());
+    REQUIRE(ask({"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+    await_psync();
+    offer_copy(kId, "0");
+  }
+
+  std::string ask(std::initializer_list<std::string_view> words) { return machine.ask(words); }
+
+  bool shows(std::string_view text) {
+    return ask({"INFO", "replication"}).find(text) != std::string::npos;
+  }
+
+  std::string await_psync() {
+    for (int i = 0; i < 100 && source.connections == accepted; ++i) machine.advance_ms(50);
+    REQUIRE(source.connections == ++accepted);
+    return source.greet(machine, kind);
+  }
+
+  void say(const std::string& bytes) {
+    source.say(machine, bytes);
+    machine.advance_ms(200);
+  }
+
+  void offer_copy(std::string_view id, const std::string& value) {
+    const std::string file = replica_test::dump({{"n", value}});
+    say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", id, file.size(), file));
+  }
+
+  const store::JournalStatus& journal() { return machine.node().storage().journal().status(); }
+
+  std::string_view kind;
+  int accepted = 0;
+  replica_test::Source source;
+  DurableMachine machine;
+};
+
+}  // namespace
+
+TEST_CASE("standby: the stream is cut only after whole transactions", "[replica]") {
+  const std::string plain = request({"SET", "MULTI", "\r\n*1\r\n"});
+  const std::string whole =
+      request({"multi"}) + request({"SELECT", "3"}) + plain + request({"exec"});
+  const std::string stream = plain + whole;
+  for (size_t cut = 0; cut < stream.size(); ++cut) {
+    StreamFramer framer;
+    REQUIRE(framer.add(stream.substr(0, cut), {}));
+    const StreamPiece first = framer.take();
+    CHECK(first.bytes == (cut < plain.size() ? "" : plain));
+    CHECK_FALSE(first.database);
+    REQUIRE(framer.add(stream.substr(cut), {}));
+    const StreamPiece second = framer.take();
+    CHECK(first.bytes + second.bytes == stream);
+    CHECK(second.database == 3U);
+  }
+  for (const char* bad : {"PING\r\n", "*0\r\n", "*01\r\n", "*1\r\n$-1\r\n", "*1\r\n$9999999999\r\n",
+                          "*99999999999999999999"}) {
+    CHECK_FALSE(StreamFramer().add(bad, {}));
+  }
+}
+
+TEST_CASE("standby: after a crash it continues exactly where its data is", "[replica]") {
+  Standby standby;
+  std::string stream = request({"SELECT", "2"});
+  for (int i = 0; i < 100; ++i) {
+    stream += request({"INCR", "k"}) + request({"MULTI"}) + request({"INCR", "k"}) +
+              request({"INCR", "k"}) + request({"EXEC"});
+  }
+  const store::Outbox& outbox = standby.machine.node().storage().outbox();
+  const uint64_t changes = outbox.batches();
+  standby.say(stream.substr(0, stream.size() / 2));
+  CHECK(outbox.batches() - changes < 10);
+  standby.machine.advance_ms(2'000);
+  standby.source.say(standby.machine, stream.substr(stream.size() / 2));
+  standby.machine.crash();
+  REQUIRE(standby.machine.start());
+  const uint64_t end = standby.journal().end;
+  REQUIRE(standby.await_psync() == request({"PSYNC", kId, std::to_string(end + 1)}));
+  standby.say("+CONTINUE\r\n" + stream.substr(end) + request({"MOVE", "k", "0"}));
+  CHECK(standby.ask({"GET", "k"}) == "$3\r\n300\r\n");
+}
+
+TEST_CASE("standby: a promotion keeps the history, and a former source offers it", "[replica]") {
+  Standby standby;
+  const std::string increment = request({"INCR", "n"});
+  standby.say(increment + request({"MULTI"}) + increment);
+  REQUIRE(standby.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(standby.journal().previous() == store::FormerJournalId{std::string(kId), increment.size()});
+  CHECK(standby.ask({"INCR", "n"}) == ":2\r\n");
+  REQUIRE(standby.ask({"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+  const store::JournalStatus own = standby.journal();
+  CHECK(standby.await_psync() == request({"PSYNC", own.header.id, std::to_string(own.end + 1)}));
+  standby.say(fmt::format("+CONTINUE {}\r\n{}", kMark, increment));
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n3\r\n");
+  CHECK(standby.journal().header.id == kMark);
+  CHECK(standby.journal().end == own.end + increment.size());
+}
+
+TEST_CASE("standby: a source with a new history needs a repeated REPLICAOF", "[replica]") {
+  fails_with("server: a standby copies a source that has lost its data");
+  Standby standby;
+  standby.source.hang_up();
+  standby.await_psync();
+  standby.offer_copy(kId, "1");
+  SECTION("after a lost connection") { standby.source.hang_up(); }
+  SECTION("after a restart") {
+    standby.machine.kill();
+    REQUIRE(standby.machine.start());
+  }
+  standby.await_psync();
+  standby.offer_copy(kMark, "2");
+  REQUIRE(standby.ask({"GET", "n"}) == "$1\r\n1\r\n");
+  CHECK(standby.shows("master_link_needs_operator:1"));
+  CHECK(standby.ask({"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+  standby.await_psync();
+  standby.offer_copy(kMark, "2");
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n2\r\n");
+  CHECK(standby.shows("master_link_needs_operator:0"));
+}
+
+TEST_CASE("standby: a command from Quoris that fails stops the link before it", "[replica]") {
+  Standby standby;
+  const std::string increment = request({"INCR", "n"});
+  std::string bad = request({"LPUSH", "n", "x"});
+  if (GENERATE(false, true))
+    bad = request({"MULTI"}) + increment + request({"NEWER", "n"}) + request({"EXEC"});
+  standby.say(increment + bad + increment);
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n1\r\n");
+  CHECK(standby.journal().end == increment.size());
+  CHECK(standby.shows("master_link_needs_operator:1"));
+  standby.machine.advance_ms(1'000);
+  CHECK_FALSE(standby.source.is_connected());
+}
+
+TEST_CASE("standby: it tries the source's other nodes, unless a proxy is in between", "[replica]") {
+  const bool is_direct = GENERATE(true, false);
+  Standby standby(is_direct ? "+QUORIS source:6379 other:1" : "+QUORIS inner:6379 other:1");
+  standby.source.hang_up();
+  standby.await_psync();
+  REQUIRE(standby.source.address == (is_direct ? "other:1" : "source:6379"));
+  if (!is_direct) return;
+  standby.offer_copy(kMark, "2");  // an unrelated server has that address now
+  CHECK(standby.await_psync() == request({"PSYNC", kId, "1"}));
+  CHECK(standby.source.address == "source:6379");
+}
+
+TEST_CASE("standby: the lag counts from the last PING that is applied", "[replica]") {
+  Standby standby;
+  CHECK(standby.shows("master_lag_ms:-1\r"));
+  standby.machine.host().heap_bytes = size_t{1} << 30;
+  standby.machine.set("maxmemory", "10");
+  standby.say(request({"PING", "1000"}));
+  standby.say(request({"INCR", "n"}) + request({"PING", "2000"}));
+  CHECK(standby.shows("master_last_applied_time_ms:1000\r"));
+  standby.machine.set("maxmemory", "0");
+  standby.machine.advance_ms(200);
+  CHECK(standby.shows("master_last_applied_time_ms:2000\r"));
+  CHECK(standby.shows(
+      fmt::format("master_lag_ms:{}\r", standby.machine.node().runtime().now_ms() - 2000)));
+}
+
+}  // namespace quoris::server::standby_test
