@@ -107,6 +107,7 @@ class Standalone(PsyncTest):
                        info_of(redis)["master_link_status"] == "up", "the link is up", PATIENCE_S)
             client.call("RPUSH", "list", 2)
         self.assert_same(redis, source)
+        self.assertEqual(call(redis, "DBSIZE"), call(source, "DBSIZE"))
         call(nodes[0], "REPLICAOF", "NO", "ONE")
         self.assert_same(redis, nodes[0])
         self.assertEqual(full_syncs(nodes), 1)

@@ -7,6 +7,7 @@
 #include "rdb/file_writer.h"
 #include "rdb/value_writer.h"
 #include "store/collections/hash/hash_value.h"
+#include "store/link_marker_key.h"
 
 namespace quoris::rdb {
 
@@ -106,7 +107,7 @@ KeyspaceSnapshot::Large* KeyspaceSnapshot::claim(const store::HashedKey& key) {
 // --- encoding -----------------------------------------------------------------------------------
 
 bool KeyspaceSnapshot::is_included(const store::Entry& entry) const {
-  if (entry.is_expired(now_ms_)) return false;
+  if (entry.is_expired(now_ms_) || entry.key() == store::kLinkMarkerKey) return false;
   return !entry.has_field_times() || !store::HashView(entry, now_ms_).is_empty();
 }
 

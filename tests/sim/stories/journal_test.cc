@@ -178,6 +178,14 @@ TEST_CASE("journal: it does not start beside an older release", "[sim][stories]"
   });
 }
 
+TEST_CASE("journal: the search's follower finds an inexact full copy", "[sim]") {
+  check_fails_only_with(
+      {{"followers: a copy's offset is read after its snapshot began"}},
+      options_of({"--search", "--follower", "yes", "--scenario", "none", "--partitions", "1",
+                  "--split", "no", "--nodes", "3", "--faults", "kill", "--time", "10s"}),
+      {.checker = "journal"});
+}
+
 TEST_CASE("journal: the search's follower finds a misplaced write", "[sim]") {
   check_fails_only_with(
       {{"journal: a write lacks its SELECT"}},
