@@ -6,6 +6,7 @@ import subprocess
 import tarfile
 import unittest
 
+from support.cluster import SHARDED
 from support.datasets.all_types import fill
 from support.datasets.stored_data import FOLDER
 from support.fixtures.bank import Bank
@@ -127,6 +128,14 @@ class ThreeNodes(ContinuousTest):
         owner.kill()
         self.check_current(others[0])
         self.assertNotIn("gap", self.said())
+        call(others[0], "FLUSHALL")
+        self.catch_up(others[0])
+        self.quoris("restore", self.backup, "--before-flush", *self.to)
+        self.check_books(self.target, bank.acknowledged)
+
+
+class Sharded(ThreeNodes):
+    SHAPE = SHARDED
 
 
 class FromRedis(ContinuousTest):

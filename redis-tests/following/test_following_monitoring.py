@@ -16,6 +16,11 @@ def samples(server, name):
 class Monitoring(ToolTest, FollowingTest):
     NODES = 3
 
+    def healthy_status(self, node, says):
+        """A change of the cluster map, such as a new user, unsettles it for a moment."""
+        wait_until(lambda: b"settled" in call(node, "CLUSTER", "PLAN"), "settled", PATIENCE_S)
+        return self.quoris("status", url(node), says=says)
+
     def test_every_node_of_a_standby_shows_its_lag_and_differing_users(self):
         source, nodes = self.target, self.site()
         follow(nodes[0], source)
@@ -25,12 +30,11 @@ class Monitoring(ToolTest, FollowingTest):
             link = json.loads(call(node, "STATUS"))["source"]
             self.assertEqual(link["address"], f"127.0.0.1:{source.port}")
             self.assertGreaterEqual(link["lag_ms"], 0)
-        wait_until(lambda: b"settled" in call(nodes[1], "CLUSTER", "PLAN"), "settled", PATIENCE_S)
-        self.assertNotIn(b"users", self.quoris("status", url(nodes[1]), says=" s behind"))
+        self.assertNotIn(b"users", self.healthy_status(nodes[1], " s behind"))
         call(source, "ACL", "SETUSER", "app", "on", ">new")
         call(source, "ACL", "SETUSER", "worker", "on")
         call(nodes[1], "ACL", "SETUSER", "app", "on", ">old")
-        self.quoris("status", url(nodes[1]), says="users differ from the source's: app, worker\n")
+        self.healthy_status(nodes[1], "users differ from the source's: app, worker\n")
         source.kill()
         wait_until(lambda: samples(nodes[1], "quoris_standby_lag_seconds") > [1.5]
                    and samples(nodes[1], "redis_master_link_up") == [0], "the lag grows",

@@ -89,8 +89,9 @@ TEST_CASE_METHOD(Source, "disk backlog: the files keep to their size, and go wit
 }
 
 TEST_CASE_METHOD(Source, "disk backlog: the files go before those kept for a restore", "[server]") {
+  set("restore-retention-size", "100mb");
   for (int i = 0; i < 4; ++i) {
-    write(50);
+    write(500, 0);
     REQUIRE(ask({"SAVE"}) == "+OK\r\n");
   }
   wait(2'000);
@@ -129,7 +130,10 @@ TEST_CASE("disk backlog: files of another history are not served", "[server]") {
   source.kill();
   persistence::JournalFiles files = source.files();
   REQUIRE(files.start("another id", files.end()));
-  source.disk().fail(sim::SimDisk::Operation::remove, {.count = 1'000});
+  // Between recovery and the first tick, which would remove the files.
+  static_cast<void>(source.env.timers().schedule(50'000, [&source] {
+    source.disk().fail(sim::SimDisk::Operation::remove, {.count = 1'000});
+  }));
   REQUIRE(source.start());
   CHECK(source.resume() == kFullSync);
 }

@@ -11,9 +11,10 @@ namespace {
 
 constexpr size_t kValueBytes = 20'000;
 
-TEST_CASE("follower outage: ten minutes with failovers and the split need no full copy",
-          "[sim][stories]") {
-  ScriptedCluster cluster({.settings = {{"repl-backlog-size", "64kb"}}, .is_unsplit = true});
+// The outage lasts for 100 writes.
+void check_outage(uint64_t ms_per_write) {
+  ScriptedCluster cluster(
+      {.settings = {{"repl-backlog-size", "64kb"}}, .is_unsplit = true, .has_large_items = true});
   const auto psync = [&cluster](Role node, const std::string& position) {
     Connection& follower = cluster.connect(node);
     follower.send("PSYNC " + position);
@@ -24,22 +25,22 @@ TEST_CASE("follower outage: ten minutes with failovers and the split need no ful
   const resp::PsyncReply copy = server::psync_reply_in(psync(kCoordinator, "? -1"));
   Connection& client = cluster.connect();
   int written = 0;
-  const auto write_for_minutes = [&](int minutes) {
-    for (int i = 0; i < 10 * minutes; ++i) {
+  const auto write = [&](int count) {
+    for (int i = 0; i < count; ++i) {
       client.expect("SET x " + server::numbered_value(written++, kValueBytes), "OK");
-      cluster.run(6'000);
+      cluster.run(ms_per_write);
     }
   };
-  write_for_minutes(2);
+  write(20);
   cluster.kill({kSequencer});
-  write_for_minutes(3);
+  write(30);
   cluster.start(kSequencer);  // fills its gap from the others' files
-  write_for_minutes(3);
+  write(30);
   for (const Role node : kReplicas)
     cluster.connect(node).expect("CONFIG SET repl-backlog-disk-size 0", "OK");
   cluster.begin_split();
   cluster.await_split();
-  write_for_minutes(2);
+  write(20);
 
   const std::string position = fmt::format("{} {}", copy.id, copy.offset + 1);
   for (const Role node : {kCoordinator, kReplica1, kSequencer}) {
@@ -49,6 +50,14 @@ TEST_CASE("follower outage: ten minutes with failovers and the split need no ful
   }
   cluster.kill({kSequencer});  // the only node that still has files
   CHECK(server::psync_reply_in(psync(kCoordinator, position)).is_full);
+}
+
+TEST_CASE("follower outage: failovers and the split need no full copy", "[sim][stories]") {
+  check_outage(400);
+}
+
+TEST_CASE("follower outage: ten minutes need no full copy", "[sim][stories][.long]") {
+  check_outage(6'000);
 }
 
 }  // namespace

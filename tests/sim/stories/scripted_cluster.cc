@@ -122,6 +122,7 @@ ScriptedCluster::ScriptedCluster(const Setup& setup)
     machine.deploy();
     run_until("a node to join", [&] { return replicator_of(machine) != nullptr; });
     numbers_.push_back(machine.member()->number());
+    if (setup.has_large_items) continue;
     gates_.try_emplace(Role{i}, machine, [this, i](NodeNumber from, const data::Item& item) {
       return is_held(from, Role{i}, item);
     });

@@ -79,6 +79,7 @@ struct Setup {
   bool needs_hints = false;             // a new cluster stores none for a second
   bool is_unsplit = false;              // partition 0 has all keys until the split
   std::string_view older_release = {};  // which kReplica2 announces
+  bool has_large_items = false;         // items may span frames, and then hold() is unavailable
 };
 
 class ScriptedCluster;
