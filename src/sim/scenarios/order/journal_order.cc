@@ -73,8 +73,9 @@ class JournalOrder final : public ClientScenario {
       commands.insert(commands.begin(), Words{"MULTI"});
       commands.push_back({"EXEC"});
     }
-    client.send(commands, [this, &client, id](const Replies& replies) {
-      const uint64_t connection = client.connection();
+    // Any failure ends this connection, so the next write then has no predecessor.
+    const uint64_t connection = client.connection();
+    client.send(commands, [this, &client, id, connection](const Replies& replies) {
       if (!replies.back().is_ok()) client.reconnect();
       const bool hurries = replies.back().is_ok() && client.rng().chance(700);
       pause(client, hurries ? 100 : 150'000, [this, &client, id, connection] {
