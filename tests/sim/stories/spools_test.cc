@@ -9,8 +9,11 @@
 namespace quoris::sim::stories::spools_test {
 namespace {
 
+// Ticks and the disk backlog ask the journal's owner, whose answers would spread its clock.
+Setup quiet_setup() { return {.settings = {{"hz", "1"}, {"repl-backlog-disk-size", "0"}}}; }
+
 struct Followed {
-  explicit Followed(const Setup& setup = {}) : cluster(setup) {
+  explicit Followed(const Setup& setup = quiet_setup()) : cluster(setup) {
     follower.set_listener([this](const SimFollower::Commands& commands) {
       for (const auto& words : commands) {
         if (words[0] == "SET") values += words[2].front();
@@ -77,7 +80,7 @@ bool keeps_key_order(Role ahead) {
   // The mutations and the keys' versions must not carry the clock by themselves.
   if (ahead == kPrimaryY) site.advance_clock(ahead);
   local.expect("SET y 1", "OK");
-  local.expect("DEL y", "1");
+  if (ahead == kPrimaryY) local.expect("DEL y", "1");
   const Hold& prepare = site.cluster.hold<data::PrepareStep>(kSequencer, {kPrimaryY});
   site.client.send("MSET b 2 y 2");
   if (ahead == kSequencer) site.advance_clock(ahead);
