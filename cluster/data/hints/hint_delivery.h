@@ -101,6 +101,8 @@ class HintDelivery {
 
   [[nodiscard]] const Tombstones& tombstones() const { return tombstones_; }
 
+  [[nodiscard]] Tombstones& tombstones() { return tombstones_; }
+
   // Sends the partition's tombstones to a replica that this node resyncs.
   void send_tombstones(NodeNumber to, const PartitionEpoch& where, uint64_t request);
   // Replace or extend the partition's tombstones with received ones. Call these between

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "base/field_codec.h"
 #include "base/planted.h"
@@ -47,6 +48,7 @@ Tombstones::Memory& Tombstones::memory_of(DbIndex keyspace) {
 }
 
 void Tombstones::on_batch(std::span<const Mutation> batch) {
+  const bool is_relogged = std::exchange(is_relogging_, false);
   std::optional<bool> is_slice;
   for (const Mutation& mutation : batch) {
     if (store::is_partition_swap(mutation)) [[unlikely]]
@@ -64,7 +66,7 @@ void Tombstones::on_batch(std::span<const Mutation> batch) {
       } else {
         remember_all(memory_of(mutation.db), raw(mutation.version));
       }
-    } else if (db == partitions_.size() && mutation.key.starts_with(kNoteMark)) {
+    } else if (db == partitions_.size() && mutation.key.starts_with(kNoteMark) && !is_relogged) {
       read(mutation.key.substr(1));
     }
   }
@@ -183,13 +185,14 @@ void Tombstones::forget(store::Outbox& outbox, store::Version version, store::Ve
   write(outbox, version, Told{.until = raw(until), .speakers = speakers});
 }
 
-void Tombstones::keep_all(store::Outbox& outbox, store::Version version) const {
+void Tombstones::keep_all(store::Outbox& outbox, store::Version version) {
   if (!told_.speakers.empty()) write(outbox, version, told_);
   for (size_t i = 0; i < partitions_.size(); ++i) {
     const PartitionIndex partition{static_cast<uint16_t>(i)};
     const TombstoneSet tombstones = whole(partition);
     if (tombstones != TombstoneSet()) keep(outbox, version, partition, tombstones);
   }
+  is_relogging_ = !outbox.open_batch().empty();
 }
 
 void Tombstones::read(std::string_view text) {

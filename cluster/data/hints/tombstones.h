@@ -84,7 +84,8 @@ class Tombstones {
   void forget(store::Outbox& outbox, store::Version version, store::Version until,
               const std::vector<NodeNumber>& speakers) const;
   // Logs all tombstones again, so that recovery can start at this point of the log.
-  void keep_all(store::Outbox& outbox, store::Version version) const;
+  // REQUIRES: the batch has no other notes.
+  void keep_all(store::Outbox& outbox, store::Version version);
 
  private:
   static constexpr size_t kKeyBytes = 48;  // at most, with free slots and size classes
@@ -140,6 +141,7 @@ class Tombstones {
   size_t keys_max_;
   size_t count_;
   size_t budgeted_keys_ = SIZE_MAX;
+  bool is_relogging_ = false;  // the open batch is that of keep_all(), and need not be applied
   bool has_seen_hint_ = false;
   uint64_t newest_ = 0;  // the version of the newest delete
   store::PartitionLayout layout_;
