@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/check.h"
-#include "cluster/control/recover.h"
+#include "cluster/control/offline/check.h"
+#include "cluster/control/offline/recover.h"
 #include "command/docs_page.h"
 #include "net/event_loop.h"
 #include "net/files.h"

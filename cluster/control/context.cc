@@ -2,7 +2,7 @@
 
 namespace quoris::control {
 
-topology::Newcomer Self::as_newcomer() const {
+topology::Newcomer Self::as_new_member() const {
   return {.identity = identity,
           .name = file.name,
           .addresses = {.host = host,

@@ -10,7 +10,7 @@
 #include "base/env.h"
 #include "base/log.h"
 #include "base/units.h"
-#include "cluster/control/node_file.h"
+#include "cluster/control/bootstrap/node_file.h"
 #include "cluster/control/options.h"
 #include "cluster/topology/map_change.h"
 
@@ -28,13 +28,13 @@ struct Self {
   NodeNumber number{0};  // 0 until the node runs as a member, even if `file` has a number
   std::string host{};    // where others reach this node; empty: not known yet
 
-  [[nodiscard]] topology::Newcomer as_newcomer() const;
+  [[nodiscard]] topology::Newcomer as_new_member() const;
   // Writes the node file durably.
   [[nodiscard]] Status save(Disk& disk) const;
 };
 
 enum class Phase : uint8_t {
-  newcomer,  // asks to join
+  joining,  // has no node number yet
   member,
   stopping,  // hands over its roles
   over,      // after a fatal error

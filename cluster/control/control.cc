@@ -9,9 +9,9 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/text.h"
-#include "cluster/control/backup_marker.h"
+#include "cluster/control/bootstrap/backup_marker.h"
+#include "cluster/control/bootstrap/start.h"
 #include "cluster/control/event_log.h"
-#include "cluster/control/start.h"
 #include "cluster/topology/map_codec.h"
 
 namespace quoris::control {
@@ -139,7 +139,7 @@ Result<raft::StoredState> Control::store_new_cluster(const raft::SnapshotPtr& fi
 
 // Starts Raft and gossip.
 void Control::make_member(raft::StoredState state) {
-  QUORIS_ASSERT(phase_ == Phase::newcomer);
+  QUORIS_ASSERT(phase_ == Phase::joining);
   QUORIS_ASSERT(self_.number != topology::kNoNode);
   raft::Options raft_options = options_.raft;
   raft_options.self = self_.number;
@@ -148,13 +148,13 @@ void Control::make_member(raft::StoredState state) {
   gossip_ = std::make_unique<membership::Gossip>(
       membership::MemberSpec{.number = self_.number, .boot = self_.file.boot}, options_.gossip,
       context_.env.rng, time_.moment());
-  proposals_.own().begin_life(self_.file.boot);
-  leases_.begin_life();
+  proposals_.own().begin_boot(self_.file.boot);
+  leases_.begin_boot();
   phase_ = Phase::member;
 }
 
 void Control::start() {
-  QUORIS_ASSERT(phase_ == Phase::newcomer || phase_ == Phase::member);
+  QUORIS_ASSERT(phase_ == Phase::joining || phase_ == Phase::member);
   forming_.start_listening();
   update_peers();
   publish_notes();
@@ -166,7 +166,7 @@ void Control::start() {
 }
 
 Status Control::add_seed(const HostPort& seed) {
-  if (phase_ != Phase::newcomer) {
+  if (phase_ != Phase::joining) {
     return Error{Errc::unsupported,
                  fmt::format("this node is already a member of the cluster {}", map_.name)};
   }
@@ -192,7 +192,7 @@ void Control::ask_seeds() {
 }
 
 void Control::on_join_answer(const bus::Sender& from, const JoinAnswer& answer) {
-  if (phase_ != Phase::newcomer) return;
+  if (phase_ != Phase::joining) return;
   Joiner::Progress progress = joiner_.on_answer(from, answer, seed_bootstrap_.is_active());
   if (!progress) return fatal(progress.error().message);
   if (!*progress) return;
@@ -249,7 +249,7 @@ void Control::on_refused(const bus::RefusalReport& report) {
     default:
       break;
   }
-  if (phase_ != Phase::newcomer || !joiner_.is_new_refusal(report.notice.text)) return;
+  if (phase_ != Phase::joining || !joiner_.is_new_refusal(report.notice.text)) return;
   context_.log.write(LogLevel::warning, "cannot join the cluster: refused by {} at {}: {}", who,
                      report.address, report.notice.text);
 }
@@ -261,13 +261,13 @@ void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
     peers_.forget_relay(member->number);
     if (gossip_ != nullptr) gossip_->on_link_made(member->number, time_.moment());
   } else {
-    peers_.note_stranger(peer);
+    peers_.note_unlisted(peer);
   }
 }
 
 void Control::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason reason) {
   if (link != bus::LinkKind::control) return;
-  peers_.forget_stranger(peer);
+  peers_.forget_unlisted(peer);
   joiner_.on_link_down(peer);
   seed_bootstrap_.on_link_down(peer);
   const topology::Member* member = peers_.member_of(peer);
@@ -284,7 +284,7 @@ Status Control::on_message(const bus::Sender& from, bus::Words words) {
   if (HealthMonitor::takes(words)) return on_health_message(from, words);
   auto decoded = bus::Channel<ControlMessages>::decode(from, words);
   if (!decoded) return decoded.error();
-  if (from.number == topology::kNoNode) peers_.note_stranger(from.peer);
+  if (from.number == topology::kNoNode) peers_.note_unlisted(from.peer);
   std::visit([&](const auto& message) { dispatch(from, message); }, *decoded);
   return ok();
 }
@@ -296,7 +296,7 @@ Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
   if (!*relayed) return ok();
   const NodeNumber sender = (*relayed)->from;
   const std::optional<bus::PeerId> member = links_.find(sender);
-  const std::optional<bus::PeerId> peer = member ? member : peers_.find_stranger(sender);
+  const std::optional<bus::PeerId> peer = member ? member : peers_.find_unlisted(sender);
   if (!peer) return ok();
   const bus::Sender origin{.peer = *peer, .number = member ? sender : topology::kNoNode};
   std::visit([&](const auto& message) { dispatch(origin, message); }, (*relayed)->message);
@@ -357,7 +357,7 @@ void Control::note_lateness() {
   timer_due_us_ = now;
 }
 
-// Processes the output of Raft, gossip and the leader's duties until there is none left.
+// Processes the output of Raft, gossip and the leader loop until there is none left.
 void Control::pump() {
   if (is_pumping_) return;
   if (phase_ == Phase::over) return deliver_posts();
@@ -368,7 +368,7 @@ void Control::pump() {
   while (more && phase_ != Phase::over) {
     more = take_raft_output();
     more = take_gossip_output() || more;
-    more = duties_.run(raft_.get(), gossip_.get()) || more;
+    more = leader_loop_.run(raft_.get(), gossip_.get()) || more;
   }
   if (phase_ != Phase::over) {
     note_leader();
@@ -389,7 +389,7 @@ void Control::do_what_is_due() {
   const uint64_t now = now_us();
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
-  if (phase_ == Phase::newcomer && joiner_.due_us() <= now) ask_seeds();
+  if (phase_ == Phase::joining && joiner_.due_us() <= now) ask_seeds();
   if (raft_ != nullptr && leases_.renewal_due_us() <= now) {
     adjust_time();
     leases_.renew(*raft_);
@@ -452,20 +452,20 @@ bool Control::take_gossip_output() {
                       raw(event.boot), raw(self_.file.boot)));
     } else {
       log_gossip_event(context_, event);
-      duties_.run_soon();
+      leader_loop_.run_soon();
     }
   }
   return !output.messages.empty() || !output.events.empty();
 }
 
 void Control::on_persisted(uint64_t sequence) {
-  QUORIS_ASSERT(phase_ != Phase::newcomer);
+  QUORIS_ASSERT(phase_ != Phase::joining);
   raft_->persisted(now_us(), sequence);
   pump();
 }
 
 void Control::on_storage_failed(const Error& error) {
-  QUORIS_ASSERT(phase_ != Phase::newcomer);
+  QUORIS_ASSERT(phase_ != Phase::joining);
   context_.log.write(LogLevel::warning,
                      "raft: cannot write the Raft state to disk: {}. This node doesn't vote until "
                      "the disk is writable again. Check the disk and its free space",
@@ -523,8 +523,8 @@ uint64_t Control::next_due_us() const {
   if (raft_ != nullptr) due = std::min({due, raft_->wake_at_us(), leases_.renewal_due_us()});
   if (gossip_ != nullptr) due = std::min({due, gossip_->next_due_us(), health_.due_us()});
   if (commit_due_us_ != 0) due = std::min(due, commit_due_us_);
-  if (phase_ == Phase::newcomer) due = std::min(due, joiner_.due_us());
-  if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, duties_.due_us());
+  if (phase_ == Phase::joining) due = std::min(due, joiner_.due_us());
+  if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, leader_loop_.due_us());
   const bool is_waiting =
       stopped_ != nullptr || QUORIS_PLANTED("control: a stop that is over is waited for");
   if (phase_ == Phase::stopping && is_waiting) due = std::min(due, stop_by_us_);
@@ -579,7 +579,7 @@ void Control::note_leader() {
   known_leader_ = raft_->leader();
   known_term_ = raft_->term();
   // A new leader starts without grants and without pending proposals.
-  duties_.on_leader_change();
+  leader_loop_.on_leader_change();
   proposals_.on_leader_change();
   leases_.on_leader_change();
   if (known_leader_ == self_.number) ++statistics_.elections_won;
@@ -649,7 +649,7 @@ Status Control::hand_over(NodeNumber to) {
   if (to == self_.number)
     return Error{Errc::invalid_argument, "this node is already the Raft leader"};
   if (!raft_->hand_over(now_us(),
-                        to == raft::kNobody ? duties_.best_successor(*raft_, *gossip_) : to)) {
+                        to == raft::kNobody ? leader_loop_.best_successor(*raft_, *gossip_) : to)) {
     return Error{Errc::unsupported, "no other voter could take over now"};
   }
   pump_soon();

@@ -25,18 +25,18 @@
 
 #include "base/table_sizes.h"
 #include "cluster/bus/bus.h"
-#include "cluster/control/admission.h"
-#include "cluster/control/announcer.h"
-#include "cluster/control/duty_runner.h"
-#include "cluster/control/forming.h"
-#include "cluster/control/joining.h"
-#include "cluster/control/lease_keeper.h"
+#include "cluster/control/bootstrap/admission.h"
+#include "cluster/control/bootstrap/announcer.h"
+#include "cluster/control/bootstrap/forming.h"
+#include "cluster/control/bootstrap/joining.h"
+#include "cluster/control/bootstrap/seed_bootstrap.h"
+#include "cluster/control/leader/leader_loop.h"
+#include "cluster/control/leases/lease_keeper.h"
 #include "cluster/control/local_status.h"
 #include "cluster/control/map_applier.h"
 #include "cluster/control/number_fence.h"
 #include "cluster/control/peer_directory.h"
 #include "cluster/control/proposal_router.h"
-#include "cluster/control/seed_bootstrap.h"
 #include "cluster/control/start_config.h"
 #include "cluster/control/timekeeper.h"
 #include "cluster/raft/raft_storage.h"
@@ -298,7 +298,7 @@ class Control final : private raft::StorageOwner {
   Options options_;
   StartConfig config_;  // for a bootstrap after the start
   Self self_;
-  Phase phase_ = Phase::newcomer;
+  Phase phase_ = Phase::joining;
   topology::ClusterMap map_;
   Statistics statistics_;
   Context context_;
@@ -318,8 +318,8 @@ class Control final : private raft::StorageOwner {
   LeaseKeeper leases_{context_, peers_, time_, status_};
   Forming forming_;
   HealthMonitor health_{context_, links_, peers_};
-  DutyRunner duties_{context_, time_, status_, leases_.grants(), forming_, health_};
-  ProposalRouter proposals_{context_, peers_, duties_};
+  LeaderLoop leader_loop_{context_, time_, status_, leases_.grants(), forming_, health_};
+  ProposalRouter proposals_{context_, peers_, leader_loop_};
   MapApplier applier_{context_, map_, peers_, proposals_};
   SeedBootstrap seed_bootstrap_{context_, self_, links_, config_.bootstraps_with_seeds};
   Joiner joiner_{context_, self_, links_};

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cluster/control/health_judge.h"
+#include "cluster/control/health/health_judge.h"
 #include "cluster/control/timekeeper.h"
 
 namespace quoris::control {

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
-#include "cluster/control/kept_map.h"
+#include "cluster/control/offline/kept_map.h"
 
 namespace quoris::control {
 

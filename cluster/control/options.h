@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "cluster/bus/bus_options.h"
-#include "cluster/control/health_options.h"
+#include "cluster/control/health/health_options.h"
 #include "cluster/membership/options.h"
 #include "cluster/raft/raft.h"
 
@@ -30,7 +30,7 @@ struct Options {
 
   // The leader looks at what there is to do at least so often, on the clock's multiples of it (the
   // bus' ticks fall on the same ones); changes make it look at once.
-  uint64_t duty_us = 50'000;
+  uint64_t leader_period_us = 50'000;
 
   // Where data is shared: a node that loads its data for longer than that after a start is stale,
   // and its partitions get another primary. Shorter: a quick restart costs them two more epochs,
@@ -61,7 +61,7 @@ struct Options {
   // How long a founder with an empty directory listens for an existing cluster before it serves
   // data. Members call a missing node at least every 2 s (bus_options.h). Shorter: a founder that
   // lost its disk may answer as if the cluster were empty. Longer: a new cluster serves later.
-  uint64_t founder_wait_us = 2'500'000;
+  uint64_t bootstrap_wait_us = 2'500'000;
 
   // The numbers of former members are retired when fewer than this are free. Lower: a member that
   // is down can block joins sooner. Higher: a cluster loses the option of a downgrade sooner.

@@ -65,7 +65,7 @@ void PeerDirectory::update_bus() {
   topology::keep_members(versions_, known_map());
   topology::keep_members(moved_, known_map());
   if (members.size() > 1) is_alone_with_seeds_ = false;
-  links_.set_seeds(context_.phase == Phase::newcomer ? self.file.contacts : seeds_);
+  links_.set_seeds(context_.phase == Phase::joining ? self.file.contacts : seeds_);
 }
 
 // --- uncommitted members ------------------------------------------------------------------------
@@ -106,22 +106,22 @@ const Member* PeerDirectory::member_of(bus::PeerId peer) const {
 NodeNumber PeerDirectory::number_of(const bus::Sender& from) const {
   if (from.number != topology::kNoNode) return from.number;
   const auto found = std::ranges::find_if(
-      strangers_, [&from](const auto& entry) { return entry.second == from.peer; });
-  return found == strangers_.end() ? topology::kNoNode : found->first;
+      unlisted_, [&from](const auto& entry) { return entry.second == from.peer; });
+  return found == unlisted_.end() ? topology::kNoNode : found->first;
 }
 
-void PeerDirectory::note_stranger(bus::PeerId peer) {
+void PeerDirectory::note_unlisted(bus::PeerId peer) {
   const bus::NodeFacts* facts = links_.facts(peer);
-  if (facts != nullptr && facts->number != topology::kNoNode) strangers_[facts->number] = peer;
+  if (facts != nullptr && facts->number != topology::kNoNode) unlisted_[facts->number] = peer;
 }
 
-void PeerDirectory::forget_stranger(bus::PeerId peer) {
-  std::erase_if(strangers_, [peer](const auto& entry) { return entry.second == peer; });
+void PeerDirectory::forget_unlisted(bus::PeerId peer) {
+  std::erase_if(unlisted_, [peer](const auto& entry) { return entry.second == peer; });
 }
 
-std::optional<bus::PeerId> PeerDirectory::find_stranger(NodeNumber number) const {
-  const auto found = strangers_.find(number);
-  return found == strangers_.end() ? std::nullopt : std::optional(found->second);
+std::optional<bus::PeerId> PeerDirectory::find_unlisted(NodeNumber number) const {
+  const auto found = unlisted_.find(number);
+  return found == unlisted_.end() ? std::nullopt : std::optional(found->second);
 }
 
 // --- protocol versions --------------------------------------------------------------------------

@@ -4,8 +4,8 @@
 // Besides the members in the map it knows:
 //  - Members that are in this node's log but not known to be committed. A restarted node connects
 //    to them and trusts them, or it could never hear of a leader that they have elected.
-//  - Strangers: peers of this cluster whose number is not in the local map. The number is their own
-//    claim, but they have proved that they know the secret.
+//  - Unlisted peers: nodes of this cluster whose number is not in the local map. The number is
+//    their own claim, but they have proved that they know the secret.
 //  - Members that report another address than the map has.
 #pragma once
 
@@ -18,7 +18,7 @@
 
 #include "cluster/bus/channel.h"
 #include "cluster/control/context.h"
-#include "cluster/control/health_messages.h"
+#include "cluster/control/health/health_messages.h"
 #include "cluster/control/messages.h"
 #include "cluster/raft/types.h"
 
@@ -35,7 +35,7 @@ class PeerDirectory {
   PeerDirectory(const Context& context, bus::Links& links)
       : context_(context), map_(context.map), links_(links), channel_(links) {}
 
-  // Sends to a member or a stranger. A message that cannot be sent is lost: all protocols retry.
+  // Sends to a member or an unlisted peer. A message that cannot be sent is lost: all protocols retry.
   template <class Message>
   void send(NodeNumber to, const Message& message) {
     if constexpr (std::is_constructible_v<RelayedMessage, Message>) {
@@ -43,8 +43,8 @@ class PeerDirectory {
     }
     if (links_.find(to)) {
       static_cast<void>(channel_.send(to, message));
-    } else if (const std::optional<bus::PeerId> stranger = find_stranger(to)) {
-      static_cast<void>(channel_.send(*stranger, message));
+    } else if (const std::optional<bus::PeerId> unlisted = find_unlisted(to)) {
+      static_cast<void>(channel_.send(*unlisted, message));
     }
   }
 
@@ -79,12 +79,12 @@ class PeerDirectory {
   // --- identities -----------------------------------------------------------------------------
   // Null if the peer is not a known member.
   [[nodiscard]] const topology::Member* member_of(bus::PeerId peer) const;
-  // A member's number, or the one that a stranger claims; kNoNode if it claims none.
+  // A member's number, or the one that an unlisted peer claims; kNoNode if it claims none.
   [[nodiscard]] NodeNumber number_of(const bus::Sender& from) const;
   // Records the number that a peer outside the map claims now.
-  void note_stranger(bus::PeerId peer);
-  void forget_stranger(bus::PeerId peer);
-  [[nodiscard]] std::optional<bus::PeerId> find_stranger(NodeNumber number) const;
+  void note_unlisted(bus::PeerId peer);
+  void forget_unlisted(bus::PeerId peer);
+  [[nodiscard]] std::optional<bus::PeerId> find_unlisted(NodeNumber number) const;
 
   // --- protocol versions, as of each member's last handshake ----------------------------------
   void note_version(NodeNumber member, uint16_t protocol) { versions_[member] = protocol; }
@@ -127,7 +127,7 @@ class PeerDirectory {
   topology::ClusterMap ahead_;
   Term ahead_term_{0};          // of the last entry in `ahead_`
   bool is_ahead_lost_ = false;  // dropped since the last take_end_of_ahead()
-  std::map<NodeNumber, bus::PeerId> strangers_;
+  std::map<NodeNumber, bus::PeerId> unlisted_;
   std::map<NodeNumber, uint16_t> versions_;
   std::map<NodeNumber, HostPort> moved_;
   std::map<NodeNumber, Relay> relays_;

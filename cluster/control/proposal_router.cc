@@ -51,7 +51,7 @@ void ProposalRouter::on_propose(const bus::Sender& from, const Propose& proposal
 // True if the proposal is in the log, from this call or an earlier one.
 bool ProposalRouter::append(NodeNumber from, const Propose& proposal, raft::Raft& raft) {
   if (requests_.has(from, proposal.request)) return true;
-  if (!duties_.may_lead(raft)) return false;
+  if (!leader_loop_.may_lead(raft)) return false;
   const std::optional<topology::MapChange> change = topology::decode_change(proposal.change);
   if (!change) return false;
   const uint64_t now = context_.now_us();
@@ -72,7 +72,7 @@ bool ProposalRouter::is_late_join(const topology::MapChange& change, uint64_t no
   if (join == nullptr) return false;
   if (const topology::Member* member = context_.map.find_identity(join->newcomer.identity)) {
     // Its removal may be among the entries that are not applied yet.
-    return member->departs && duties_.has_unapplied_proposals();
+    return member->departs && leader_loop_.has_unapplied_proposals();
   }
   return former_members_.refuses(join->newcomer, now, context_.options.proposal_timeout_us);
 }

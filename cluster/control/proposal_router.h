@@ -4,8 +4,8 @@
 #pragma once
 
 #include "base/table_sizes.h"
-#include "cluster/control/duty_runner.h"
-#include "cluster/control/former_members.h"
+#include "cluster/control/leader/former_members.h"
+#include "cluster/control/leader/leader_loop.h"
 #include "cluster/control/proposals.h"
 
 namespace quoris::control {
@@ -14,8 +14,8 @@ class ProposalRouter {
  public:
   using Outcome = Result<topology::Applied, topology::Refused>;
 
-  ProposalRouter(const Context& context, PeerDirectory& peers, const DutyRunner& duties)
-      : context_(context), peers_(peers), duties_(duties) {}
+  ProposalRouter(const Context& context, PeerDirectory& peers, const LeaderLoop& leader_loop)
+      : context_(context), peers_(peers), leader_loop_(leader_loop) {}
 
   void on_leader_change();
 
@@ -48,7 +48,7 @@ class ProposalRouter {
 
   const Context& context_;
   PeerDirectory& peers_;
-  const DutyRunner& duties_;
+  const LeaderLoop& leader_loop_;
   Proposals proposals_;
   Requests requests_;
   FormerMembers former_members_;

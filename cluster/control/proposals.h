@@ -37,7 +37,7 @@ class Proposals {
   void add(std::string change, ProposalDone done, uint64_t now_us, uint64_t timeout_us);
 
   // Requests of each life have numbers of their own.
-  void begin_life(BootNumber boot) { last_request_ = raw(boot) << 32U; }
+  void begin_boot(BootNumber boot) { last_request_ = raw(boot) << 32U; }
 
   // Number of proposals that have no answer yet.
   [[nodiscard]] size_t size() const { return pending_.size(); }

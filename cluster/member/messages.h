@@ -4,7 +4,7 @@
 
 #include "cluster/bus/channel_messages.h"
 #include "cluster/bus/message_table.h"
-#include "cluster/control/health_messages.h"
+#include "cluster/control/health/health_messages.h"
 #include "cluster/control/messages.h"
 #include "cluster/data/transport/messages.h"
 #include "cluster/member/busy_messages.h"

@@ -122,7 +122,7 @@ void Gossip::step(NodeNumber from, const Message& message, Moment now) {
   const bool is_known = sender != nullptr && from != members_.self().number;
   if (!is_known || piggyback_of(message).mine.boot < sender->standing.boot) {
     is_known ? figures_.stale_lives++ : figures_.strangers++;
-    answer_stranger(from, message);
+    answer_unlisted(from, message);
     return;
   }
   corrections_.clear();
@@ -220,7 +220,7 @@ std::vector<PeerClocks> Gossip::clocks(Moment now) const {
 
 // Somebody of a newer map than ours, or of an older one, or an old life of a member: a peer of the
 // channel, so it gets its ack, or it would suspect us; but its news is not to be trusted.
-void Gossip::answer_stranger(NodeNumber from, const Message& message) {
+void Gossip::answer_unlisted(NodeNumber from, const Message& message) {
   const auto* ping = std::get_if<Ping>(&message);
   if (ping == nullptr) return;
   send(from, Ack{.sequence = ping->sequence,

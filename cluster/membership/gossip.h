@@ -156,7 +156,7 @@ class Gossip {
 
  private:
   // --- messages (gossip.cc)
-  void answer_stranger(NodeNumber from, const Message& message);
+  void answer_unlisted(NodeNumber from, const Message& message);
   void on_message(Member& from, const Ping& ping);
   void on_message(Member& from, const Ack& ack);
   void on_message(Member& from, const PingRequest& request);
@@ -184,7 +184,7 @@ class Gossip {
 
   // --- opinions (gossip_opinions.cc)
   void hear(Member& from, const Piggyback& piggyback);
-  void correct_newcomer();
+  void inform_new_peer();
   void hear_belief(NodeNumber from, const Belief& belief);
   void hear_opinion(NodeNumber from, const Opinion& opinion);
   void hear_of_self(NodeNumber from, Standing said);

@@ -11,7 +11,7 @@ void Gossip::hear(Member& from, const Piggyback& piggyback) {
   const Standing claimed{.boot = piggyback.mine.boot, .incarnation = piggyback.mine.incarnation};
   const bool is_new_life = claimed.boot > from.standing.boot || !from.was_heard();
   if (claimed > from.standing) adopt(from, claimed, {}, number);
-  if (is_new_life) correct_newcomer();
+  if (is_new_life) inform_new_peer();
   hear_belief(number, piggyback.yours);
   for (const Opinion& opinion : piggyback.opinions) hear_opinion(number, opinion);
   for (const MemberNotes& notes : piggyback.notes) hear_notes(number, notes);
@@ -19,7 +19,7 @@ void Gossip::hear(Member& from, const Piggyback& piggyback) {
 
 // It believes all to be alive that the map has; those who are not it would have to find out by
 // itself, one a period.
-void Gossip::correct_newcomer() {
+void Gossip::inform_new_peer() {
   for (const Member& member : members_.all()) {
     if (member.standing.health != Health::alive) corrections_.push_back(member.number);
   }

@@ -3,7 +3,7 @@
 // The answer comes from the release that each member has announced in the map, so all nodes with
 // the same map agree. Members that are down or joining count. A feature goes off again if a member
 // is downgraded, which is possible until data that needs the newer release has been stored
-// (control/admission.h). Pure.
+// (control/bootstrap/admission.h). Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Formation: the time from the founding of a cluster until it first serves data.
 //
 // The founder puts the marker `forming` among the map's settings, and the leader removes it once
-// (control/forming.h). Nothing sets it again, so a cluster that has formed never blocks this way.
+// (control/bootstrap/forming.h). Nothing sets it again, so a cluster that has formed never blocks this way.
 // Pure.
 #pragma once
 

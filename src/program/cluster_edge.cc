@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/control/bootstrap/departure_marker.h"
+#include "cluster/control/bootstrap/node_file.h"
 #include "cluster/control/control.h"
-#include "cluster/control/departure_marker.h"
-#include "cluster/control/node_file.h"
 #include "cluster/control/options.h"
 #include "net/files.h"
 #include "persistence/identity.h"

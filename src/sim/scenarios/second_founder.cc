@@ -86,8 +86,8 @@ class SecondFounder final : public Scenario {
           });
     };
     if (event == ProcessEvent::started && !is_protected_) {
-      later(control::Options().founder_wait_us - kStepInBeforeUs, [this, &machine,
-                                                                   from_us = world().now_us()] {
+      later(control::Options().bootstrap_wait_us - kStepInBeforeUs, [this, &machine,
+                                                                     from_us = world().now_us()] {
         return excuse_if(!was_reachable(machine, from_us), Excuse::second_founder_unreachable);
       });
     }

@@ -1,5 +1,5 @@
 // `quoris check` and a member's files.
-#include "cluster/control/check.h"
+#include "cluster/control/offline/check.h"
 
 #include <catch2/catch.hpp>
 #include <map>

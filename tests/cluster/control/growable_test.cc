@@ -1,4 +1,4 @@
-// Growable clusters as far as control goes: founding, older releases, and the leader's duty.
+// Growable clusters as far as control goes: founding, older releases, and the leader's part.
 #include <catch2/catch.hpp>
 #include <utility>
 

@@ -1,8 +1,8 @@
-#include "cluster/control/health_judge.h"
+#include "cluster/control/health/health_judge.h"
 
 #include <catch2/catch.hpp>
 
-#include "cluster/control/health_meters.h"
+#include "cluster/control/health/health_meters.h"
 #include "tests/cluster/topology/test_cluster.h"
 #include "tests/fails_with.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/control/leases.h"
+#include "cluster/control/leases/leases.h"
 
 #include <catch2/catch.hpp>
 
@@ -87,8 +87,8 @@ TEST_CASE("leases: of many requests without an answer only the last are remember
 TEST_CASE("leases: an answer to a request of an earlier life counts for nothing", "[lease]") {
   LeaseHolder before;
   LeaseHolder holder;
-  before.begin_life(BootNumber{1});
-  holder.begin_life(BootNumber{2});
+  before.begin_boot(BootNumber{1});
+  holder.begin_boot(BootNumber{2});
   const uint64_t old_request = before.ask(100);
   const uint64_t request = holder.ask(200);
   holder.on_grant(grant_of(old_request, 400'000, 1, 4), kDrift);

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/control/move_rate.h"
+#include "cluster/control/leader/move_rate.h"
 #include "cluster/topology/operator_settings.h"
 #include "tests/cluster/control/shared_world.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/control/recover.h"
+#include "cluster/control/offline/recover.h"
 
 #include <algorithm>
 #include <catch2/catch.hpp>
@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "cluster/control/node_file.h"
+#include "cluster/control/bootstrap/node_file.h"
 #include "cluster/raft/raft.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/raft/raft_storage.h"

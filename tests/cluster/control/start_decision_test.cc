@@ -1,4 +1,4 @@
-#include "cluster/control/start_decision.h"
+#include "cluster/control/bootstrap/start_decision.h"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "cluster/control/voters.h"
+#include "cluster/control/leader/voters.h"
 
 #include <catch2/catch.hpp>
 #include <set>

@@ -1,0 +1,156 @@
+#include "cluster/control/bootstrap/admission.h"
+
+#include <fmt/format.h>
+
+#include "base/planted.h"
+#include "cluster/topology/features.h"
+#include "cluster/topology/formation.h"
+#include "cluster/topology/node_numbers.h"
+#include "cluster/topology/operator_settings.h"
+#include "cluster/topology/split.h"
+
+namespace quoris::control {
+
+using bus::Notice;
+using bus::Refusal;
+using topology::Member;
+
+namespace {
+
+// Refuses a member that is already connected from another address. One of the two processes runs on
+// a copy of the directory, and the first to connect wins. A node that was killed and restarts
+// elsewhere has no links left.
+std::optional<Notice> refuse_second(const bus::Links& links, const Member& member,
+                                    const bus::NodeFacts& said) {
+  if (!links.is_up(member.number, bus::LinkKind::control)) return std::nullopt;
+  const std::optional<bus::PeerId> first = links.find(member.number);
+  const bus::NodeFacts* facts = first ? links.facts(*first) : nullptr;
+  if (facts == nullptr) return std::nullopt;
+  const bus::Address& here = facts->cluster_address;
+  const bus::Address& there = said.cluster_address;
+  const bool is_same = here.port == there.port &&
+                       (here.host.empty() || there.host.empty() || here.host == there.host);
+  if (is_same) return std::nullopt;
+  const auto text_of = [](const bus::Address& address) {
+    return format_host_port({.host = address.host, .port = address.port});
+  };
+  return Notice{
+      .reason = Refusal::name_taken,
+      .text = fmt::format(
+          "node {} is already running at {}; the process at {} uses a copy of its data directory",
+          raw(member.number), text_of(here), text_of(there))};
+}
+
+Notice refuse_older(const bus::PeerFacts& peer, std::string_view because) {
+  return {.reason = Refusal::other_version,
+          .text = fmt::format("{} runs an older version of quoris, which {}: upgrade it to the "
+                              "version of the other nodes",
+                              peer.node.name, because)};
+}
+
+std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
+                                           const bus::PeerFacts& peer) {
+  if (peer.version < bus::kVersionOfFourthRelease && topology::is_growable(map) &&
+      !QUORIS_PLANTED("split: an older release joins a growable cluster")) {
+    return refuse_older(
+        peer, "can't be in a cluster that 0.4.0 or later created without the `partitions` setting");
+  }
+  if (peer.version >= bus::kVersionOfThirdRelease) return std::nullopt;
+  if (map.find_setting(topology::kModuleTypesSetting) != nullptr) {
+    return refuse_older(peer, "doesn't support data format 7, which this cluster uses");
+  }
+  if (map.find_setting(topology::kRenamesSetting) != nullptr) {
+    return refuse_older(peer, "doesn't support data format 6, which this cluster uses");
+  }
+  if (map.find_setting(topology::kOrderRulesSetting) != nullptr) {
+    return refuse_older(peer, "doesn't support the ACL rule strict-order, which this cluster uses");
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+void Admission::need_version(uint16_t version, std::string_view feature) {
+  if (version < needed_version_) return;
+  needed_version_ = version;
+  needed_feature_ = feature;
+}
+
+std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
+  const NodeFile& file = context_.self.file;
+  const topology::ClusterMap& map = context_.map;
+  const bool knows_cluster = !file.cluster_id.empty() && !peer.cluster_id.empty();
+  if (knows_cluster && file.cluster_id != peer.cluster_id) {
+    return Notice{
+        .reason = Refusal::other_data,
+        .text = fmt::format(
+            "this is cluster {} with id {}, but the data of {} belongs to the cluster with id {}",
+            file.cluster_name, file.cluster_id, peer.node.name, peer.cluster_id)};
+  }
+  if (!map.is_founded()) return std::nullopt;
+  if (peer.version < needed_version_) {
+    return refuse_older(
+        peer, fmt::format("doesn't support {}, which this cluster uses", needed_feature_));
+  }
+  if (std::optional<Notice> refusal = refuse_older_release(map, peer)) return refusal;
+  if (const Member* member = peers_.known_map().find_identity(peer.node.identity)) {
+    if (peer.node.number != topology::kNoNode && peer.node.number != member->number) {
+      return Notice{
+          .reason = Refusal::other_data,
+          .text = fmt::format("{} says that it is node {}, but the cluster map says {}",
+                              peer.node.name, raw(peer.node.number), raw(member->number))};
+    }
+    if (!peer.began_here) {
+      if (std::optional<Notice> refusal = refuse_second(links_, *member, peer.node)) return refusal;
+    }
+    // If this node made the connection, it found the peer at its address in the map or at a seed.
+    peers_.note_address(*member, peer.node, host_of(peer.address));
+    peers_.note_version(member->number, peer.version);
+    return std::nullopt;
+  }
+  // A peer with a number is either a member that this node has not heard of yet, or a removed one.
+  if (peer.node.number != topology::kNoNode) {
+    if (topology::joins_later(map, peer.node.number, peer.node.boot)) {
+      if (map.find(peer.node.number) == nullptr) return std::nullopt;
+      // Only a node that was itself removed can have missed the retirement of that number.
+      return Notice{.reason = Refusal::not_ready, .text = "this node's cluster map is outdated"};
+    }
+    // An uncommitted log entry can admit a peer, but never refuses one.
+    if (map.find_identity(peer.node.identity) != nullptr) return std::nullopt;
+    const Member* const holder = peers_.known_map().find(peer.node.number);
+    if (holder != nullptr &&
+        topology::generation_of(holder->boot) == topology::generation_of(peer.node.boot)) {
+      return Notice{
+          .reason = Refusal::removed,
+          .text = fmt::format(
+              "{} claims to be node {}, but that number belongs to {}, which has another data "
+              "directory; start it with an empty data directory to join as a new node",
+              peer.node.name, raw(holder->number), holder->name)};
+    }
+    return Notice{
+        .reason = Refusal::removed,
+        .text = fmt::format(
+            "node {} was removed from the cluster; start it with an empty data directory to rejoin",
+            raw(peer.node.number))};
+  }
+  return admit_new_node(peer);
+}
+
+std::optional<Notice> Admission::admit_new_node(const bus::PeerFacts& peer) const {
+  const int64_t limit = context_.options.clock_limit_us;
+  const int64_t offset_us = time_.against_cluster_time(peer.clock_offset_us);
+  if (offset_us > limit || offset_us < -limit) {
+    return Notice{
+        .reason = Refusal::clock,
+        .text = fmt::format(
+            "the clock of {} differs from this node's by {} ms; at most {} ms are allowed",
+            peer.node.name, offset_us / 1000, limit / 1000)};
+  }
+  const Member* holder = context_.map.find_name(peer.node.name);
+  if (holder == nullptr || holder->state == topology::MemberState::down) return std::nullopt;
+  return Notice{.reason = Refusal::name_taken,
+                .text = fmt::format("the node-id {} is already used by node {}, which is not down",
+                                    peer.node.name, raw(holder->number))};
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,34 @@
+// Admission: decides during the bus handshake whether a peer may connect, and records the address
+// and protocol version of a member that may.
+#pragma once
+
+#include "cluster/bus/bus.h"
+#include "cluster/control/peer_directory.h"
+#include "cluster/control/timekeeper.h"
+
+namespace quoris::control {
+
+class Admission {
+ public:
+  Admission(const Context& context, const bus::Links& links, PeerDirectory& peers,
+            const Timekeeper& time)
+      : context_(context), links_(links), peers_(peers), time_(time) {}
+
+  // Returns the reason for a refusal, or nothing.
+  [[nodiscard]] std::optional<bus::Notice> admit(const bus::PeerFacts& peer);
+
+  // Refuses peers older than `version` from now on. `feature` names the cause and outlives this.
+  void need_version(uint16_t version, std::string_view feature);
+
+ private:
+  [[nodiscard]] std::optional<bus::Notice> admit_new_node(const bus::PeerFacts& peer) const;
+
+  const Context& context_;
+  const bus::Links& links_;
+  PeerDirectory& peers_;
+  const Timekeeper& time_;
+  uint16_t needed_version_ = 0;
+  std::string_view needed_feature_;
+};
+
+}  // namespace quoris::control

@@ -1,0 +1,130 @@
+#include "cluster/control/bootstrap/start_decision.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/topology/node_name.h"
+#include "cluster/topology/split.h"
+#include "persistence/identity.h"
+
+namespace quoris::control {
+
+namespace {
+
+constexpr const char* kDefaultClusterName = "quoris";
+
+Error contradiction(std::string_view what, std::string_view stored, std::string_view given) {
+  return {Errc::invalid_argument,
+          fmt::format("the data directory has {} {}, but the node was started with {}", what,
+                      stored, given)};
+}
+
+// A node number belongs to one data directory.
+Status check_identity(const Self& self, const topology::ClusterMap& map) {
+  const topology::Member* member = map.find(self.number);
+  if (member == nullptr || member->identity == self.identity) return ok();
+  return Error{
+      Errc::corrupt,
+      fmt::format("{} is the directory of node {} ({}), but its file {} belongs to another node, "
+                  "or was lost and recreated: restore the original ({}), or start with --seed and "
+                  "an empty data directory; the node replaces the old one once that is marked DOWN",
+                  self.directory, raw(self.number), self.file.name, persistence::kIdentityName,
+                  member->identity)};
+}
+
+// A member's names are fixed. Its addresses may change, and so may its secret if the others accept
+// it. Its rack, weight and replication factor come from the map, and flags for them are ignored.
+Status check_names(const NodeFile& file, const StartConfig& config) {
+  const auto differs = [](const std::string& was, const std::string& is) {
+    return !is.empty() && !was.empty() && was != is;
+  };
+  if (!file.is_member()) {
+    const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+    if (config.name.empty() || !std::ranges::all_of(config.name, is_digit)) return ok();
+    return Error{Errc::invalid_argument,
+                 fmt::format("node-id {} has only digits, so commands would mistake it for a node "
+                             "number: add a letter",
+                             config.name)};
+  }
+  if (differs(file.name, config.name)) return contradiction("node-id", file.name, config.name);
+  if (differs(file.cluster_name, config.cluster_name)) {
+    return contradiction("cluster-name", file.cluster_name, config.cluster_name);
+  }
+  return ok();
+}
+
+// Whether any flag is given other than the addresses, which may change at any time.
+bool has_identity_flags(const StartConfig& config) {
+  return !config.cluster_name.empty() || config.secret || !config.name.empty() ||
+         !config.rack.empty() || config.weight != 0 || config.replication_factor != 0 ||
+         config.partitions != 0 || !config.seeds.empty();
+}
+
+NodeFile apply_flags(NodeFile file, const StartConfig& config, const std::string& identity) {
+  // A node that was never admitted is not bound by the flags of its last start.
+  if (!file.is_member() && has_identity_flags(config)) {
+    NodeFile fresh;
+    fresh.boot = file.boot;
+    fresh.promised_to = std::move(file.promised_to);
+    if (config.seeds.empty()) fresh.contacts = std::move(file.contacts);
+    file = std::move(fresh);
+  }
+  const auto set_if_given = [](std::string& field, const std::string& flag) {
+    if (!flag.empty()) field = flag;
+  };
+  set_if_given(file.cluster_name, config.cluster_name);
+  if (file.cluster_name.empty()) file.cluster_name = kDefaultClusterName;
+  if (config.secret) file.secret = *config.secret;
+  set_if_given(file.name, config.name);
+  // The default name has the maximum length, and is unique.
+  if (file.name.empty()) file.name = topology::default_node_name(identity);
+  set_if_given(file.announce_host, config.announce_host);
+  if (!file.is_member()) {
+    set_if_given(file.rack, config.rack);
+    if (config.weight != 0) file.weight = config.weight;
+    if (config.replication_factor != 0) file.replication_factor = config.replication_factor;
+  }
+  file.client_port = config.client_port;
+  file.cluster_port = config.cluster_port;
+  file.announce_port = config.announce_port;
+  if (config.partitions != 0) file.partitions = config.partitions;
+  for (const HostPort& seed : config.seeds) file.add_contact(seed);
+  return file;
+}
+
+}  // namespace
+
+Result<StartDecision> decide_start(Self self, const StoredNode& stored,
+                                   const topology::ClusterMap& known_map,
+                                   const StartConfig& config) {
+  self.file = stored.file;
+  if (stored.is_member()) {
+    self.number = stored.file.number;
+    if (Status status = check_identity(self, known_map); !status) return status.error();
+  }
+  if (Status status = check_names(stored.file, config); !status) return status.error();
+  // The capacity is fixed at bootstrap.
+  const size_t partitions = topology::partition_capacity(known_map);
+  if (stored.is_member() && config.partitions != 0 && config.partitions != partitions) {
+    return contradiction("partitions", topology::describe_partition_count(known_map),
+                         std::to_string(config.partitions));
+  }
+  self.file = apply_flags(stored.file, config, self.identity);
+  self.alternate_secret = config.alternate_secret;
+  self.file.boot = BootNumber{raw(self.file.boot) + 1};
+  self.host = !self.file.announce_host.empty() ? self.file.announce_host : config.bind_host;
+  // The other members may not know a new secret.
+  const bool is_alone = stored.map.is_founded() && known_map.members.size() <= 1;
+  if (self.file.is_member() && !is_alone && self.file.secret != stored.file.secret) {
+    self.old_secret = stored.file.secret;
+  }
+  auto kind = stored.is_member() ? StartDecision::Kind::resume : StartDecision::Kind::join;
+  if (!stored.has_raft_state() && !self.file.is_member() && self.file.contacts.empty()) {
+    kind = StartDecision::Kind::bootstrap;
+    if (self.host.empty()) self.host = config.local_host;
+  }
+  return StartDecision{.kind = kind, .self = std::move(self)};
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,348 @@
+#include "cluster/control/health/health_judge.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/planted.h"
+
+namespace quoris::control {
+
+namespace {
+
+using topology::ClusterMap;
+using topology::Degradation;
+
+// Three freezes or six restarts are flapping. A restart counts less: it is detected sooner, and an
+// operator may have asked for it.
+constexpr uint32_t kFreezePenalty = 2;
+constexpr uint32_t kRestartPenalty = 1;
+constexpr uint32_t kFlappingPenalty = 6;
+
+// A freeze counts double if it is detected within this time after the node's last return.
+constexpr uint64_t kRelapseUs = 5'000'000;
+
+// CPU use in thousandths of a core: an event loop is saturated above the first value, and too idle
+// to be delayed by its own work below the second. Smaller differences than the third are noise.
+constexpr uint64_t kSaturatedPermille = 700;
+constexpr uint64_t kWorkingPermille = 100;
+constexpr uint64_t kNoisePermille = 20;
+
+// Fsyncs that replies do not wait for may be this many times slower. Beyond that they approach the
+// second after which they hold up replies too.
+constexpr uint64_t kUnawaitedSyncFactor = 10;
+
+// REQUIRES: `values` is not empty.
+uint64_t lower_median(std::vector<uint64_t> values) {
+  std::ranges::sort(values);
+  return values[(values.size() - 1) / 2];
+}
+
+// Compares the members that are in service with each other, as of one probe round.
+class Comparison {
+ public:
+  Comparison(const ClusterMap& map, const HealthReports& reports) {
+    for (const auto& [author, report] : reports) {
+      if (topology::can_be_primary(map, author)) reports_.emplace(author, &report);
+    }
+    std::vector<uint64_t> all;
+    for (const topology::Member& member : map.members) {
+      if (!topology::can_be_primary(map, member.number)) continue;
+      const std::vector<uint64_t> seen = round_trips_to(member.number);
+      all.push_back(seen.empty() ? kUnreachableUs : lower_median(seen));
+      // One observer cannot tell which end of its link is at fault.
+      if (seen.size() > 1) round_trips_us_[member.number] = all.back();
+    }
+    std::ranges::sort(all);
+    if (!all.empty()) majority_us_ = all[all.size() / 2];
+    if (QUORIS_PLANTED("health: nodes are not compared")) majority_us_ = 0;
+  }
+
+  // The round trip within which a majority of the members is reached.
+  [[nodiscard]] uint64_t majority_us() const { return majority_us_; }
+
+  // REQUIRES: the member has a symptom.
+  [[nodiscard]] uint64_t round_trip_us(NodeNumber member) const {
+    return round_trips_us_.at(member);
+  }
+
+  [[nodiscard]] Degradation symptom(NodeNumber member, uint64_t limit_us) const {
+    const auto found = round_trips_us_.find(member);
+    // A probe waits for half a stall on average, but a write waits for the node several times.
+    if (lags_alone(member) && !QUORIS_PLANTED("health: short stalls are tolerated")) limit_us /= 2;
+    if (found == round_trips_us_.end() || found->second < limit_us) return Degradation::none;
+    if (is_slowed_by_work(member) && !QUORIS_PLANTED("health: a busy node is degraded")) {
+      return Degradation::none;
+    }
+    return found->second >= kUnreachableUs ? Degradation::unreachable : Degradation::slow;
+  }
+
+  // Probes do not touch the disk. A member's fsyncs are compared with those of others that write.
+  [[nodiscard]] bool has_slow_disk(NodeNumber member, uint64_t floor_us, uint64_t ratio) const {
+    const auto own = reports_.find(member);
+    if (own == reports_.end() || QUORIS_PLANTED("health: a slow disk is ignored")) return false;
+    const HealthReport& report = *own->second;
+    if (report.sync_us < floor_us * (report.awaits_syncs ? 1 : kUnawaitedSyncFactor)) return false;
+    const uint64_t usual_us = usual_sync_us(member);
+    return usual_us > 0 && report.sync_us >= ratio * usual_us && !is_slowed_by_work(member);
+  }
+
+  // The median fsync time of the other members, or 0 if fewer than two of them write.
+  [[nodiscard]] uint64_t usual_sync_us(NodeNumber member) const {
+    std::vector<uint64_t> others;
+    for (const auto& [author, other] : reports_) {
+      if (author != member && other->sync_us > 0) others.push_back(other->sync_us);
+    }
+    return others.size() > 1 ? lower_median(std::move(others)) : 0;
+  }
+
+  // Returns true if most observers report their link to the member as stuck, and the member has
+  // confirmed that to any node. A frozen or isolated node confirms nothing, so this needs no time
+  // to tell it from a brief stall.
+  [[nodiscard]] bool is_stuck(NodeNumber member) const {
+    const std::vector<uint64_t> seen = round_trips_to(member);
+    return 2 * static_cast<size_t>(std::ranges::count(seen, kStuckUs)) > seen.size() &&
+           std::ranges::any_of(reports_, [member](const auto& each) {
+             return each.second->lists_as_stuck(member);
+           });
+  }
+
+ private:
+  [[nodiscard]] std::vector<uint64_t> round_trips_to(NodeNumber member) const {
+    std::vector<uint64_t> seen;
+    for (const auto& [author, report] : reports_) {
+      if (author != member) seen.push_back(report->link_to(member).round_trip_us);
+    }
+    return seen;
+  }
+
+  // The member's event loop runs late, and most other members' loops do not.
+  [[nodiscard]] bool lags_alone(NodeNumber member) const {
+    const auto own = reports_.find(member);
+    if (own == reports_.end() || !own->second->is_lagging) return false;
+    const auto lagging =
+        std::ranges::count_if(reports_, [](const auto& each) { return each.second->is_lagging; });
+    return 2 * static_cast<size_t>(lagging) < reports_.size();
+  }
+
+  // The member does more work than the others. That work would follow its roles to the next node.
+  [[nodiscard]] bool is_slowed_by_work(NodeNumber member) const {
+    const auto own = reports_.find(member);
+    if (own == reports_.end()) return false;
+    if (own->second->is_busy) return true;
+    std::vector<uint64_t> others;
+    for (const auto& [author, report] : reports_) {
+      if (author != member) others.push_back(report->cpu_permille);
+    }
+    const uint64_t usual = lower_median(std::move(others));
+    const uint64_t used = own->second->cpu_permille;
+    if (used >= kSaturatedPermille) return used > usual + kNoisePermille;
+    // On a shared machine, an event loop is saturated with less than a whole core.
+    return own->second->is_lagging && used >= kWorkingPermille && used > usual + usual / 4;
+  }
+
+  std::map<NodeNumber, const HealthReport*> reports_;
+  std::map<NodeNumber, uint64_t> round_trips_us_;  // most observers measure at least this
+  uint64_t majority_us_ = 0;
+};
+
+}  // namespace
+
+void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
+                          const std::set<NodeNumber>& without_map, uint64_t now_us) {
+  const uint64_t round_us = options_.round_us(map.members.size());
+  // A late round counts for more, or a leader that is short of CPU would judge itself too late. But
+  // the time of a long freeze proves nothing.
+  const uint64_t step_us = std::min(now_us - std::exchange(now_us_, now_us), 3 * round_us);
+  std::erase_if(records_, [&map](const auto& each) { return map.find(each.first) == nullptr; });
+  const Comparison comparison(map, reports);
+  const uint64_t floor_us = topology::degraded_latency_us(map);
+  const uint64_t limit_us = std::max(floor_us, options_.slow_ratio * comparison.majority_us());
+  for (const topology::Member& member : map.members) {
+    Record& record = records_[member.number];
+    const bool is_marked = topology::is_degraded(map, member.number);
+    count_failures(member, record);
+    follow_mark(is_marked, step_us, record);
+    if (floor_us == 0 || !topology::can_be_primary(map, member.number)) {
+      record.symptom = Degradation::none;
+      record.evidence_us = record.well_us = record.sick_us = 0;
+      record.is_stuck = record.seems_stuck = false;
+      continue;
+    }
+    record.symptom = comparison.symptom(member.number, is_marked ? limit_us / 2 : limit_us);
+    if (record.symptom == Degradation::slow) {
+      record.slowness = Slowness{.latency_us = comparison.round_trip_us(member.number),
+                                 .usual_us = comparison.majority_us()};
+    }
+    // A report from a brief stall arrives late, and is replaced before the next round.
+    const bool seems_stuck =
+        record.symptom != Degradation::none && comparison.is_stuck(member.number);
+    record.is_stuck = std::exchange(record.seems_stuck, seems_stuck) && seems_stuck &&
+                      !QUORIS_PLANTED("health: a node with stuck links is judged slowly");
+    if (record.symptom == Degradation::none &&
+        comparison.has_slow_disk(member.number, is_marked ? floor_us / 2 : floor_us,
+                                 is_marked ? options_.slow_ratio / 2 : options_.slow_ratio)) {
+      record.symptom = Degradation::slow;
+      record.slowness = Slowness{.is_disk = true,
+                                 .latency_us = reports.at(member.number).sync_us,
+                                 .usual_us = comparison.usual_sync_us(member.number)};
+    }
+    if (without_map.contains(member.number)) record.symptom = Degradation::unreachable;
+    if (record.symptom == Degradation::none) {
+      record.evidence_us -= std::min(record.evidence_us, step_us);
+      record.well_us += step_us;
+      if (record.evidence_us == 0) record.slowness.reset();
+    } else {
+      record.evidence_us =
+          std::min(record.evidence_us + step_us, options_.confirm_rounds * round_us);
+      record.well_us = 0;
+    }
+    const bool is_sick =
+        record.sick_us > 0 || record.evidence_us == options_.confirm_rounds * round_us;
+    record.sick_us = is_sick && record.evidence_us > 0 ? record.sick_us + step_us : 0;
+  }
+}
+
+bool HealthJudge::shuns(NodeNumber member) const {
+  const auto found = records_.find(member);
+  if (found == records_.end() || QUORIS_PLANTED("health: a degraded node stays the leader") ||
+      QUORIS_PLANTED("health: a starved leader is not shunned")) {
+    return false;
+  }
+  // Evidence fades slowly. After a network partition it may be about a leader that is healthy.
+  if (found->second.symptom == Degradation::none) return false;
+  const uint64_t sick_us = found->second.sick_us;
+  return sick_us > options_.abdication_us && sick_us <= options_.abdication_us + options_.shun_us;
+}
+
+std::optional<HealthJudge::Slowness> HealthJudge::slowness_of(NodeNumber member) const {
+  const auto found = records_.find(member);
+  return found == records_.end() ? std::nullopt : found->second.slowness;
+}
+
+// A failure is counted when the member returns, because only then is a restart known.
+void HealthJudge::count_failures(const topology::Member& member, Record& record) const {
+  std::erase_if(record.failures, [this](const Failure& failure) {
+    return now_us_ > failure.at_us + options_.flap_window_us;
+  });
+  if (member.state == topology::MemberState::down && !std::exchange(record.was_down, true)) {
+    record.down_us = now_us_;
+  }
+  if (member.state != topology::MemberState::up) return;
+  const bool has_restarted = std::exchange(record.boot, member.boot) != member.boot;
+  if (!std::exchange(record.was_down, false)) return;
+  if (QUORIS_PLANTED("health: a flapping node regains its partitions")) return;
+  const bool is_relapse =
+      !record.failures.empty() && record.down_us < record.failures.back().at_us + kRelapseUs;
+  const uint32_t freeze_penalty = is_relapse ? 2 * kFreezePenalty : kFreezePenalty;
+  record.failures.push_back(
+      {.at_us = now_us_, .penalty = has_restarted ? kRestartPenalty : freeze_penalty});
+}
+
+void HealthJudge::follow_mark(bool is_marked, uint64_t step_us, Record& record) const {
+  if (!is_marked) {
+    record.marked_us = 0;
+    if (record.well_us >= 2 * options_.hold_us_max) record.hold_us = 0;
+    return;
+  }
+  if (record.marked_us == 0) {
+    record.hold_us = std::clamp(2 * record.hold_us, options_.hold_us, options_.hold_us_max);
+    record.well_us = 0;
+  }
+  record.marked_us += step_us;
+  record.failures.clear();
+}
+
+HealthJudge::Claim HealthJudge::claim_of(const ClusterMap& map, NodeNumber member) const {
+  using Priority = Claim::Priority;
+  const Degradation mark = topology::degradation_of(map, member);
+  const auto found = records_.find(member);
+  if (found == records_.end() || !topology::can_be_primary(map, member)) {
+    return {member, mark, Priority::absent};
+  }
+  const Record& record = found->second;
+  if (mark != Degradation::none) {
+    // The reason changes in one direction only, so that it does not alternate.
+    const bool is_worse = mark == Degradation::slow && record.symptom == Degradation::unreachable;
+    if (record.symptom != Degradation::none) {
+      return {member, is_worse ? record.symptom : mark, Priority::still_sick};
+    }
+    const bool has_recovered = record.marked_us > 0 && record.well_us >= record.hold_us &&
+                               !QUORIS_PLANTED("health: a node stays degraded");
+    return {member, has_recovered ? Degradation::none : mark, Priority::recovering};
+  }
+  const uint64_t confirm_us = options_.confirm_rounds * options_.round_us(map.members.size());
+  if ((record.is_stuck || record.evidence_us >= confirm_us) &&
+      !QUORIS_PLANTED("health: a sick node keeps its partitions")) {
+    return {member, record.symptom, Priority::newly_sick};
+  }
+  uint32_t penalty = 0;
+  for (const Failure& failure : record.failures) penalty += failure.penalty;
+  if (penalty < kFlappingPenalty) return {};
+  return {member, Degradation::flapping, Priority::flapping};
+}
+
+std::vector<topology::MapChange> HealthJudge::verdicts(const ClusterMap& map,
+                                                       NodeNumber leader) const {
+  std::vector<Claim> claims;
+  for (const topology::Member& member : map.members) {
+    const Claim claim = claim_of(map, member.number);
+    if (claim.reason != Degradation::none) claims.push_back(claim);
+  }
+  std::ranges::stable_sort(claims, std::greater{}, &Claim::priority);
+  if (!QUORIS_PLANTED("health: a majority is degraded")) {
+    claims.resize(std::min(claims.size(), (map.members.size() - 1) / 2));
+  }
+  if (topology::degraded_latency_us(map) == 0) claims.clear();
+  // Removals come first, so that no version of the map has too many marks.
+  std::vector<topology::MapChange> changes = topology::forget_degraded(map);
+  for (const topology::Member& member : map.members) {
+    if (std::ranges::count(claims, member.number, &Claim::member) > 0) continue;
+    if (!topology::is_degraded(map, member.number)) continue;
+    changes.emplace_back(topology::mark_degraded(member.number, Degradation::none));
+  }
+  // A full map would refuse the mark again and again.
+  const bool has_room = map.settings.size() < topology::kSettingsMax;
+  for (const Claim& claim : claims) {
+    if (!has_room || topology::degradation_of(map, claim.member) == claim.reason) continue;
+    changes.emplace_back(topology::mark_degraded(claim.member, claim.reason));
+  }
+  if (changes.empty()) return failovers(map, leader);
+  return changes;
+}
+
+// A node without a symptom is left to transfer its partitions itself, which loses nothing.
+std::vector<topology::MapChange> HealthJudge::failovers(const ClusterMap& map,
+                                                        NodeNumber leader) const {
+  std::vector<topology::MapChange> changes;
+  if (QUORIS_PLANTED("health: the leader waits for a sick node's transfers")) return changes;
+  for (const auto& [member, record] : records_) {
+    // Stuck links carry no transfer. A leader gives way first: a large entry could block its log.
+    const bool is_due =
+        record.marked_us >= options_.transfer_us || (record.is_stuck && member != leader);
+    if (record.symptom == Degradation::none || !is_due) continue;
+    if (!topology::is_degraded(map, member)) continue;
+    std::vector<topology::PrimaryStep> steps = topology::fail_over_degraded(map, member);
+    if (!steps.empty()) changes.emplace_back(topology::SetPrimaries{.steps = std::move(steps)});
+  }
+  return changes;
+}
+
+NodeNumber choose_relay(const HealthReports& reports, NodeNumber from, NodeNumber to) {
+  const auto own = reports.find(from);
+  NodeNumber best = topology::kNoNode;
+  if (own == reports.end()) return best;
+  uint64_t best_us = kUnreachableUs;
+  for (const auto& [relay, report] : reports) {
+    const LinkReport first = own->second.link_to(relay);
+    const LinkReport second = report.link_to(to);
+    if (relay == from || relay == to || first.is_silent || second.is_silent) continue;
+    const uint64_t both_us = uint64_t{first.round_trip_us} + second.round_trip_us;
+    if (both_us >= best_us) continue;
+    best = relay;
+    best_us = both_us;
+  }
+  return best;
+}
+
+}  // namespace quoris::control

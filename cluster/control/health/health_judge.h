@@ -1,0 +1,95 @@
+// HealthJudge: decides from the members' reports which members are degraded.
+//
+// Every node runs a judge, so a new leader already knows the history. Only the leader's verdicts
+// are proposed. Invariant: the verdicts leave less than half of the members degraded.
+// Pure: time comes in as an argument. Source: docs/protocol.md, "Node health".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "cluster/control/health/health_options.h"
+#include "cluster/control/health/health_report.h"
+#include "cluster/topology/degraded.h"
+
+namespace quoris::control {
+
+class HealthJudge {
+ public:
+  // The latency that makes a member slow, and the same latency of the other members.
+  struct Slowness {
+    bool is_disk = false;  // of its fsyncs; otherwise of round trips to it
+    uint64_t latency_us = 0;
+    uint64_t usual_us = 0;
+  };
+
+  explicit HealthJudge(const HealthOptions& options) : options_(options) {}
+
+  // Called once per probe round. `without_map` are the members to which the leader cannot deliver
+  // the map; only the leader knows of any.
+  void observe(const topology::ClusterMap& map, const HealthReports& reports,
+               const std::set<NodeNumber>& without_map, uint64_t now_us);
+
+  // Returns the marks to remove and to set, or else the failovers that are due.
+  [[nodiscard]] std::vector<topology::MapChange> verdicts(
+      const topology::ClusterMap& map, NodeNumber leader = topology::kNoNode) const;
+
+  // Returns true if followers should ignore this member as their leader. A leader that is short of
+  // bandwidth can neither commit its own mark nor transfer its role in time.
+  [[nodiscard]] bool shuns(NodeNumber member) const;
+
+  // Returns the latest measurement by which the member was slow, while evidence of that remains.
+  [[nodiscard]] std::optional<Slowness> slowness_of(NodeNumber member) const;
+
+ private:
+  using Degradation = topology::Degradation;
+
+  struct Failure {
+    uint64_t at_us = 0;
+    uint32_t penalty = 0;
+  };
+
+  struct Record {
+    Degradation symptom = Degradation::none;  // in the last round
+    uint64_t evidence_us = 0;                 // rises with a symptom and falls without one
+    uint64_t sick_us = 0;                     // time since the evidence became sufficient
+    uint64_t well_us = 0;                     // time in service without a symptom
+    uint64_t marked_us = 0;                   // time since the mark appeared; 0: there is none
+    uint64_t hold_us = 0;                     // the `well_us` that removes the mark
+    BootNumber boot{0};                       // when the member was last in service
+    bool is_stuck = false;                    // it runs, but most of its data links are stuck
+    bool seems_stuck = false;                 // the same, in the last round alone
+    bool was_down = false;
+    uint64_t down_us = 0;  // when it last went down
+    std::deque<Failure> failures;
+    std::optional<Slowness> slowness;
+  };
+
+  // A reason to be degraded. If there are too many claims, the lowest priorities are dropped.
+  struct Claim {
+    enum class Priority : uint8_t { absent, flapping, recovering, newly_sick, still_sick };
+
+    NodeNumber member{0};
+    Degradation reason = Degradation::none;
+    Priority priority = Priority::absent;
+  };
+
+  void count_failures(const topology::Member& member, Record& record) const;
+  void follow_mark(bool is_marked, uint64_t step_us, Record& record) const;
+  [[nodiscard]] Claim claim_of(const topology::ClusterMap& map, NodeNumber member) const;
+  [[nodiscard]] std::vector<topology::MapChange> failovers(const topology::ClusterMap& map,
+                                                           NodeNumber leader) const;
+
+  HealthOptions options_;
+  std::map<NodeNumber, Record> records_;
+  uint64_t now_us_ = 0;
+};
+
+// Returns the node with the fastest working links to both `from` and `to`, or kNoNode.
+[[nodiscard]] NodeNumber choose_relay(const HealthReports& reports, NodeNumber from, NodeNumber to);
+
+}  // namespace quoris::control

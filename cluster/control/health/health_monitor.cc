@@ -1,0 +1,345 @@
+#include "cluster/control/health/health_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/field_codec.h"
+#include "base/planted.h"
+#include "cluster/control/event_log.h"
+#include "cluster/topology/features.h"
+
+namespace quoris::control {
+
+namespace {
+
+// These are counted in probe rounds.
+constexpr uint64_t kReportEveryRounds = 2;
+constexpr uint64_t kReportLifeRounds = 8;
+constexpr uint64_t kPadEveryRounds = 4;
+constexpr uint64_t kWithoutMapRounds = 4;
+constexpr uint64_t kTimelyEchoRounds = 3;
+constexpr uint64_t kBypassRounds = 6;
+
+// A node reports its own links as stuck earlier than its peers do, because a large message may
+// block its control links at any moment.
+constexpr uint64_t kSelfReportRounds = 2;
+
+// Probes at a fixed period could always miss the periodic stalls of a node with a CPU quota. So a
+// node with traffic delays its probes by a random time up to this.
+constexpr uint64_t kProbeJitterUs = 100'000;
+
+// Faster links are left out of reports, which keeps the reports of a healthy cluster short.
+constexpr uint32_t kFastLinkUs = 1'000;
+
+// More than a jumbo frame. A suspect link has recovered only if large packets get through.
+constexpr size_t kProbePaddingBytes = 10'000;
+
+// An empty probe would not notice a lack of bandwidth, so probes grow with the link's messages up
+// to this size. Larger probes detect milder shortages, but add to them.
+constexpr size_t kProbeBytesMax = 4'096;
+constexpr size_t kEthernetFrameBytes = 1'500;
+constexpr uint32_t kPaddedRoundTripMaxUs = 50'000;
+
+}  // namespace
+
+template <class Message>
+void HealthMonitor::send(NodeNumber to, const Message& message) {
+  if (!directory_.speaks(to, bus::kVersionOfThirdRelease) &&
+      !QUORIS_PLANTED("upgrade: an older member gets health messages")) {
+    return;
+  }
+  static_cast<void>(bus::Channel<HealthMessages>(links_).send(to, message));
+}
+
+// --- a probe round -------------------------------------------------------------------------------
+
+void HealthMonitor::run(const raft::Raft& raft, const membership::Gossip& gossip,
+                        bool is_in_command) {
+  const uint64_t now = context_.now_us();
+  if (const std::optional<uint64_t> due_us = std::exchange(probes_due_us_, std::nullopt)) {
+    probes_late_us_ = now - std::min(now, *due_us);
+    send_probes(gossip);
+  }
+  if (now < round_due_us_) return;
+  begin_round(raft, gossip, is_in_command);
+  if (!has_traffic()) return send_probes(gossip);
+  probes_due_us_ = now + context_.env.rng.below(kProbeJitterUs);
+}
+
+void HealthMonitor::begin_round(const raft::Raft& raft, const membership::Gossip& gossip,
+                                bool is_in_command) {
+  const topology::ClusterMap& known = directory_.known_map();
+  const uint64_t now = context_.now_us();
+  load_.add({.now_us = now,
+             .cpu_us = context_.env.clock.thread_cpu_ns() / kNsPerUs,
+             .late_us = std::max(now - round_due_us_, std::exchange(probes_late_us_, 0)),
+             .is_in_command = is_in_command});
+  // Rounds fall on the bus's ticks, so an idle node wakes up once for both.
+  const uint64_t round_us = context_.options.health.round_us(known.members.size());
+  round_due_us_ = now - now % round_us + round_us;
+  ++round_;
+  std::erase_if(peers_, [&known](const auto& each) { return known.find(each.first) == nullptr; });
+  for (const topology::Member& member : known.members) {
+    if (member.number == context_.self.number) continue;
+    const auto [peer, is_new] = peers_.try_emplace(member.number);
+    if (is_new || links_.is_up(member.number, bus::LinkKind::control)) peer->second.linked_us = now;
+  }
+  std::erase_if(reports_, [this](const auto& each) {
+    if (each.first == context_.self.number) return false;
+    const auto peer = peers_.find(each.first);
+    return peer == peers_.end() || round_ > peer->second.report_round + kReportLifeRounds;
+  });
+  report();
+  choose_routes(gossip);
+  judge_.observe(context_.map, reports_, find_without_map(raft), now);
+}
+
+bool HealthMonitor::has_traffic() const {
+  return std::ranges::any_of(peers_,
+                             [](const auto& each) { return each.second.message_bytes > 0; });
+}
+
+// Small probes would not show that large packets are lost. So they fill a packet while this node
+// has any traffic, and on the link to a member that lacks the map.
+void HealthMonitor::send_probes(const membership::Gossip& gossip) {
+  const bool is_in_use = has_traffic();
+  for (auto& [member, peer] : peers_) {
+    const membership::Member* const seen = gossip.find(member);
+    const bool lacks_map = seen != nullptr && seen->notes.map_version < raw(context_.map.version);
+    // Padding would add to the backlog of a link that is short of bandwidth.
+    const LinkReport link = reports_[context_.self.number].link_to(member);
+    const bool is_fast = !link.is_silent && link.round_trip_us < kPaddedRoundTripMaxUs;
+    const bool is_padded = lacks_map || (is_in_use && is_fast);
+    probe(member, peer, is_padded ? kEthernetFrameBytes : 0);
+  }
+}
+
+void HealthMonitor::report() {
+  HealthReport own = load_.report();
+  if (round_ <= syncs_.round + kHealthWindow) {
+    own.sync_us = static_cast<uint32_t>(std::min<uint64_t>(syncs_.last_us, kUnreachableUs));
+    own.awaits_syncs = syncs_.are_awaited;
+  }
+  bool is_due = round_ % kReportEveryRounds == 0;
+  for (auto& [member, peer] : peers_) {
+    const bool is_up = links_.is_up(member, bus::LinkKind::data);
+    if (!is_up) peer.meter.on_link_down();
+    // An older release answers no probes.
+    const bool is_unknown = is_up && !directory_.speaks(member, bus::kVersionOfThirdRelease);
+    const LinkReport link =
+        is_unknown ? LinkReport{} : peer.meter.report(member, context_.now_us());
+    if (std::exchange(peer.is_silent, link.is_silent) != link.is_silent) is_due = true;
+    const bool is_stuck = link.round_trip_us == kStuckUs;
+    if (std::exchange(peer.is_stuck, is_stuck) != is_stuck) is_due = true;
+    if (link.is_silent || link.round_trip_us >= kFastLinkUs) own.links.push_back(link);
+  }
+  own.stuck_nodes = find_stuck_nodes(own.is_busy);
+  if (is_due || own.stuck_nodes != reports_[context_.self.number].stuck_nodes) {
+    for (const auto& [member, peer] : peers_) send(member, own);
+  }
+  reports_[context_.self.number] = std::move(own);
+}
+
+template <class Predicate>
+bool HealthMonitor::holds_for_most_peers(Predicate holds) const {
+  size_t in_service = 0;
+  size_t matching = 0;
+  for (const auto& [member, peer] : peers_) {
+    if (!topology::can_be_primary(context_.map, member)) continue;
+    ++in_service;
+    if (holds(peer)) ++matching;
+  }
+  return 2 * matching > in_service;
+}
+
+// Only what a node says of itself is passed on, so the entry ends with that node's report.
+std::vector<NodeNumber> HealthMonitor::find_stuck_nodes(bool is_busy) const {
+  std::vector<NodeNumber> found;
+  const auto is_idle = [](const Peer& peer) {
+    return peer.meter.idle_probes() >= kSelfReportRounds;
+  };
+  if (!is_busy && holds_for_most_peers(is_idle)) found.push_back(context_.self.number);
+  if (QUORIS_PLANTED("health: a report of stuck links is not passed on")) return found;
+  for (const auto& [author, report] : reports_) {
+    if (author != context_.self.number && report.lists_as_stuck(author)) found.push_back(author);
+  }
+  return found;
+}
+
+void HealthMonitor::probe(NodeNumber member, Peer& peer, size_t bytes_min) {
+  if (!links_.is_up(member, bus::LinkKind::data)) return;
+  const size_t queued = links_.queued_bytes(member, bus::LinkKind::data);
+  if (queued < std::exchange(peer.queued_bytes, queued)) {
+    peer.drained_round = round_;
+    peer.meter.on_progress();
+  }
+  DataProbe message{.sent_us = context_.now_us()};
+  message.padding.assign(std::max(peer.message_bytes, bytes_min), ' ');
+  peer.message_bytes = peer.message_bytes * 7 / 8;
+  const bool is_suspect =
+      bypassed_.contains(member) ||
+      topology::degradation_of(context_.map, member) == topology::Degradation::unreachable;
+  if (is_suspect && round_ % kPadEveryRounds == 0) message.padding.assign(kProbePaddingBytes, ' ');
+  peer.meter.on_probe(message.sent_us);
+  send(member, message);
+}
+
+void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
+  std::map<NodeNumber, PeerDirectory::Relay> relays;
+  const std::set<NodeNumber> before = std::exchange(bypassed_, {});
+  for (const auto& [member, peer] : peers_) {
+    if (!peer.is_silent && !before.contains(member)) continue;
+    const membership::Member* const seen = gossip.find(member);
+    const NodeNumber via = choose_relay(reports_, context_.self.number, member);
+    if (seen == nullptr || via == topology::kNoNode) continue;
+    if (!topology::supports(directory_.known_map(), topology::Feature::node_health)) break;
+    if (!QUORIS_PLANTED("health: the map is not relayed")) {
+      relays[member] = {.via = via, .boot = seen->standing.boot};
+    }
+    // A link that is working off a long queue is slow, but does not need to be replaced.
+    const bool is_stalled =
+        peer.meter.idle_probes() >= kBypassRounds ||
+        (peer.meter.is_stalled() && round_ > peer.drained_round + kHealthWindow / 2);
+    if (!is_stalled && !before.contains(member)) continue;
+    if (QUORIS_PLANTED("health: a stalled link is not bypassed")) continue;
+    bypassed_.insert(member);
+    if (before.contains(member)) continue;
+    context_.log.write(
+        LogLevel::warning,
+        "cluster: the replication connection to {} is open, but no data gets through; relaying its "
+        "traffic through another node. Check the network and its MTU",
+        name_for_log(context_.map, member));
+  }
+  directory_.set_relays(std::move(relays));
+}
+
+std::set<NodeNumber> HealthMonitor::find_without_map(const raft::Raft& raft) {
+  std::set<NodeNumber> found;
+  const uint64_t silence_us = kWithoutMapRounds * context_.options.health.probe_us;
+  for (auto& [member, peer] : peers_) {
+    const auto follower = raft.followers().find(member);
+    if (follower == raft.followers().end()) {
+      peer.match_round = round_;
+      continue;
+    }
+    const LogIndex match = follower->second.match();
+    if (std::exchange(peer.match, match) != match || match >= context_.map.version) {
+      peer.match_round = round_;
+    }
+    const bool is_silent = context_.now_us() > follower->second.heard_us + silence_us;
+    if (is_silent || round_ > peer.match_round + kWithoutMapRounds) found.insert(member);
+  }
+  return found;
+}
+
+// --- messages ------------------------------------------------------------------------------------
+
+void HealthMonitor::note_data(NodeNumber from, size_t bytes) {
+  const auto peer = peers_.find(from);
+  if (peer == peers_.end()) return;
+  if (bytes > kProbePaddingBytes) peer->second.meter.on_progress();
+  peer->second.message_bytes = std::clamp(bytes, peer->second.message_bytes, kProbeBytesMax);
+}
+
+void HealthMonitor::note_transfer(NodeNumber member) {
+  if (QUORIS_PLANTED("large: a transfer counts as a slow link")) return;
+  const auto peer = peers_.find(member);
+  if (peer != peers_.end()) peer->second.meter.on_transfer();
+}
+
+void HealthMonitor::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
+  syncs_ = {.count = count,
+            .last_us = last_us,
+            .round = count != syncs_.count ? round_ : syncs_.round,
+            .are_awaited = are_awaited};
+}
+
+bool HealthMonitor::takes(bus::Words words) {
+  return !words.empty() && bus::find_row(HealthMessages::kRows, words.front()) != nullptr;
+}
+
+Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_message(
+    const bus::Sender& from, bus::Words words, const membership::Gossip& gossip) {
+  auto message = bus::Channel<HealthMessages>::decode(from, words);
+  if (!message) return message.error();
+  if (const auto* relayed = std::get_if<Relayed>(&*message)) {
+    return on_relayed(from.number, *relayed, gossip);
+  }
+  if (auto* data_probe = std::get_if<DataProbe>(&*message)) {
+    on_probe(from.number, std::move(*data_probe));
+  } else if (const auto peer = peers_.find(from.number); peer != peers_.end()) {
+    auto& received = std::get<HealthReport>(*message);
+    if (std::max(received.links.size(), received.stuck_nodes.size()) > topology::kNodeNumberMax ||
+        !std::ranges::is_sorted(received.links, {}, &LinkReport::peer)) {
+      return Error{Errc::corrupt, "HEALTH has an invalid list of nodes"};
+    }
+    peer->second.report_round = round_;
+    reports_[from.number] = std::move(received);
+  }
+  return std::optional<Delivery>();
+}
+
+void HealthMonitor::on_probe(NodeNumber from, DataProbe message) {
+  if (!std::exchange(message.is_echo, true)) return send(from, message);
+  const auto peer = peers_.find(from);
+  if (peer == peers_.end()) return;
+  const uint64_t now = context_.now_us();
+  peer->second.meter.on_echo(message.sent_us, now);
+  const bool is_timely =
+      now - message.sent_us < kTimelyEchoRounds * context_.options.health.probe_us;
+  if (is_timely && message.padding.size() >= kProbePaddingBytes && bypassed_.erase(from) > 0) {
+    context_.log.write(LogLevel::notice,
+                       "cluster: the direct replication connection to {} works again; its traffic "
+                       "is no longer relayed",
+                       name_for_log(context_.map, from));
+  }
+}
+
+Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_relayed(
+    NodeNumber from, const Relayed& relayed, const membership::Gossip& gossip) {
+  std::optional<Delivery> delivery;
+  if (!peers_.contains(from)) return delivery;
+  if (relayed.to != context_.self.number) {
+    // Only the original sender's messages are forwarded, so there is one relay at most.
+    if (relayed.from == from && peers_.contains(relayed.to)) send(relayed.to, relayed);
+    return delivery;
+  }
+  // A leader that this node's map lacks gets no data link, and so relays the entries that name it.
+  const membership::Member* const sender = gossip.find(relayed.from);
+  const bool is_current = peers_.contains(relayed.from)
+                              ? sender != nullptr && relayed.from_boot >= sender->standing.boot
+                              : !QUORIS_PLANTED("health: a leader that the map lacks is not heard");
+  if (!is_current || relayed.to_boot != context_.self.file.boot) return delivery;
+  std::optional<RelayedMessage> message = decode_fields<RelayedMessage>(relayed.message);
+  if (!message) return Error{Errc::corrupt, "RELAYED holds no valid message"};
+  delivery = Delivery{.from = relayed.from, .message = *std::move(message)};
+  return delivery;
+}
+
+// --- queries -------------------------------------------------------------------------------------
+
+bool HealthMonitor::has_stuck_links() const {
+  const auto own = reports_.find(context_.self.number);
+  return own != reports_.end() && own->second.lists_as_stuck(context_.self.number) &&
+         holds_for_most_peers([](const Peer& peer) { return peer.is_stuck; });
+}
+
+uint64_t HealthMonitor::unlinked_us(NodeNumber member) const {
+  const auto peer = peers_.find(member);
+  if (peer == peers_.end() || links_.is_up(member, bus::LinkKind::control)) return 0;
+  return context_.now_us() - peer->second.linked_us;
+}
+
+std::optional<size_t> HealthMonitor::unreached_by(NodeNumber node,
+                                                  const membership::Gossip& gossip) const {
+  const auto found = reports_.find(node);
+  if (found == reports_.end()) return std::nullopt;
+  return static_cast<size_t>(
+      std::ranges::count_if(found->second.links, [&](const LinkReport& link) {
+        const membership::Member* const seen =
+            context_.map.find(link.peer) != nullptr ? gossip.find(link.peer) : nullptr;
+        return link.is_silent && seen != nullptr && !seen->is_down();
+      }));
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,120 @@
+// HealthMonitor: probes the data link to each member, exchanges reports with all members, and feeds
+// the judge. From the same reports it finds a way around a single bad link.
+//
+// It keeps reporting while a long command blocks the node, but probes are not answered then.
+// Source: docs/protocol.md, "Node health".
+#pragma once
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "cluster/control/health/health_judge.h"
+#include "cluster/control/health/health_meters.h"
+#include "cluster/control/peer_directory.h"
+#include "cluster/membership/gossip.h"
+
+namespace quoris::control {
+
+class HealthMonitor {
+ public:
+  HealthMonitor(const Context& context, bus::Links& links, PeerDirectory& peers)
+      : context_(context), links_(links), directory_(peers), judge_(context.options.health) {}
+
+  [[nodiscard]] uint64_t due_us() const {
+    return std::min(round_due_us_, probes_due_us_.value_or(round_due_us_));
+  }
+
+  // Begins a probe round, or sends its probes. `is_in_command`: a long command blocks the event
+  // loop.
+  void run(const raft::Raft& raft, const membership::Gossip& gossip, bool is_in_command);
+
+  // A control message for this node that has come through a relay.
+  struct Delivery {
+    NodeNumber from{0};
+    RelayedMessage message;
+  };
+
+  [[nodiscard]] static bool takes(bus::Words words);
+  [[nodiscard]] Result<std::optional<Delivery>> on_message(const bus::Sender& from,
+                                                           bus::Words words,
+                                                           const membership::Gossip& gossip);
+
+  // Called for each message of the data path, so that probes can be of a similar size.
+  void note_data(NodeNumber from, size_t bytes);
+  // Called while a large item advances on the member's data link.
+  void note_transfer(NodeNumber member);
+
+  // Called periodically with the number of the log's fsyncs so far, and the time of the last one.
+  void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
+
+  [[nodiscard]] const HealthJudge& judge() const { return judge_; }
+
+  // The members whose data link delivers nothing, although a third node reaches them.
+  [[nodiscard]] const std::set<NodeNumber>& bypassed() const { return bypassed_; }
+
+  // Returns true if most of this node's data links are stuck, and no long command explains that.
+  [[nodiscard]] bool has_stuck_links() const;
+
+  // For how long this node has had no control link to the member.
+  [[nodiscard]] uint64_t unlinked_us(NodeNumber member) const;
+
+  // How many live members `node` does not reach directly. Nothing: it has sent no recent report.
+  [[nodiscard]] std::optional<size_t> unreached_by(NodeNumber node,
+                                                   const membership::Gossip& gossip) const;
+
+ private:
+  struct Peer {
+    LinkMeter meter;
+    bool is_silent = false;
+    bool is_stuck = false;
+    size_t message_bytes = 0;    // of its largest recent data message; decays with each round
+    size_t queued_bytes = 0;     // on the data link
+    uint64_t drained_round = 0;  // when that queue last became shorter
+    uint64_t report_round = 0;   // when its last report arrived
+    uint64_t linked_us = 0;      // when the control link was last open
+    LogIndex match{0};           // on the leader: the end of its Raft log
+    uint64_t match_round = 0;    // when that log last grew or had the whole map
+  };
+
+  struct Syncs {
+    uint64_t count = 0;
+    uint64_t last_us = 0;
+    uint64_t round = 0;  // when `count` last grew
+    bool are_awaited = false;
+  };
+
+  void begin_round(const raft::Raft& raft, const membership::Gossip& gossip, bool is_in_command);
+  void report();
+  [[nodiscard]] std::vector<NodeNumber> find_stuck_nodes(bool is_busy) const;
+  template <class Predicate>
+  [[nodiscard]] bool holds_for_most_peers(Predicate holds) const;
+  [[nodiscard]] bool has_traffic() const;
+  void send_probes(const membership::Gossip& gossip);
+  void probe(NodeNumber member, Peer& peer, size_t bytes_min);
+  void choose_routes(const membership::Gossip& gossip);
+  [[nodiscard]] std::set<NodeNumber> find_without_map(const raft::Raft& raft);
+  void on_probe(NodeNumber from, DataProbe message);
+  [[nodiscard]] Result<std::optional<Delivery>> on_relayed(NodeNumber from, const Relayed& relayed,
+                                                           const membership::Gossip& gossip);
+  template <class Message>
+  void send(NodeNumber to, const Message& message);
+
+  const Context& context_;
+  bus::Links& links_;
+  PeerDirectory& directory_;
+  HealthJudge judge_;
+  LoadMeter load_;
+  Syncs syncs_;
+  std::map<NodeNumber, Peer> peers_;
+  HealthReports reports_;
+  std::set<NodeNumber> bypassed_;
+  uint64_t round_ = 0;
+  uint64_t round_due_us_ = 0;
+  std::optional<uint64_t> probes_due_us_;  // until this round's probes are sent
+  uint64_t probes_late_us_ = 0;            // how late they were sent
+};
+
+}  // namespace quoris::control
