@@ -46,7 +46,7 @@ quoris_library(bus DIR cluster/bus DEPS base resp fault)
 quoris_library(contract DIR cluster/member/contract DEPS base store)
 quoris_library(data DIR cluster/data DEPS base store persistence topology contract)
 quoris_library(control DIR cluster/control COLD DEPS base resp persistence fault bus raft membership
-                                                     topology)
+                                                     topology contract)
 quoris_library(member DIR cluster/member DEPS base store persistence fault bus raft membership topology
                                               control contract data)
 quoris_library(settings DIR src/server/settings COLD DEPS base store command access topology)

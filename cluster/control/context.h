@@ -1,6 +1,6 @@
 // Context: what all parts of Control share, which is the environment and a read-only view of this
-// node and its cluster map. Raft and gossip exist only on a member, so the parts that need them
-// take them as arguments.
+// node, its cluster map and its peers' health. Raft and gossip exist only on a member, so the parts
+// that need them take them as arguments.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/units.h"
 #include "cluster/control/bootstrap/node_file.h"
+#include "cluster/control/health/peer_health.h"
 #include "cluster/control/options.h"
 #include "cluster/topology/map_change.h"
 
@@ -57,6 +58,7 @@ struct Context {
   const Self& self;
   const Phase& phase;
   const topology::ClusterMap& map;
+  const PeerHealth& health;
   Statistics& statistics;
 
   [[nodiscard]] uint64_t now_us() const { return env.clock.monotonic_ns() / kNsPerUs; }

@@ -51,6 +51,7 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
                .self = self_,
                .phase = phase_,
                .map = map_,
+               .health = health_,
                .statistics = statistics_},
       links_(parts.links),
       on_fatal_(parts.on_fatal),
@@ -148,6 +149,7 @@ void Control::make_member(raft::StoredState state) {
   gossip_ = std::make_unique<membership::Gossip>(
       membership::MemberSpec{.number = self_.number, .boot = self_.file.boot}, options_.gossip,
       context_.env.rng, time_.moment());
+  health_.attach(*gossip_);
   proposals_.own().begin_boot(self_.file.boot);
   leases_.begin_boot();
   phase_ = Phase::member;
@@ -258,7 +260,7 @@ void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
   if (link != bus::LinkKind::control) return;
   joiner_.ask_soon();
   if (const topology::Member* member = peers_.member_of(peer)) {
-    peers_.forget_relay(member->number);
+    health_.stop_relaying(member->number, Relaying::control);
     if (gossip_ != nullptr) gossip_->on_link_made(member->number, time_.moment());
   } else {
     peers_.note_unlisted(peer);
@@ -276,7 +278,7 @@ void Control::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason 
   const bool is_closed =
       reason == EndReason::gone || reason == EndReason::unreachable || reason == EndReason::refused;
   gossip_->on_link_lost(member->number,
-                        is_closed ? membership::LinkLoss::closed : membership::LinkLoss::silent,
+                        is_closed ? membership::LinkLoss::closed : membership::LinkLoss::dropped,
                         time_.moment());
 }
 
@@ -291,7 +293,7 @@ Status Control::on_message(const bus::Sender& from, bus::Words words) {
 
 Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
   if (!context_.is_taking_part()) return ok();
-  const auto relayed = health_.on_message(from, words, *gossip_);
+  const auto relayed = monitor_.on_message(from, words, *gossip_);
   if (!relayed) return relayed.error();
   if (!*relayed) return ok();
   const NodeNumber sender = (*relayed)->from;
@@ -331,7 +333,7 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
     const NodeNumber node = peers_.number_of(from);
     constexpr bool kIsFromLeader =
         std::same_as<Message, raft::Heartbeat> || std::same_as<Message, raft::Append>;
-    if (kIsFromLeader && health_.judge().shuns(node)) return;
+    if (kIsFromLeader && monitor_.judge().ignores_as_leader(node)) return;
     // Request the lease in the same packet that answers the heartbeat.
     if (std::same_as<Message, raft::Heartbeat>) leases_.renew_soon();
     if (raft_ != nullptr && node != topology::kNoNode) raft_->step(now_us(), node, message);
@@ -404,7 +406,7 @@ void Control::do_what_is_due() {
       number_fence_.run(raft_->snapshot_index(), storage_->is_idle() && !storage_->has_failed());
     }
   }
-  if (raft_ != nullptr && health_.due_us() <= now) health_.run(*raft_, *gossip_, is_breathing_);
+  if (raft_ != nullptr && monitor_.due_us() <= now) monitor_.run(*raft_, *gossip_, is_breathing_);
   proposals_.own().give_up(now);
   if (raft_ != nullptr) proposals_.send_due(*raft_);
 }
@@ -521,7 +523,7 @@ void Control::note_commit() {
 uint64_t Control::next_due_us() const {
   uint64_t due = kNever;
   if (raft_ != nullptr) due = std::min({due, raft_->wake_at_us(), leases_.renewal_due_us()});
-  if (gossip_ != nullptr) due = std::min({due, gossip_->next_due_us(), health_.due_us()});
+  if (gossip_ != nullptr) due = std::min({due, gossip_->next_due_us(), monitor_.due_us()});
   if (commit_due_us_ != 0) due = std::min(due, commit_due_us_);
   if (phase_ == Phase::joining) due = std::min(due, joiner_.due_us());
   if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, leader_loop_.due_us());
@@ -561,7 +563,7 @@ void Control::map_changed(const topology::ClusterMap& before) {
   proposals_.own().on_applied(map_.version);
   // From now on the members are those of the map, not those of the log as it was at the start.
   if (peers_.take_end_of_ahead(before.version)) update_peers();
-  log_degraded_members(context_, before, health_.judge());
+  log_degraded_members(context_, before, monitor_.judge());
   log_split(context_, before);
   if (before.members == map_.members && before.partitions == map_.partitions) return;
   log_member_changes(context_, before, *gossip_, time_);
@@ -753,32 +755,15 @@ std::optional<membership::ClockEstimate::Reading> Control::clock_of(NodeNumber n
   return gossip_->clock(node, time_.moment());
 }
 
-bool Control::is_suspect(const topology::Member& member) const {
-  const membership::Member* seen = gossip_ == nullptr ? nullptr : gossip_->find(member.number);
-  return is_serving(member) && seen != nullptr &&
-         seen->standing.health != membership::Health::alive;
-}
-
 bool Control::is_held_back() const {
   const topology::Member* self = context_.own_entry();
   if (self == nullptr || raft_ == nullptr || gossip_ == nullptr) return false;
   if (self->state != topology::MemberState::stale && !storage_->has_failed()) return false;
   const std::vector<NodeNumber>& voters = raft_->configuration().voters;
   const auto is_heard = [this](NodeNumber voter) {
-    const membership::Member* seen = gossip_->find(voter);
-    return voter == self_.number ||
-           (seen != nullptr && seen->standing.health == membership::Health::alive);
+    return voter == self_.number || health_.liveness(voter) == Liveness::alive;
   };
   return static_cast<size_t>(std::ranges::count_if(voters, is_heard)) > voters.size() / 2;
-}
-
-bool Control::is_well(NodeNumber member) const {
-  using membership::Notes;
-  constexpr uint32_t kUnfit = Notes::kDiskFailing | Notes::kLeaving | Notes::kLoading |
-                              Notes::kDeclinesPartitions | Notes::kStuck;
-  const membership::Member* seen = gossip_ == nullptr ? nullptr : gossip_->find(member);
-  return seen != nullptr && seen->standing.health == membership::Health::alive &&
-         (seen->notes.flags & kUnfit) == 0;
 }
 
 }  // namespace quoris::control

@@ -157,15 +157,11 @@ class Control final : private raft::StorageOwner {
   // Returns the offset of a member's wall clock from this node's, or nothing if it is unknown.
   [[nodiscard]] std::optional<membership::ClockEstimate::Reading> clock_of(NodeNumber node) const;
 
-  // Returns true if the map lists the member as serving, but gossip does not see it as alive.
-  [[nodiscard]] bool is_suspect(const topology::Member& member) const;
+  [[nodiscard]] const PeerHealth& health() const { return health_; }
 
-  // Returns true if gossip shows that another member is alive and fit to be a primary.
-  [[nodiscard]] bool is_well(NodeNumber member) const;
+  [[nodiscard]] PeerHealth& health() { return health_; }
 
-  [[nodiscard]] const HealthMonitor& health() const { return health_; }
-
-  [[nodiscard]] HealthMonitor& health() { return health_; }
+  [[nodiscard]] HealthMonitor& monitor() { return monitor_; }
 
   // The protocol versions of the members that this node has met: see PeerDirectory.
   [[nodiscard]] bool has_seen_member_before(uint16_t protocol) const {
@@ -209,7 +205,7 @@ class Control final : private raft::StorageOwner {
   void decline_partitions(bool declines);
 
   // A script has blocked this node for too long: the leader makes it stale until that ends.
-  void set_stuck(bool is_stuck) { status_.set_flag(membership::Notes::kStuck, is_stuck); }
+  void set_stuck(bool is_stuck) { status_.set_flag(membership::Notes::kScriptFailover, is_stuck); }
 
   // Sets the TLS client port that the map advertises. 0 means none.
   void set_tls_port(uint16_t port) { announcer_.set_tls_port(port); }
@@ -300,6 +296,7 @@ class Control final : private raft::StorageOwner {
   Self self_;
   Phase phase_ = Phase::joining;
   topology::ClusterMap map_;
+  PeerHealth health_{map_};
   Statistics statistics_;
   Context context_;
   bus::Links& links_;
@@ -317,8 +314,8 @@ class Control final : private raft::StorageOwner {
   LocalStatus status_{context_, time_};
   LeaseKeeper leases_{context_, peers_, time_, status_};
   Forming forming_;
-  HealthMonitor health_{context_, links_, peers_};
-  LeaderLoop leader_loop_{context_, time_, status_, leases_.grants(), forming_, health_};
+  HealthMonitor monitor_{context_, links_, peers_, health_};
+  LeaderLoop leader_loop_{context_, time_, status_, leases_.grants(), forming_, monitor_};
   ProposalRouter proposals_{context_, peers_, leader_loop_};
   MapApplier applier_{context_, map_, peers_, proposals_};
   SeedBootstrap seed_bootstrap_{context_, self_, links_, config_.bootstraps_with_seeds};

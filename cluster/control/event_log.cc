@@ -32,7 +32,7 @@ std::string why_stale(const Member& member, const membership::Gossip& gossip,
     return ": its disk is failing. A STALE node is up but cannot be a primary; check its disk and "
            "free space";
   }
-  if ((seen->notes.flags & membership::Notes::kStuck) != 0) {
+  if ((seen->notes.flags & membership::Notes::kScriptFailover) != 0) {
     return ": a long-running script blocks it. A STALE node is up but cannot be a primary; wait "
            "for the script, or stop it with SCRIPT KILL FORCE on that node";
   }

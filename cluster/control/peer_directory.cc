@@ -32,7 +32,7 @@ std::string host_of(const std::string& address) {
 }
 
 void PeerDirectory::send_relayed(NodeNumber to, const RelayedMessage& message) {
-  const Relay& relay = relays_.at(to);
+  const PeerHealth::Relay relay = context_.health.of(to).relay;
   const Relayed relayed{.from = context_.self.number,
                         .from_boot = context_.self.file.boot,
                         .to = to,

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/planted.h"
 #include "cluster/bus/channel.h"
 #include "cluster/control/context.h"
 #include "cluster/control/health/health_messages.h"
@@ -39,7 +40,10 @@ class PeerDirectory {
   template <class Message>
   void send(NodeNumber to, const Message& message) {
     if constexpr (std::is_constructible_v<RelayedMessage, Message>) {
-      if (relays_.contains(to)) return send_relayed(to, message);
+      if (context_.health.of(to).relays_control() &&
+          !QUORIS_PLANTED("health: the map is not relayed")) {
+        return send_relayed(to, message);
+      }
     }
     if (links_.find(to)) {
       static_cast<void>(channel_.send(to, message));
@@ -47,16 +51,6 @@ class PeerDirectory {
       static_cast<void>(channel_.send(*unlisted, message));
     }
   }
-
-  struct Relay {
-    NodeNumber via{0};
-    BootNumber boot{0};  // of the receiver
-  };
-
-  // Sets the members to which send() goes through a relay.
-  void set_relays(std::map<NodeNumber, Relay> relays) { relays_ = std::move(relays); }
-
-  void forget_relay(NodeNumber member) { relays_.erase(member); }
 
   // Gives the bus this node's handshake data, and the members and seeds to connect to.
   void update_bus();
@@ -130,7 +124,6 @@ class PeerDirectory {
   std::map<NodeNumber, bus::PeerId> unlisted_;
   std::map<NodeNumber, uint16_t> versions_;
   std::map<NodeNumber, HostPort> moved_;
-  std::map<NodeNumber, Relay> relays_;
   bool has_moved_ = false;
   std::vector<HostPort> seeds_;
   bool is_alone_with_seeds_ = false;

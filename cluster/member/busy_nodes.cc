@@ -34,8 +34,10 @@ void BusyNodes::note_turn() {
   if (std::exchange(is_busy_, false)) send_notices();
   if (busy_.empty()) return;
   const uint64_t now = now_us();
-  std::erase_if(busy_, [now](const auto& one) {
-    return now > one.second.at_us + timing().busy_notice_ttl_us;
+  std::erase_if(busy_, [this, now](const auto& one) {
+    const bool has_expired = now > one.second.at_us + timing().busy_notice_ttl_us;
+    if (has_expired) control_.health().set_activity(one.first, Activity::normal);
+    return has_expired;
   });
 }
 
@@ -112,9 +114,7 @@ bool BusyNodes::was_killed(const RemoteScript& target) const {
 }
 
 Activity BusyNodes::activity_of(NodeNumber node) const {
-  const auto found = busy_.find(node);
-  if (found == busy_.end()) return Activity::normal;
-  return found->second.running.script.is_past_threshold ? Activity::blocked : Activity::busy;
+  return control_.health().of(node).activity;
 }
 
 bool BusyNodes::runs_script(NodeNumber node) const {
@@ -141,6 +141,8 @@ Status BusyNodes::on_message(const bus::Sender& from, bus::Words words) {
   if (const auto* notice = std::get_if<BusyNotice>(&*message)) {
     topology::keep_members(killed_at_, control_.map());
     if (notice->killed != 0) killed_at_[node] = {notice->boot, notice->killed};
+    const Activity activity = notice->script.is_past_threshold ? Activity::blocked : Activity::busy;
+    control_.health().set_activity(node, notice->is_busy ? activity : Activity::normal);
     busy_.erase(node);
     if (!notice->is_busy) return ok();
     busy_[node] = {.at_us = now_us(),

@@ -149,7 +149,7 @@ bool Member::is_from_before(LogIndex version) const {
   return !begun_with || version < *begun_with;
 }
 
-bool Member::is_well(NodeNumber member) const { return control_->is_well(member); }
+bool Member::is_well(NodeNumber member) const { return control_->health().is_well(member); }
 
 // --- actions -------------------------------------------------------------------------------------
 
@@ -203,10 +203,10 @@ void Member::set_load(const NodeLoad& load) {
 }
 
 void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
-  control_->health().note_syncs(count, last_us, are_awaited);
+  control_->monitor().note_syncs(count, last_us, are_awaited);
 }
 
-void Member::note_transfer(NodeNumber peer) { control_->health().note_transfer(peer); }
+void Member::note_transfer(NodeNumber peer) { control_->monitor().note_transfer(peer); }
 
 void Member::set_behind(LogIndex map_version, uint32_t partitions) {
   control_->set_behind({.map_version = map_version, .partitions = partitions});

@@ -107,8 +107,10 @@ ClusterView Member::view() const {
   for (const topology::Member& member : map().members) {
     const bool is_linked = member.number == view.self ||
                            switchboard_->bus().is_up(member.number, bus::LinkKind::control);
-    const DisplayState state =
-        control_->is_suspect(member) ? DisplayState::suspect : display_state(member.state);
+    const bool is_suspect =
+        control::is_serving(member) &&
+        control_->health().liveness(member.number) >= control::Liveness::suspect;
+    const DisplayState state = is_suspect ? DisplayState::suspect : display_state(member.state);
     view.statuses.push_back({.state = state, .is_linked = is_linked});
   }
   return view;

@@ -83,7 +83,7 @@ Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
   QUORIS_ASSERT(!is_breathing_);
   size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size();
-  control_->health().note_data(from.number, bytes);
+  control_->monitor().note_data(from.number, bytes);
   return data_->on_message(from, words);
 }
 

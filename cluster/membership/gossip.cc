@@ -165,7 +165,7 @@ void Gossip::on_link_lost(NodeNumber member, LinkLoss loss, Moment now) {
   Member* known = members_.find(member);
   if (known == nullptr || member == members_.self().number) return;
   const bool was_lost = known->link_is_lost();
-  known->link = loss == LinkLoss::closed ? Link::closed : Link::silent;
+  known->link = loss == LinkLoss::closed ? Link::closed : Link::dropped;
   if (Probe* probe = probes_.of(member)) {
     if (probe->ask_at_us != kNever) ask_others(*probe);
   } else if (!was_lost && !known->is_down()) {

@@ -73,8 +73,8 @@ struct Output {
 };
 
 enum class LinkLoss : uint8_t {
-  closed,  // the other side ended it, or refused a new one
-  silent,  // ended here: a timeout, a bad frame, a fault
+  closed,   // the other side ended it, or refused a new one
+  dropped,  // ended here: a timeout, a bad frame, a fault
 };
 
 class Gossip {

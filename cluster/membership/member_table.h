@@ -47,8 +47,8 @@ struct Standing {
 enum class Link : uint8_t {
   unknown,  // never made yet
   up,
-  closed,  // ended by the other side, or refused
-  silent,  // ended here: by a timeout, a bad frame, a fault
+  closed,   // ended by the other side, or refused
+  dropped,  // ended here: by a timeout, a bad frame, a fault
 };
 
 struct Member {
@@ -65,7 +65,7 @@ struct Member {
 
   [[nodiscard]] bool is_down() const { return standing.health == Health::down; }
 
-  [[nodiscard]] bool link_is_lost() const { return link == Link::closed || link == Link::silent; }
+  [[nodiscard]] bool link_is_lost() const { return link == Link::closed || link == Link::dropped; }
 
   // Since its last boot. False: all that is known of it is from the map.
   [[nodiscard]] bool was_heard() const { return standing.incarnation > Incarnation{0}; }

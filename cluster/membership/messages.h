@@ -77,7 +77,7 @@ struct Notes {
   // clients; or it doesn't know that it departs.
   static constexpr uint32_t kHasHints = 1U << 6;
   // A script has blocked the member for too long: others are to take over its partitions.
-  static constexpr uint32_t kStuck = 1U << 10;
+  static constexpr uint32_t kScriptFailover = 1U << 10;
   // Redundancy: `spare` plus one (0: not known), and `is_damaged`.
   static constexpr uint32_t kSpare = 0x7000;
   static constexpr uint32_t kDamaged = 0x8000;

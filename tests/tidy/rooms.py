@@ -40,7 +40,8 @@ ROOMS = {
     "bus": ("cluster/bus", ["base", "resp", "fault"]),
     "control": (
         "cluster/control",
-        ["base", "resp", "persistence", "fault", "bus", "raft", "membership", "topology"],
+        ["base", "resp", "persistence", "fault", "bus", "raft", "membership", "topology",
+         "contract"],
     ),
     "member": (
         "cluster/member",

@@ -165,8 +165,8 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
     follow_mark(is_marked, step_us, record);
     if (floor_us == 0 || !topology::can_be_primary(map, member.number)) {
       record.symptom = Degradation::none;
-      record.evidence_us = record.well_us = record.sick_us = 0;
-      record.is_stuck = record.seems_stuck = false;
+      record.evidence_us = record.well_us = record.confirmed_us = 0;
+      record.stuck = Stuck::no;
       continue;
     }
     record.symptom = comparison.symptom(member.number, is_marked ? limit_us / 2 : limit_us);
@@ -175,10 +175,11 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
                                  .usual_us = comparison.majority_us()};
     }
     // A report from a brief stall arrives late, and is replaced before the next round.
-    const bool seems_stuck =
-        record.symptom != Degradation::none && comparison.is_stuck(member.number);
-    record.is_stuck = std::exchange(record.seems_stuck, seems_stuck) && seems_stuck &&
-                      !QUORIS_PLANTED("health: a node with stuck links is judged slowly");
+    if (record.symptom == Degradation::none || !comparison.is_stuck(member.number)) {
+      record.stuck = Stuck::no;
+    } else if (!QUORIS_PLANTED("health: a node with stuck links is judged slowly")) {
+      record.stuck = record.stuck == Stuck::no ? Stuck::once : Stuck::confirmed;
+    }
     if (record.symptom == Degradation::none &&
         comparison.has_slow_disk(member.number, is_marked ? floor_us / 2 : floor_us,
                                  is_marked ? options_.slow_ratio / 2 : options_.slow_ratio)) {
@@ -197,13 +198,14 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
           std::min(record.evidence_us + step_us, options_.confirm_rounds * round_us);
       record.well_us = 0;
     }
-    const bool is_sick =
-        record.sick_us > 0 || record.evidence_us == options_.confirm_rounds * round_us;
-    record.sick_us = is_sick && record.evidence_us > 0 ? record.sick_us + step_us : 0;
+    const bool is_confirmed =
+        record.confirmed_us > 0 || record.evidence_us == options_.confirm_rounds * round_us;
+    record.confirmed_us =
+        is_confirmed && record.evidence_us > 0 ? record.confirmed_us + step_us : 0;
   }
 }
 
-bool HealthJudge::shuns(NodeNumber member) const {
+bool HealthJudge::ignores_as_leader(NodeNumber member) const {
   const auto found = records_.find(member);
   if (found == records_.end() || QUORIS_PLANTED("health: a degraded node stays the leader") ||
       QUORIS_PLANTED("health: a starved leader is not shunned")) {
@@ -211,8 +213,9 @@ bool HealthJudge::shuns(NodeNumber member) const {
   }
   // Evidence fades slowly. After a network partition it may be about a leader that is healthy.
   if (found->second.symptom == Degradation::none) return false;
-  const uint64_t sick_us = found->second.sick_us;
-  return sick_us > options_.abdication_us && sick_us <= options_.abdication_us + options_.shun_us;
+  const uint64_t confirmed_us = found->second.confirmed_us;
+  return confirmed_us > options_.step_down_us &&
+         confirmed_us <= options_.step_down_us + options_.ignore_leader_us;
 }
 
 std::optional<HealthJudge::Slowness> HealthJudge::slowness_of(NodeNumber member) const {
@@ -265,16 +268,16 @@ HealthJudge::Claim HealthJudge::claim_of(const ClusterMap& map, NodeNumber membe
     // The reason changes in one direction only, so that it does not alternate.
     const bool is_worse = mark == Degradation::slow && record.symptom == Degradation::unreachable;
     if (record.symptom != Degradation::none) {
-      return {member, is_worse ? record.symptom : mark, Priority::still_sick};
+      return {member, is_worse ? record.symptom : mark, Priority::persisting};
     }
     const bool has_recovered = record.marked_us > 0 && record.well_us >= record.hold_us &&
                                !QUORIS_PLANTED("health: a node stays degraded");
     return {member, has_recovered ? Degradation::none : mark, Priority::recovering};
   }
   const uint64_t confirm_us = options_.confirm_rounds * options_.round_us(map.members.size());
-  if ((record.is_stuck || record.evidence_us >= confirm_us) &&
+  if ((record.stuck == Stuck::confirmed || record.evidence_us >= confirm_us) &&
       !QUORIS_PLANTED("health: a sick node keeps its partitions")) {
-    return {member, record.symptom, Priority::newly_sick};
+    return {member, record.symptom, Priority::confirmed};
   }
   uint32_t penalty = 0;
   for (const Failure& failure : record.failures) penalty += failure.penalty;
@@ -318,8 +321,8 @@ std::vector<topology::MapChange> HealthJudge::failovers(const ClusterMap& map,
   if (QUORIS_PLANTED("health: the leader waits for a sick node's transfers")) return changes;
   for (const auto& [member, record] : records_) {
     // Stuck links carry no transfer. A leader gives way first: a large entry could block its log.
-    const bool is_due =
-        record.marked_us >= options_.transfer_us || (record.is_stuck && member != leader);
+    const bool is_due = record.marked_us >= options_.transfer_us ||
+                        (record.stuck == Stuck::confirmed && member != leader);
     if (record.symptom == Degradation::none || !is_due) continue;
     if (!topology::is_degraded(map, member)) continue;
     std::vector<topology::PrimaryStep> steps = topology::fail_over_degraded(map, member);
@@ -336,7 +339,7 @@ NodeNumber choose_relay(const HealthReports& reports, NodeNumber from, NodeNumbe
   for (const auto& [relay, report] : reports) {
     const LinkReport first = own->second.link_to(relay);
     const LinkReport second = report.link_to(to);
-    if (relay == from || relay == to || first.is_silent || second.is_silent) continue;
+    if (relay == from || relay == to || first.is_unresponsive || second.is_unresponsive) continue;
     const uint64_t both_us = uint64_t{first.round_trip_us} + second.round_trip_us;
     if (both_us >= best_us) continue;
     best = relay;

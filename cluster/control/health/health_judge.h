@@ -40,7 +40,7 @@ class HealthJudge {
 
   // Returns true if followers should ignore this member as their leader. A leader that is short of
   // bandwidth can neither commit its own mark nor transfer its role in time.
-  [[nodiscard]] bool shuns(NodeNumber member) const;
+  [[nodiscard]] bool ignores_as_leader(NodeNumber member) const;
 
   // Returns the latest measurement by which the member was slow, while evidence of that remains.
   [[nodiscard]] std::optional<Slowness> slowness_of(NodeNumber member) const;
@@ -53,16 +53,18 @@ class HealthJudge {
     uint32_t penalty = 0;
   };
 
+  // Whether a member runs while most of its data links are stuck. Two rounds in a row confirm it.
+  enum class Stuck : uint8_t { no, once, confirmed };
+
   struct Record {
     Degradation symptom = Degradation::none;  // in the last round
     uint64_t evidence_us = 0;                 // rises with a symptom and falls without one
-    uint64_t sick_us = 0;                     // time since the evidence became sufficient
+    uint64_t confirmed_us = 0;                // time since the evidence became sufficient
     uint64_t well_us = 0;                     // time in service without a symptom
     uint64_t marked_us = 0;                   // time since the mark appeared; 0: there is none
     uint64_t hold_us = 0;                     // the `well_us` that removes the mark
     BootNumber boot{0};                       // when the member was last in service
-    bool is_stuck = false;                    // it runs, but most of its data links are stuck
-    bool seems_stuck = false;                 // the same, in the last round alone
+    Stuck stuck = Stuck::no;
     bool was_down = false;
     uint64_t down_us = 0;  // when it last went down
     std::deque<Failure> failures;
@@ -71,7 +73,7 @@ class HealthJudge {
 
   // A reason to be degraded. If there are too many claims, the lowest priorities are dropped.
   struct Claim {
-    enum class Priority : uint8_t { absent, flapping, recovering, newly_sick, still_sick };
+    enum class Priority : uint8_t { absent, flapping, recovering, confirmed, persisting };
 
     NodeNumber member{0};
     Degradation reason = Degradation::none;

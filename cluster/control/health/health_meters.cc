@@ -7,7 +7,7 @@ namespace quoris::control {
 
 namespace {
 
-constexpr size_t kSilentProbes = 3;
+constexpr size_t kUnresponsiveProbes = 3;
 constexpr size_t kStuckProbes = 4;
 constexpr size_t kStalledProbes = kHealthWindow - 2;
 
@@ -53,10 +53,10 @@ bool LinkMeter::is_stalled() const { return unanswered() >= kStalledProbes; }
 
 LinkReport LinkMeter::report(NodeNumber peer, uint64_t now_us) const {
   if (idle_probes_ >= kStuckProbes) {
-    return {.peer = peer, .round_trip_us = kStuckUs, .is_silent = true};
+    return {.peer = peer, .round_trip_us = kStuckUs, .is_unresponsive = true};
   }
   if (probes_.empty() || is_stalled()) {
-    return {.peer = peer, .round_trip_us = kUnreachableUs, .is_silent = true};
+    return {.peer = peer, .round_trip_us = kUnreachableUs, .is_unresponsive = true};
   }
   std::vector<uint64_t> times;
   times.reserve(probes_.size());
@@ -67,7 +67,7 @@ LinkReport LinkMeter::report(NodeNumber peer, uint64_t now_us) const {
   const uint64_t time_us = std::min<uint64_t>(times[times.size() * 2 / 3], kUnreachableUs);
   return {.peer = peer,
           .round_trip_us = static_cast<uint32_t>(time_us),
-          .is_silent = unanswered() >= std::min(kSilentProbes, probes_.size())};
+          .is_unresponsive = unanswered() >= std::min(kUnresponsiveProbes, probes_.size())};
 }
 
 void LoadMeter::add(const Sample& sample) {

@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
 
@@ -31,7 +32,7 @@ constexpr uint64_t kProbeJitterUs = 100'000;
 // Faster links are left out of reports, which keeps the reports of a healthy cluster short.
 constexpr uint32_t kFastLinkUs = 1'000;
 
-// More than a jumbo frame. A suspect link has recovered only if large packets get through.
+// More than a jumbo frame. A failed link has recovered only if large packets get through.
 constexpr size_t kProbePaddingBytes = 10'000;
 
 // An empty probe would not notice a lack of bandwidth, so probes grow with the link's messages up
@@ -78,7 +79,8 @@ void HealthMonitor::begin_round(const raft::Raft& raft, const membership::Gossip
   const uint64_t round_us = context_.options.health.round_us(known.members.size());
   round_due_us_ = now - now % round_us + round_us;
   ++round_;
-  std::erase_if(peers_, [&known](const auto& each) { return known.find(each.first) == nullptr; });
+  topology::keep_members(peers_, known);
+  health_.keep_members(known);
   for (const topology::Member& member : known.members) {
     if (member.number == context_.self.number) continue;
     const auto [peer, is_new] = peers_.try_emplace(member.number);
@@ -108,7 +110,7 @@ void HealthMonitor::send_probes(const membership::Gossip& gossip) {
     const bool lacks_map = seen != nullptr && seen->notes.map_version < raw(context_.map.version);
     // Padding would add to the backlog of a link that is short of bandwidth.
     const LinkReport link = reports_[context_.self.number].link_to(member);
-    const bool is_fast = !link.is_silent && link.round_trip_us < kPaddedRoundTripMaxUs;
+    const bool is_fast = !link.is_unresponsive && link.round_trip_us < kPaddedRoundTripMaxUs;
     const bool is_padded = lacks_map || (is_in_use && is_fast);
     probe(member, peer, is_padded ? kEthernetFrameBytes : 0);
   }
@@ -128,10 +130,11 @@ void HealthMonitor::report() {
     const bool is_unknown = is_up && !directory_.speaks(member, bus::kVersionOfThirdRelease);
     const LinkReport link =
         is_unknown ? LinkReport{} : peer.meter.report(member, context_.now_us());
-    if (std::exchange(peer.is_silent, link.is_silent) != link.is_silent) is_due = true;
-    const bool is_stuck = link.round_trip_us == kStuckUs;
-    if (std::exchange(peer.is_stuck, is_stuck) != is_stuck) is_due = true;
-    if (link.is_silent || link.round_trip_us >= kFastLinkUs) own.links.push_back(link);
+    LinkState state = link.is_unresponsive ? LinkState::unresponsive : LinkState::responsive;
+    if (link.round_trip_us == kStuckUs) state = LinkState::stuck;
+    if (health_.of(member).link != state) is_due = true;
+    health_.set_link(member, state);
+    if (link.is_unresponsive || link.round_trip_us >= kFastLinkUs) own.links.push_back(link);
   }
   own.stuck_nodes = find_stuck_nodes(own.is_busy);
   if (is_due || own.stuck_nodes != reports_[context_.self.number].stuck_nodes) {
@@ -147,7 +150,7 @@ bool HealthMonitor::holds_for_most_peers(Predicate holds) const {
   for (const auto& [member, peer] : peers_) {
     if (!topology::can_be_primary(context_.map, member)) continue;
     ++in_service;
-    if (holds(peer)) ++matching;
+    if (holds(member)) ++matching;
   }
   return 2 * matching > in_service;
 }
@@ -155,8 +158,8 @@ bool HealthMonitor::holds_for_most_peers(Predicate holds) const {
 // Only what a node says of itself is passed on, so the entry ends with that node's report.
 std::vector<NodeNumber> HealthMonitor::find_stuck_nodes(bool is_busy) const {
   std::vector<NodeNumber> found;
-  const auto is_idle = [](const Peer& peer) {
-    return peer.meter.idle_probes() >= kSelfReportRounds;
+  const auto is_idle = [this](NodeNumber member) {
+    return peers_.at(member).meter.idle_probes() >= kSelfReportRounds;
   };
   if (!is_busy && holds_for_most_peers(is_idle)) found.push_back(context_.self.number);
   if (QUORIS_PLANTED("health: a report of stuck links is not passed on")) return found;
@@ -176,41 +179,41 @@ void HealthMonitor::probe(NodeNumber member, Peer& peer, size_t bytes_min) {
   DataProbe message{.sent_us = context_.now_us()};
   message.padding.assign(std::max(peer.message_bytes, bytes_min), ' ');
   peer.message_bytes = peer.message_bytes * 7 / 8;
-  const bool is_suspect =
-      bypassed_.contains(member) ||
+  const bool has_failed =
+      health_.bypassed().contains(member) ||
       topology::degradation_of(context_.map, member) == topology::Degradation::unreachable;
-  if (is_suspect && round_ % kPadEveryRounds == 0) message.padding.assign(kProbePaddingBytes, ' ');
+  if (has_failed && round_ % kPadEveryRounds == 0) message.padding.assign(kProbePaddingBytes, ' ');
   peer.meter.on_probe(message.sent_us);
   send(member, message);
 }
 
 void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
-  std::map<NodeNumber, PeerDirectory::Relay> relays;
-  const std::set<NodeNumber> before = std::exchange(bypassed_, {});
   for (const auto& [member, peer] : peers_) {
-    if (!peer.is_silent && !before.contains(member)) continue;
+    const bool was_bypassed = health_.bypassed().contains(member);
+    const bool needs_relay = was_bypassed || health_.of(member).link != LinkState::responsive;
     const membership::Member* const seen = gossip.find(member);
-    const NodeNumber via = choose_relay(reports_, context_.self.number, member);
-    if (seen == nullptr || via == topology::kNoNode) continue;
-    if (!topology::supports(directory_.known_map(), topology::Feature::node_health)) break;
-    if (!QUORIS_PLANTED("health: the map is not relayed")) {
-      relays[member] = {.via = via, .boot = seen->standing.boot};
+    const NodeNumber via =
+        needs_relay ? choose_relay(reports_, context_.self.number, member) : topology::kNoNode;
+    if (seen == nullptr || via == topology::kNoNode ||
+        !topology::supports(directory_.known_map(), topology::Feature::node_health)) {
+      health_.stop_relaying(member, Relaying::all);
+      continue;
     }
     // A link that is working off a long queue is slow, but does not need to be replaced.
     const bool is_stalled =
         peer.meter.idle_probes() >= kBypassRounds ||
         (peer.meter.is_stalled() && round_ > peer.drained_round + kHealthWindow / 2);
-    if (!is_stalled && !before.contains(member)) continue;
-    if (QUORIS_PLANTED("health: a stalled link is not bypassed")) continue;
-    bypassed_.insert(member);
-    if (before.contains(member)) continue;
+    const bool bypasses =
+        (is_stalled || was_bypassed) && !QUORIS_PLANTED("health: a stalled link is not bypassed");
+    health_.set_relaying(member, bypasses ? Relaying::all : Relaying::control,
+                         {.via = via, .boot = seen->standing.boot});
+    if (!bypasses || was_bypassed) continue;
     context_.log.write(
         LogLevel::warning,
         "cluster: the replication connection to {} is open, but no data gets through; relaying its "
         "traffic through another node. Check the network and its MTU",
         name_for_log(context_.map, member));
   }
-  directory_.set_relays(std::move(relays));
 }
 
 std::set<NodeNumber> HealthMonitor::find_without_map(const raft::Raft& raft) {
@@ -287,7 +290,9 @@ void HealthMonitor::on_probe(NodeNumber from, DataProbe message) {
   peer->second.meter.on_echo(message.sent_us, now);
   const bool is_timely =
       now - message.sent_us < kTimelyEchoRounds * context_.options.health.probe_us;
-  if (is_timely && message.padding.size() >= kProbePaddingBytes && bypassed_.erase(from) > 0) {
+  if (is_timely && message.padding.size() >= kProbePaddingBytes &&
+      health_.bypassed().contains(from)) {
+    health_.stop_relaying(from, Relaying::data);
     context_.log.write(LogLevel::notice,
                        "cluster: the direct replication connection to {} works again; its traffic "
                        "is no longer relayed",
@@ -321,7 +326,8 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_relayed(
 bool HealthMonitor::has_stuck_links() const {
   const auto own = reports_.find(context_.self.number);
   return own != reports_.end() && own->second.lists_as_stuck(context_.self.number) &&
-         holds_for_most_peers([](const Peer& peer) { return peer.is_stuck; });
+         holds_for_most_peers(
+             [this](NodeNumber member) { return health_.of(member).link == LinkState::stuck; });
 }
 
 uint64_t HealthMonitor::unlinked_us(NodeNumber member) const {
@@ -330,15 +336,14 @@ uint64_t HealthMonitor::unlinked_us(NodeNumber member) const {
   return context_.now_us() - peer->second.linked_us;
 }
 
-std::optional<size_t> HealthMonitor::unreached_by(NodeNumber node,
-                                                  const membership::Gossip& gossip) const {
+std::optional<size_t> HealthMonitor::unreached_by(NodeNumber node) const {
   const auto found = reports_.find(node);
   if (found == reports_.end()) return std::nullopt;
   return static_cast<size_t>(
       std::ranges::count_if(found->second.links, [&](const LinkReport& link) {
-        const membership::Member* const seen =
-            context_.map.find(link.peer) != nullptr ? gossip.find(link.peer) : nullptr;
-        return link.is_silent && seen != nullptr && !seen->is_down();
+        const Liveness liveness = health_.liveness(link.peer);
+        return link.is_unresponsive && context_.map.find(link.peer) != nullptr &&
+               (liveness == Liveness::alive || liveness == Liveness::suspect);
       }));
 }
 

@@ -1,5 +1,5 @@
 // HealthMonitor: probes the data link to each member, exchanges reports with all members, and feeds
-// the judge. From the same reports it finds a way around a single bad link.
+// the judge. It writes the state of each link, and the relay around a bad one, to PeerHealth.
 //
 // It keeps reporting while a long command blocks the node, but probes are not answered then.
 // Source: docs/protocol.md, "Node health".
@@ -20,8 +20,13 @@ namespace quoris::control {
 
 class HealthMonitor {
  public:
-  HealthMonitor(const Context& context, bus::Links& links, PeerDirectory& peers)
-      : context_(context), links_(links), directory_(peers), judge_(context.options.health) {}
+  HealthMonitor(const Context& context, bus::Links& links, const PeerDirectory& peers,
+                PeerHealth& health)
+      : context_(context),
+        links_(links),
+        directory_(peers),
+        health_(health),
+        judge_(context.options.health) {}
 
   [[nodiscard]] uint64_t due_us() const {
     return std::min(round_due_us_, probes_due_us_.value_or(round_due_us_));
@@ -52,24 +57,18 @@ class HealthMonitor {
 
   [[nodiscard]] const HealthJudge& judge() const { return judge_; }
 
-  // The members whose data link delivers nothing, although a third node reaches them.
-  [[nodiscard]] const std::set<NodeNumber>& bypassed() const { return bypassed_; }
-
   // Returns true if most of this node's data links are stuck, and no long command explains that.
   [[nodiscard]] bool has_stuck_links() const;
 
-  // For how long this node has had no control link to the member.
+  // Returns for how long this node has had no control link to the member.
   [[nodiscard]] uint64_t unlinked_us(NodeNumber member) const;
 
-  // How many live members `node` does not reach directly. Nothing: it has sent no recent report.
-  [[nodiscard]] std::optional<size_t> unreached_by(NodeNumber node,
-                                                   const membership::Gossip& gossip) const;
+  // Counts the live members that `node` does not reach directly, if it has reported recently.
+  [[nodiscard]] std::optional<size_t> unreached_by(NodeNumber node) const;
 
  private:
   struct Peer {
     LinkMeter meter;
-    bool is_silent = false;
-    bool is_stuck = false;
     size_t message_bytes = 0;    // of its largest recent data message; decays with each round
     size_t queued_bytes = 0;     // on the data link
     uint64_t drained_round = 0;  // when that queue last became shorter
@@ -104,13 +103,13 @@ class HealthMonitor {
 
   const Context& context_;
   bus::Links& links_;
-  PeerDirectory& directory_;
+  const PeerDirectory& directory_;
+  PeerHealth& health_;
   HealthJudge judge_;
   LoadMeter load_;
   Syncs syncs_;
   std::map<NodeNumber, Peer> peers_;
   HealthReports reports_;
-  std::set<NodeNumber> bypassed_;
   uint64_t round_ = 0;
   uint64_t round_due_us_ = 0;
   std::optional<uint64_t> probes_due_us_;  // until this round's probes are sent

@@ -23,11 +23,11 @@ struct HealthOptions {
   // failover is certain to complete, but may lose writes at ONE.
   uint64_t transfer_us = 1'500'000;
 
-  // A sick leader has `abdication_us` to hand its role over. Then its followers ignore it for
-  // `shun_us`, which must hold several elections. Longer would prolong the time without a leader
-  // if no other node can be elected.
-  uint64_t abdication_us = 750'000;
-  uint64_t shun_us = 3'000'000;
+  // A leader with a confirmed symptom has `step_down_us` to transfer its role. Then its followers
+  // ignore it for `ignore_leader_us`, which must allow several elections. A longer time would
+  // prolong the outage if no other node can be elected.
+  uint64_t step_down_us = 750'000;
+  uint64_t ignore_leader_us = 3'000'000;
 
   // A degraded node must be well for `hold_us`. The time doubles with each relapse, and is reset
   // after twice the maximum without a symptom. Longer holds leave primaries unbalanced for longer.

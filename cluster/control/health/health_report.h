@@ -19,10 +19,11 @@ inline constexpr uint32_t kStuckUs = kUnreachableUs + 1;
 
 struct LinkReport {
   NodeNumber peer{0};
-  uint32_t round_trip_us = 0;  // a third of the recent probes took at least this long
-  bool is_silent = false;      // the link is closed, or the latest probes are unanswered
+  uint32_t round_trip_us = 0;    // a third of the recent probes took at least this long
+  bool is_unresponsive = false;  // the link is closed, or the latest probes are unanswered
 
-  static constexpr FieldList<&LinkReport::peer, &LinkReport::round_trip_us, &LinkReport::is_silent>
+  static constexpr FieldList<&LinkReport::peer, &LinkReport::round_trip_us,
+                             &LinkReport::is_unresponsive>
       kFields{};
 };
 

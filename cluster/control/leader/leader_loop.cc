@@ -33,7 +33,7 @@ class LeaderLoop::View final : public LeaderView {
     const Context& context = loop_.context_;
     MemberView view;
     view.is_lease_over = loop_.grants_.is_over(node, now_us_);
-    view.unlinked_us = loop_.health_.unlinked_us(node);
+    view.unlinked_us = loop_.monitor_.unlinked_us(node);
     const auto& followers = raft_.followers();
     if (const auto found = followers.find(node); found != followers.end()) {
       const uint64_t match = raw(found->second.match());
@@ -132,7 +132,7 @@ bool LeaderLoop::run(raft::Raft* raft, const membership::Gossip* gossip) {
     }
   }
   if (orders.changes.empty()) {
-    orders.changes = health_.judge().verdicts(context_.map, context_.self.number);
+    orders.changes = monitor_.judge().verdicts(context_.map, context_.self.number);
   }
   forming_.add_merge(orders.changes);
   forming_.add_end_of_forming(orders.changes, raft->configuration().voters.size());
@@ -164,20 +164,20 @@ bool LeaderLoop::run(raft::Raft* raft, const membership::Gossip* gossip) {
 void LeaderLoop::hand_over(raft::Raft& raft, const membership::Gossip& gossip,
                            const Orders& orders) {
   const NodeNumber self = context_.self.number;
-  const bool is_degraded = topology::is_degraded(context_.map, self) &&
+  const bool is_degraded = context_.health.is_degraded(self) &&
                            !QUORIS_PLANTED("health: a degraded node stays the leader");
   // The reports that would degrade this node may be stuck on their way to it.
   const bool is_stuck =
-      health_.has_stuck_links() && !QUORIS_PLANTED("health: a leader with stuck links stays");
+      monitor_.has_stuck_links() && !QUORIS_PLANTED("health: a leader with stuck links stays");
   if (!orders.hand_over && !orders.lacks_link && !is_degraded && !is_stuck) return;
   // A successor that is no better would hand leadership back, but a stopping node accepts any.
   const NodeNumber successor = best_successor(raft, gossip);
   if (successor == raft::kNobody && context_.phase != Phase::stopping) return;
   if (!orders.hand_over) {
-    if (topology::is_degraded(context_.map, successor)) return;
+    if (context_.health.is_degraded(successor)) return;
     // An older release sends no reports, and is given a try.
-    const std::optional<size_t> unreached = health_.unreached_by(successor, gossip);
-    const bool reaches_more = !unreached || unreached < health_.unreached_by(self, gossip) ||
+    const std::optional<size_t> unreached = monitor_.unreached_by(successor);
+    const bool reaches_more = !unreached || unreached < monitor_.unreached_by(self) ||
                               QUORIS_PLANTED("health: leadership goes to a node that is no better");
     if (!is_degraded && !reaches_more) return;
   }
@@ -191,8 +191,7 @@ NodeNumber LeaderLoop::best_successor(const raft::Raft& raft,
                                  Notes::kBehind | Notes::kSpare | Notes::kDamaged;
   const View view(*this, raft, gossip);
   const auto defects = [&](NodeNumber voter) {
-    return std::pair(topology::is_degraded(context_.map, voter),
-                     health_.unreached_by(voter, gossip).value_or(0));
+    return std::pair(context_.health.is_degraded(voter), monitor_.unreached_by(voter).value_or(0));
   };
   NodeNumber best = raft::kNobody;
   for (const NodeNumber voter : raft.configuration().voters) {

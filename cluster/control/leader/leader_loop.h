@@ -12,13 +12,13 @@ namespace quoris::control {
 class LeaderLoop {
  public:
   LeaderLoop(const Context& context, const Timekeeper& time, const LocalStatus& status,
-             LeaseGrants& grants, Forming& forming, const HealthMonitor& health)
+             LeaseGrants& grants, Forming& forming, const HealthMonitor& monitor)
       : context_(context),
         time_(time),
         status_(status),
         grants_(grants),
         forming_(forming),
-        health_(health) {}
+        monitor_(monitor) {}
 
   // Acts if the period is over or the map has changed. True if it has proposed something. Both
   // pointers are null on a newcomer.
@@ -52,7 +52,7 @@ class LeaderLoop {
   const LocalStatus& status_;
   LeaseGrants& grants_;
   Forming& forming_;
-  const HealthMonitor& health_;
+  const HealthMonitor& monitor_;
   LeaderPolicy policy_;
   uint64_t due_us_ = 0;
   uint64_t leads_since_us_ = 0;  // when the leader or the term last changed

@@ -181,8 +181,8 @@ class Decider {
     std::ranges::move(topology::forget_departures(map_), std::back_inserter(orders_.changes));
   }
 
-  [[nodiscard]] static bool is_stuck(const MemberView& seen) {
-    return (seen.flags & membership::Notes::kStuck) != 0;
+  [[nodiscard]] static bool asks_for_failover(const MemberView& seen) {
+    return (seen.flags & membership::Notes::kScriptFailover) != 0;
   }
 
   [[nodiscard]] static bool has_disk(const MemberView& seen) {
@@ -206,14 +206,14 @@ class Decider {
   [[nodiscard]] bool is_unfit(const Member& member, const MemberView& seen) const {
     const std::optional<int64_t> offset = offset_us(seen);
     const bool is_loading = map_.shares_data() && (seen.flags & membership::Notes::kLoading) != 0;
-    return !has_disk(seen) || is_stuck(seen) || is_loading ||
+    return !has_disk(seen) || asks_for_failover(seen) || is_loading ||
            (offset && !is_right(member, *offset));
   }
 
   // It is known that it may.
   [[nodiscard]] bool is_fit(const Member& member, const MemberView& seen) const {
     const std::optional<int64_t> offset = offset_us(seen);
-    return has_disk(seen) && !is_stuck(seen) && offset && is_right(member, *offset);
+    return has_disk(seen) && !asks_for_failover(seen) && offset && is_right(member, *offset);
   }
 
   // Not asked of a member that is up: while that loads it wants no lease.

@@ -56,10 +56,10 @@ void HealthChecker::check_leader(Machine& leader) {
   const control::Control& control = *leader.control();
   const auto can_succeed = [&](NodeNumber voter) {
     Machine* const machine = machine_of(world(), voter);
-    return machine != nullptr && !machine->is_leaving() && control.is_well(voter) &&
+    return machine != nullptr && !machine->is_leaving() && control.health().is_well(voter) &&
            topology::can_be_primary(control.map(), voter) &&
            !topology::is_degraded(control.map(), voter) &&
-           control.health().unlinked_us(voter) == 0 &&
+           leader.control()->monitor().unlinked_us(voter) == 0 &&
            !disturbances_.of_node(machine->index(), now_us, now_us);
   };
   if (topology::is_degraded(control.map(), control.number()) &&

@@ -234,22 +234,22 @@ TEST_CASE("health judge: a sick node is shunned as leader, but only for a while"
     test.reports[other].links[2].round_trip_us = kUnreachableUs;
   }
   test.run(4);
-  CHECK_FALSE(test.judge.shuns(node(3)));
+  CHECK_FALSE(test.judge.ignores_as_leader(node(3)));
   test.run(2);
-  CHECK(test.judge.shuns(node(3)));
-  CHECK_FALSE(test.judge.shuns(node(1)));
+  CHECK(test.judge.ignores_as_leader(node(3)));
+  CHECK_FALSE(test.judge.ignores_as_leader(node(1)));
   test.run(3);
-  CHECK_FALSE(test.judge.shuns(node(3)));
+  CHECK_FALSE(test.judge.ignores_as_leader(node(3)));
 }
 
 TEST_CASE("health judge: a leader is not shunned once its links work again", "[health]") {
   JudgedCluster test(3);
   test.delay_node(3, kUnreachableUs / 1000);
   test.run(5);
-  REQUIRE(test.judge.shuns(node(3)));
+  REQUIRE(test.judge.ignores_as_leader(node(3)));
   test.delay_node(3, 0);
   test.run(1);
-  CHECK_FALSE(test.judge.shuns(node(3)));
+  CHECK_FALSE(test.judge.ignores_as_leader(node(3)));
 }
 
 TEST_CASE("health judge: a disk is slow only if others are faster and clients wait", "[health]") {
@@ -284,10 +284,10 @@ TEST_CASE("health judge: only a minority is degraded, and a sick node comes firs
 
 TEST_CASE("health judge: the relay is the fastest node that reaches both ends", "[health]") {
   JudgedCluster test(5);
-  test.reports[node(3)].links[1].is_silent = true;
+  test.reports[node(3)].links[1].is_unresponsive = true;
   test.delay_link(1, 4, 30);
   CHECK(choose_relay(test.reports, node(1), node(2)) == node(5));
-  test.reports[node(1)].links[4].is_silent = true;
+  test.reports[node(1)].links[4].is_unresponsive = true;
   CHECK(choose_relay(test.reports, node(1), node(2)) == node(4));
   test.reports.erase(node(4));
   CHECK(choose_relay(test.reports, node(1), node(2)) == topology::kNoNode);
@@ -304,8 +304,8 @@ TEST_CASE("link meter: unanswered probes make a link silent, slow and then stall
     return meter.report(node(2), now_us);
   };
   CHECK(probe(12, true).round_trip_us == 300);
-  CHECK_FALSE(probe(2, false).is_silent);
-  CHECK(probe(1, false).is_silent);
+  CHECK_FALSE(probe(2, false).is_unresponsive);
+  CHECK(probe(1, false).is_unresponsive);
   CHECK(probe(0, false).round_trip_us == 300);
   CHECK(probe(1, false).round_trip_us == kStuckUs);
   meter.on_progress();
@@ -313,7 +313,7 @@ TEST_CASE("link meter: unanswered probes make a link silent, slow and then stall
   CHECK(probe(6, false).round_trip_us == kStuckUs);
   meter.on_progress();
   CHECK(probe(0, false).round_trip_us == kUnreachableUs);
-  CHECK_FALSE(probe(1, true).is_silent);
+  CHECK_FALSE(probe(1, true).is_unresponsive);
   CHECK(probe(8, true).round_trip_us == 300);
 }
 

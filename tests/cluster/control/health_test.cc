@@ -31,7 +31,7 @@ class HealthWorld : public SharedWorld {
     for (const auto& [from, to] : {std::pair(one, other), std::pair(other, one)}) {
       world.network().set_quality(world.node(from).host(), world.node(to).host(),
                                   {.packet_bytes_max = 1'400});
-      world.control(to).health().note_data(world.control(from).number(), 4'000);
+      world.control(to).monitor().note_data(world.control(from).number(), 4'000);
     }
   }
 

@@ -250,7 +250,7 @@ TEST_CASE("gossip: a lost link is a reason to probe at once, by way of others to
   CHECK(core.health(node(3)) == Health::alive);
   // Lost again while it is probed: nothing more.
   core.clear();
-  core.link_lost(node(3), LinkLoss::silent);
+  core.link_lost(node(3), LinkLoss::dropped);
   CHECK(core.sent_all().empty());
 }
 
@@ -307,8 +307,8 @@ TEST_CASE("gossip: local health recovers at once when a full network partition e
   core.silent() = {node(2), node(3)};
   core.advance(2 * kUsPerSecond);
   const bool is_full = GENERATE(false, true);
-  core.link_lost(node(2), LinkLoss::silent);
-  if (is_full) core.link_lost(node(3), LinkLoss::silent);
+  core.link_lost(node(2), LinkLoss::dropped);
+  if (is_full) core.link_lost(node(3), LinkLoss::dropped);
   core.advance(2 * kUsPerSecond);
   REQUIRE(core.core().local_health() > 2);
   core.link_made(node(2));
