@@ -8,9 +8,6 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "base/text.h"
-#include "cluster/control/bootstrap/backup_marker.h"
-#include "cluster/control/bootstrap/start.h"
 #include "cluster/control/event_log.h"
 #include "cluster/topology/map_codec.h"
 
@@ -43,7 +40,6 @@ inline constexpr bool kIsIn<T, std::variant<Ts...>> = (std::same_as<T, Ts> || ..
 
 Control::Control(const Parts& parts, const Options& options, const StartConfig& config)
     : options_(options),
-      config_(config),
       self_{.directory = parts.directory, .identity = parts.identity, .program = parts.program},
       context_{.env = parts.env,
                .log = parts.log,
@@ -55,7 +51,8 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
                .statistics = statistics_},
       links_(parts.links),
       on_fatal_(parts.on_fatal),
-      forming_(context_, peers_, status_, config.shares_data) {
+      forming_(context_, peers_, status_, config.shares_data),
+      bootstrap_(context_, self_, map_, links_, peers_, forming_, config) {
   announcer_.set_host_identity(config.host);
 }
 
@@ -64,78 +61,10 @@ Control::~Control() { context_.env.timers.cancel(timer_); }
 Result<std::unique_ptr<Control>> Control::open(const Parts& parts, const Options& options,
                                                const StartConfig& config) {
   std::unique_ptr<Control> control(new Control(parts, options, config));
-  if (Status status = control->load(config); !status) return status.error();
-  return control;
-}
-
-// All checks come before the first write.
-//
-// The order of the writes survives a power cut: first the node file without a number, then Raft's
-// files (even if empty), then the number. So a number without Raft's files, or Raft's files without
-// the node file, mean that files were lost.
-Status Control::load(const StartConfig& config) {
-  using Kind = StartDecision::Kind;
-  Disk& disk = context_.env.disk;
-  const Result<StoredNode> stored = read_stored_node(disk, self_);
-  if (!stored) return stored.error();
-  map_ = stored->map;
-  if (stored->is_member()) peers_.look_ahead(stored->raft);
-  const Result<StartDecision> decision = decide_start(self_, *stored, known_map(), config);
-  if (!decision) return decision.error();
-  self_ = decision->self;
-  if (self_.old_secret) {
-    context_.log.write(
-        LogLevel::notice,
-        "cluster: the configured cluster-secret differs from the one in the data directory; using "
-        "the configured one, which will be saved once another member accepts it");
-  }
-  if (Status usable = check_secret(self_.file.secret); !usable) return usable;
-  if (Status usable = check_secret(config.alternate_secret.value_or("")); !usable) return usable;
-  const bool has_others = known_map().members.size() > 1;
-  if (Status status = check_backup_marker(disk, self_.directory, has_others); !status)
-    return status;
-  if (decision->kind == Kind::resume) peers_.call_seeds(config.seeds);
-  raft::SnapshotPtr first;
-  if (decision->kind == Kind::bootstrap) {
-    Result<raft::SnapshotPtr> made = bootstrap_cluster(self_, config, context_.env.rng, map_);
-    if (!made) return made.error();
-    first = std::move(made).value();
-  }
-  // The new boot number is durable before any other node hears of it.
-  if (Status saved = self_.save(disk); !saved) return saved;
-  Result<raft::StoredState> state = open_storage(first);
+  Bootstrap::Progress state = control->bootstrap_.load(*control, control->storage_);
   if (!state) return state.error();
-  if (decision->kind == Kind::join) {
-    stored_ = std::move(state).value();
-  } else {
-    make_member(std::move(state).value());
-  }
-  return ok();
-}
-
-// `first` is the snapshot of a new cluster, or null.
-Result<raft::StoredState> Control::open_storage(const raft::SnapshotPtr& first) {
-  auto opened = raft::RaftStorage::open(context_.env.disk, *this, self_.directory);
-  if (!opened) return opened.error();
-  storage_ = std::move(opened->storage);
-  if (first == nullptr) return std::move(opened->state);
-  return store_new_cluster(first);
-}
-
-// The founder saves its number only after the snapshot.
-Result<raft::StoredState> Control::store_new_cluster(const raft::SnapshotPtr& first) {
-  Result<raft::StoredState> state = storage_->found(first);
-  if (!state) return state;
-  self_.file.number = self_.number = first->configuration.voters.front();
-  self_.file.cluster_id = map_.id;
-  self_.file.replication_factor = 0;
-  self_.file.partitions = 0;
-  peers_.look_ahead({});
-  if (Status saved = self_.save(context_.env.disk); !saved) return saved.error();
-  context_.log.write(LogLevel::notice,
-                     "cluster: created the new cluster {} with {}; this is node {}", map_.name,
-                     counted(map_.partitions.size(), "partition"), raw(self_.number));
-  return state;
+  if (*state) control->make_member(std::move(**state));
+  return control;
 }
 
 // Starts Raft and gossip.
@@ -177,40 +106,19 @@ Status Control::add_seed(const HostPort& seed) {
   return ok();
 }
 
-void Control::ask_seeds() {
-  joiner_.ask();
-  if (!seed_bootstrap_.is_active()) return;
-  forming_.count_listening_time();
-  const std::optional<HostPort> own = seed_bootstrap_.run(forming_.has_listened());
-  if (!own) return;
-  if (self_.host.empty()) self_.host = own->host;
-  const topology::ClusterMap before = map_;
-  if (seed_bootstrap_.needs_fixed_layout()) config_.capacity = 0;
-  const auto first = bootstrap_cluster(self_, config_, context_.env.rng, map_);
-  if (!first) return fatal(first.error().message);
-  Result<raft::StoredState> state = store_new_cluster(*first);
-  if (!state) return fatal(state.error().message);
-  become_member(std::move(state).value(), before);
-}
-
-void Control::on_join_answer(const bus::Sender& from, const JoinAnswer& answer) {
+// Runs one step of Bootstrap, and starts as a member if that step has completed it.
+void Control::advance_bootstrap(const std::function<Bootstrap::Progress()>& step) {
   if (phase_ != Phase::joining) return;
-  Joiner::Progress progress = joiner_.on_answer(from, answer, seed_bootstrap_.is_active());
-  if (!progress) return fatal(progress.error().message);
-  if (!*progress) return;
-  const topology::ClusterMap before = std::exchange(map_, std::move(**progress));
-  context_.log.write(LogLevel::notice, "cluster: this is node {} of the cluster {} ({} members)",
-                     raw(self_.number), map_.name, map_.members.size());
-  become_member(std::exchange(stored_, {}), before);
-}
-
-void Control::become_member(raft::StoredState state, const topology::ClusterMap& before) {
+  const topology::ClusterMap before = map_;
+  Bootstrap::Progress state = step();
+  if (!state) return fatal(state.error().message);
+  if (!*state) return;
   // Reconnect with the new number. A member that learns of this node later would treat the old
   // links as a non-member's, and could not follow this node if it is the leader by then.
   for (const bus::LinkStatus& link : links_.links()) {
     if (link.number == topology::kNoNode) links_.drop(link.peer);
   }
-  make_member(std::move(state));
+  make_member(std::move(**state));
   map_changed(before);
 }
 
@@ -218,47 +126,23 @@ void Control::become_member(raft::StoredState state, const topology::ClusterMap&
 
 std::optional<bus::Notice> Control::admit(const bus::PeerFacts& peer) {
   std::optional<bus::Notice> refusal = admission_.admit(peer);
-  if (!refusal) seed_bootstrap_.on_admitted(peer);
+  if (!refusal) bootstrap_.seeds().on_admitted(peer);
   return refusal;
 }
 
 void Control::on_refused(const bus::RefusalReport& report) {
-  seed_bootstrap_.on_refused(report);
-  // A node may be one of its own seeds, but should not be the only one.
-  const bool is_self = report.notice.reason == bus::Refusal::itself;
-  if (is_self && (seed_bootstrap_.is_active() || self_.file.contacts.size() > 1)) return;
-  // A node that refuses early in the handshake has not sent its name.
-  const std::string_view who =
-      report.node.name.empty() ? std::string_view("the node") : report.node.name;
-  const bool is_true = !report.by_peer || report.proven || self_.file.secret.empty();
-  if (is_true && peers_.is_alone_with_seeds() && report.began_here &&
-      report.notice.reason == bus::Refusal::other_data) {
-    return fatal(fmt::format(
-        "{} at {} belongs to another cluster than this data directory ({}, id {}): to join that "
-        "cluster, start with an empty directory; to keep this one, start without --seed",
-        who, report.address, map_.name, map_.id));
+  const bool is_trusted = !report.by_peer || report.proven || self_.file.secret.empty();
+  // Only the answer to a connection that this node made can remove it.
+  const bool is_answer = is_trusted && report.by_peer && report.began_here;
+  if (is_answer && report.notice.reason == bus::Refusal::removed) {
+    return depart("refused by the cluster: " + report.notice.text);
   }
-  if (!report.by_peer || (!is_true && !is_self)) return;
-  switch (report.notice.reason) {
-    case bus::Refusal::removed:
-      // Only the answer to a connection that this node made counts.
-      if (!report.began_here) break;
-      return depart("refused by the cluster: " + report.notice.text);
-    case bus::Refusal::other_identity:
-    case bus::Refusal::other_data:
-      if (!report.began_here) fatal_if_failed(forming_.on_called_by_other_cluster(report));
-      break;
-    default:
-      break;
-  }
-  if (phase_ != Phase::joining || !joiner_.is_new_refusal(report.notice.text)) return;
-  context_.log.write(LogLevel::warning, "cannot join the cluster: refused by {} at {}: {}", who,
-                     report.address, report.notice.text);
+  fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
 }
 
 void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
   if (link != bus::LinkKind::control) return;
-  joiner_.ask_soon();
+  bootstrap_.joiner().ask_soon();
   if (const topology::Member* member = peers_.member_of(peer)) {
     health_.stop_relaying(member->number, Relaying::control);
     if (gossip_ != nullptr) gossip_->on_link_made(member->number, time_.moment());
@@ -270,8 +154,8 @@ void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
 void Control::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason reason) {
   if (link != bus::LinkKind::control) return;
   peers_.forget_unlisted(peer);
-  joiner_.on_link_down(peer);
-  seed_bootstrap_.on_link_down(peer);
+  bootstrap_.joiner().on_link_down(peer);
+  bootstrap_.seeds().on_link_down(peer);
   const topology::Member* member = peers_.member_of(peer);
   if (gossip_ == nullptr || member == nullptr) return;
   using bus::EndReason;
@@ -310,11 +194,11 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
   if constexpr (std::same_as<Message, JoinRequest>) {
     join_handler_.on_request(from, message);
   } else if constexpr (std::same_as<Message, JoinAnswer>) {
-    on_join_answer(from, message);
+    advance_bootstrap([&] { return bootstrap_.on_join_answer(from, message); });
   } else if constexpr (std::same_as<Message, SeedQuery>) {
-    if (phase_ != Phase::over) seed_bootstrap_.on_query(from, message);
+    if (phase_ != Phase::over) bootstrap_.seeds().on_query(from, message);
   } else if constexpr (std::same_as<Message, SeedAnswer>) {
-    seed_bootstrap_.on_answer(from, message);
+    bootstrap_.seeds().on_answer(from, message);
   } else if constexpr (std::same_as<Message, Propose>) {
     if (raft_ != nullptr) proposals_.on_propose(from, message, *raft_);
   } else if constexpr (std::same_as<Message, ProposeAnswer>) {
@@ -391,7 +275,9 @@ void Control::do_what_is_due() {
   const uint64_t now = now_us();
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
-  if (phase_ == Phase::joining && joiner_.due_us() <= now) ask_seeds();
+  if (phase_ == Phase::joining && bootstrap_.due_us() <= now) {
+    advance_bootstrap([this] { return bootstrap_.ask_seeds(*storage_); });
+  }
   if (raft_ != nullptr && leases_.renewal_due_us() <= now) {
     adjust_time();
     leases_.renew(*raft_);
@@ -525,7 +411,7 @@ uint64_t Control::next_due_us() const {
   if (raft_ != nullptr) due = std::min({due, raft_->wake_at_us(), leases_.renewal_due_us()});
   if (gossip_ != nullptr) due = std::min({due, gossip_->next_due_us(), monitor_.due_us()});
   if (commit_due_us_ != 0) due = std::min(due, commit_due_us_);
-  if (phase_ == Phase::joining) due = std::min(due, joiner_.due_us());
+  if (phase_ == Phase::joining) due = std::min(due, bootstrap_.due_us());
   if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, leader_loop_.due_us());
   const bool is_waiting =
       stopped_ != nullptr || QUORIS_PLANTED("control: a stop that is over is waited for");
@@ -594,7 +480,7 @@ void Control::update_peers() {
   peers_.update_bus();
   if (gossip_ == nullptr) return;
   std::vector<membership::MemberSpec> specs;
-  for (const topology::Member& member : known_map().members) {
+  for (const topology::Member& member : peers_.known_map().members) {
     specs.push_back({.number = member.number, .boot = member.boot});
   }
   gossip_->set_members(specs, time_.moment());
@@ -603,7 +489,7 @@ void Control::update_peers() {
 
 // A node asks for no lease while the cluster time is unknown.
 void Control::adjust_time() {
-  if (time_.adjust(*gossip_, *raft_, known_map())) leases_.renew_soon();
+  if (time_.adjust(*gossip_, *raft_, peers_.known_map())) leases_.renew_soon();
 }
 
 void Control::publish_notes() {
@@ -732,18 +618,6 @@ uint64_t Control::map_hash() const {
 NodeNumber Control::leader() const { return raft_ == nullptr ? raft::kNobody : raft_->leader(); }
 
 bool Control::is_settled_leader() const { return raft_ != nullptr && raft_->is_settled_leader(); }
-
-uint64_t Control::lease_max_us() const {
-  return raft::lengthened(options_.raft.election_timeout_us, options_.raft.drift_permille);
-}
-
-uint64_t Control::lease_until_us() const { return raft_ == nullptr ? 0 : leases_.until_us(); }
-
-uint64_t Control::lease_left_us() const {
-  const uint64_t until = lease_until_us();
-  const uint64_t now = now_us();
-  return until > now ? until - now : 0;
-}
 
 std::optional<uint64_t> Control::granted_left_us(NodeNumber node) const {
   if (!is_settled_leader()) return std::nullopt;

@@ -27,9 +27,7 @@
 #include "cluster/bus/bus.h"
 #include "cluster/control/bootstrap/admission.h"
 #include "cluster/control/bootstrap/announcer.h"
-#include "cluster/control/bootstrap/forming.h"
-#include "cluster/control/bootstrap/joining.h"
-#include "cluster/control/bootstrap/seed_bootstrap.h"
+#include "cluster/control/bootstrap/bootstrap.h"
 #include "cluster/control/leader/leader_loop.h"
 #include "cluster/control/leases/lease_keeper.h"
 #include "cluster/control/local_status.h"
@@ -118,9 +116,6 @@ class Control final : private raft::StorageOwner {
   // Returns the applied map. Its is_founded() is false until this node has learned of a cluster.
   [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
 
-  // Like map(), but after a start it includes log entries that are not yet known to be committed.
-  [[nodiscard]] const topology::ClusterMap& known_map() const { return peers_.known_map(); }
-
   // Returns the map's hash, which is computed on demand and cached. Equal maps have equal hashes.
   [[nodiscard]] uint64_t map_hash() const;
 
@@ -137,40 +132,11 @@ class Control final : private raft::StorageOwner {
   // Returns true if this node is the leader and knows every committed entry.
   [[nodiscard]] bool is_settled_leader() const;
 
-  // Returns the expiry time of this node's lease, or 0 if it has none.
-  [[nodiscard]] uint64_t lease_until_us() const;
-  // Returns the time left on that lease. Reads the clock.
-  [[nodiscard]] uint64_t lease_left_us() const;
-  // Returns the longest time that any member's lease can last, by this node's clock.
-  [[nodiscard]] uint64_t lease_max_us() const;
-
-  // Returns the map version that the leader named when it granted this process its first lease.
-  [[nodiscard]] std::optional<LogIndex> first_lease_map() const { return leases_.first_map(); }
-
   // Returns the time left on the lease granted to `node`, or nothing if this is not the leader.
   [[nodiscard]] std::optional<uint64_t> granted_left_us(NodeNumber node) const;
 
-  // Microseconds since 1970, read now (membership/cluster_time.h). Nothing while the time is
-  // unknown; this node has no lease until then.
-  [[nodiscard]] std::optional<int64_t> cluster_time_us() const { return time_.cluster_time_us(); }
-
   // Returns the offset of a member's wall clock from this node's, or nothing if it is unknown.
   [[nodiscard]] std::optional<membership::ClockEstimate::Reading> clock_of(NodeNumber node) const;
-
-  [[nodiscard]] const PeerHealth& health() const { return health_; }
-
-  [[nodiscard]] PeerHealth& health() { return health_; }
-
-  [[nodiscard]] HealthMonitor& monitor() { return monitor_; }
-
-  // The protocol versions of the members that this node has met: see PeerDirectory.
-  [[nodiscard]] bool has_seen_member_before(uint16_t protocol) const {
-    return peers_.has_seen_member_before(protocol);
-  }
-
-  [[nodiscard]] bool speaks(NodeNumber member, uint16_t protocol) const {
-    return peers_.speaks(member, protocol);
-  }
 
   // Returns true if this node hears a majority but gets no lease because of a local problem, such
   // as its clock or its disk.
@@ -178,56 +144,41 @@ class Control final : private raft::StorageOwner {
 
   [[nodiscard]] const Statistics& figures() const { return statistics_; }
 
-  // Sets the key count that other nodes display for this one. Called by the node's timer.
-  void set_keys(uint64_t keys) { status_.counts().keys = keys; }
+  // --- the parts ---------------------------------------------------------------------------------
+  [[nodiscard]] const PeerHealth& health() const { return health_; }
 
+  [[nodiscard]] PeerHealth& health() { return health_; }
+
+  [[nodiscard]] HealthMonitor& monitor() { return monitor_; }
+
+  [[nodiscard]] const LeaseKeeper& leases() const { return leases_; }
+
+  [[nodiscard]] const PeerDirectory& peers() const { return peers_; }
+
+  [[nodiscard]] const Timekeeper& timekeeper() const { return time_; }
+
+  [[nodiscard]] LocalStatus& status() { return status_; }
+
+  [[nodiscard]] Announcer& announcer() { return announcer_; }
+
+  [[nodiscard]] Admission& admission() { return admission_; }
+
+  // --- actions -----------------------------------------------------------------------------------
   // Sets the memory use and operation rate that other nodes display for this one.
   void set_load(const membership::Load& load) {
     if (gossip_ != nullptr) gossip_->set_load(load);
   }
 
-  void set_behind(const Behind& behind) { status_.counts().behind = behind; }
-
-  void set_redundancy(const membership::Redundancy& redundancy) {
-    status_.counts().redundancy = redundancy;
-  }
-
-  [[nodiscard]] const membership::Redundancy& redundancy() const {
-    return status_.counts().redundancy;
-  }
-
-  // Returns the partition count from set_behind(), or nothing if the map has changed since.
-  [[nodiscard]] std::optional<uint32_t> behind() const {
-    return status_.count_of(status_.counts().behind);
-  }
-
   // Announces whether this node currently declines to be the primary of any partition.
   void decline_partitions(bool declines);
 
-  // A script has blocked this node for too long: the leader makes it stale until that ends.
-  void set_stuck(bool is_stuck) { status_.set_flag(membership::Notes::kScriptFailover, is_stuck); }
-
-  // Sets the TLS client port that the map advertises. 0 means none.
-  void set_tls_port(uint16_t port) { announcer_.set_tls_port(port); }
-
-  void set_slots_ports(const topology::SlotsPorts& ports) { announcer_.set_slots_ports(ports); }
-
-  void set_slots_mode(bool has_mode) { announcer_.set_slots_mode(has_mode); }
-
   // Announces whether this node holds hints. It is not removed before it has delivered them.
   void set_has_hints(bool owes);
-
-  // Stops admitting nodes with a protocol older than `version`, because this node holds `what`,
-  // which they don't support. `what` must outlive this object.
-  void need_version(uint16_t version, std::string_view what) {
-    admission_.need_version(version, what);
-  }
 
   // Announces whether this node is loading its data from disk. In a cluster that shares data, a
   // loading node has no lease.
   void set_loading(bool is_loading);
 
-  // --- actions -----------------------------------------------------------------------------------
   // Proposes a map change to the current leader. `done` is called when the change is applied here,
   // refused or abandoned, but never from inside this call or during a breath.
   void propose(const topology::MapChange& change, ProposalDone done);
@@ -245,13 +196,8 @@ class Control final : private raft::StorageOwner {
   Control(const Parts& parts, const Options& options, const StartConfig& config);
 
   // --- startup
-  [[nodiscard]] Status load(const StartConfig& config);
-  [[nodiscard]] Result<raft::StoredState> open_storage(const raft::SnapshotPtr& first);
-  [[nodiscard]] Result<raft::StoredState> store_new_cluster(const raft::SnapshotPtr& first);
   void make_member(raft::StoredState state);
-  void ask_seeds();
-  void become_member(raft::StoredState state, const topology::ClusterMap& before);
-  void on_join_answer(const bus::Sender& from, const JoinAnswer& answer);
+  void advance_bootstrap(const std::function<Bootstrap::Progress()>& step);
 
   // --- raft::StorageOwner
   void on_persisted(uint64_t sequence) override;
@@ -292,7 +238,6 @@ class Control final : private raft::StorageOwner {
   void go_on_stopping();
 
   Options options_;
-  StartConfig config_;  // for a bootstrap after the start
   Self self_;
   Phase phase_ = Phase::joining;
   topology::ClusterMap map_;
@@ -303,7 +248,6 @@ class Control final : private raft::StorageOwner {
   std::function<void(const std::string& why)> on_fatal_;
 
   std::unique_ptr<raft::RaftStorage> storage_;
-  raft::StoredState stored_;  // held by a joining node until Raft is created
   std::unique_ptr<raft::Raft> raft_;
   std::unique_ptr<membership::Gossip> gossip_;
 
@@ -318,8 +262,7 @@ class Control final : private raft::StorageOwner {
   LeaderLoop leader_loop_{context_, time_, status_, leases_.grants(), forming_, monitor_};
   ProposalRouter proposals_{context_, peers_, leader_loop_};
   MapApplier applier_{context_, map_, peers_, proposals_};
-  SeedBootstrap seed_bootstrap_{context_, self_, links_, config_.bootstraps_with_seeds};
-  Joiner joiner_{context_, self_, links_};
+  Bootstrap bootstrap_;
   JoinHandler join_handler_{context_, self_, links_, std::bind_front(&Control::propose, this)};
   NumberFence number_fence_{context_, std::bind_front(&Control::propose, this)};
   Announcer announcer_{context_, self_, links_, peers_, std::bind_front(&Control::propose, this)};

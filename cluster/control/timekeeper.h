@@ -16,6 +16,7 @@ class Timekeeper {
 
   // Reads the monotonic clock, the wall clock and the cluster time.
   [[nodiscard]] membership::Moment moment() const;
+  // Returns microseconds since 1970. While the time is unknown, this node has no lease.
   [[nodiscard]] std::optional<int64_t> cluster_time_us() const;
   // Turns an offset from this node's wall clock into one from the cluster time, if that is known.
   [[nodiscard]] int64_t against_cluster_time(int64_t wall_offset_us) const;

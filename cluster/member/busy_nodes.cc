@@ -56,7 +56,7 @@ void BusyNodes::send_notices() {
   const BusyNotice notice{
       .boot = control_.boot(), .is_busy = is_busy_, .script = script_, .killed = killed_};
   for (const topology::Member& member : control_.map().members) {
-    if (control_.speaks(member.number, bus::kProtocolVersions.min)) {
+    if (control_.peers().speaks(member.number, bus::kProtocolVersions.min)) {
       send_busy_message(links_, member.number, notice);
     }
   }
@@ -73,7 +73,7 @@ bool BusyNodes::fail_over() {
   QUORIS_ASSERT(script_.is_past_threshold);
   if (is_failing_over_ || control_.map().replication_in_force < kFailoverReplicasMin) return false;
   is_failing_over_ = true;
-  control_.set_stuck(true);
+  control_.status().set_flag(membership::Notes::kScriptFailover, true);
   return true;
 }
 
@@ -87,7 +87,8 @@ bool BusyNodes::take_kill() {
 
 void BusyNodes::end_script() {
   const LongScript ended = std::exchange(script_, {});
-  if (std::exchange(is_failing_over_, false)) control_.set_stuck(false);
+  is_failing_over_ = false;
+  control_.status().set_flag(membership::Notes::kScriptFailover, false);
   if (is_busy_ && ended.is_past_threshold) send_notices();
 }
 

@@ -90,13 +90,13 @@ Term Member::term() const {
   return control_->raft() == nullptr ? Term{0} : control_->raft()->term();
 }
 
-bool Member::has_lease() const { return control_->lease_left_us() > 0; }
+bool Member::has_lease() const { return control_->leases().left_us() > 0; }
 
-uint64_t Member::lease_until_us() const { return control_->lease_until_us(); }
+uint64_t Member::lease_until_us() const { return control_->leases().until_us(); }
 
-uint64_t Member::lease_max_us() const { return control_->lease_max_us(); }
+uint64_t Member::lease_max_us() const { return control_->leases().max_us(); }
 
-std::optional<int64_t> Member::time_us() const { return control_->cluster_time_us(); }
+std::optional<int64_t> Member::time_us() const { return control_->timekeeper().cluster_time_us(); }
 
 bool Member::is_held_back() const { return control_->is_held_back(); }
 
@@ -111,13 +111,13 @@ bool Member::reaches_majority() const {
 
 bool Member::supports(topology::Feature feature) const {
   if (!topology::supports(map(), feature)) return false;
-  if (!control_->has_seen_member_before(bus::kVersionOfThirdRelease)) return true;
+  if (!control_->peers().has_seen_member_before(bus::kVersionOfThirdRelease)) return true;
   // A handshake with an earlier process is outdated: the map has the release of the later one.
   const bus::Bus& peers = switchboard_->bus();
   return std::ranges::none_of(map().members, [&](const topology::Member& member) {
     const std::optional<bus::PeerId> peer = peers.find(member.number);
     return peer && peers.facts(*peer)->boot >= member.boot &&
-           !control_->speaks(member.number, bus::kVersionOfThirdRelease);
+           !control_->peers().speaks(member.number, bus::kVersionOfThirdRelease);
   });
 }
 
@@ -137,7 +137,7 @@ void Member::note_module_types() {
 
 void Member::note_new_data(NewData& data, std::string_view setting, std::string_view what,
                            uint16_t bus_version) {
-  if (!std::exchange(data.is_held, true)) control_->need_version(bus_version, what);
+  if (!std::exchange(data.is_held, true)) control_->admission().need_version(bus_version, what);
   if (data.is_proposing || map().find_setting(setting) != nullptr || !has_lease()) return;
   data.is_proposing = true;
   propose(topology::SetSetting{.name = std::string(setting), .value = "yes"},
@@ -145,7 +145,7 @@ void Member::note_new_data(NewData& data, std::string_view setting, std::string_
 }
 
 bool Member::is_from_before(LogIndex version) const {
-  const std::optional<LogIndex> begun_with = control_->first_lease_map();
+  const std::optional<LogIndex> begun_with = control_->leases().first_map();
   return !begun_with || version < *begun_with;
 }
 
@@ -186,16 +186,16 @@ void Member::decline_partitions(bool declines) { control_->decline_partitions(de
 
 void Member::set_has_hints(bool owes) { control_->set_has_hints(owes); }
 
-void Member::set_tls_port(uint16_t port) { control_->set_tls_port(port); }
+void Member::set_tls_port(uint16_t port) { control_->announcer().set_tls_port(port); }
 
 void Member::set_slots_ports(const topology::SlotsPorts& ports) {
   slots_ports_ = ports;
-  control_->set_slots_ports(ports);
+  control_->announcer().set_slots_ports(ports);
 }
 
-void Member::set_slots_mode(bool has_mode) { control_->set_slots_mode(has_mode); }
+void Member::set_slots_mode(bool has_mode) { control_->announcer().set_slots_mode(has_mode); }
 
-void Member::set_keys(uint64_t keys) { control_->set_keys(keys); }
+void Member::set_keys(uint64_t keys) { control_->status().counts().keys = keys; }
 
 void Member::set_load(const NodeLoad& load) {
   control_->set_load(
@@ -209,11 +209,12 @@ void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
 void Member::note_transfer(NodeNumber peer) { control_->monitor().note_transfer(peer); }
 
 void Member::set_behind(LogIndex map_version, uint32_t partitions) {
-  control_->set_behind({.map_version = map_version, .partitions = partitions});
+  control_->status().counts().behind = {.map_version = map_version, .partitions = partitions};
 }
 
 void Member::set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas) {
-  control_->set_redundancy({.spare = spare_replicas, .is_damaged = has_damaged_replicas});
+  control_->status().counts().redundancy = {.spare = spare_replicas,
+                                            .is_damaged = has_damaged_replicas};
 }
 
 void Member::set_loading(bool is_loading) { control_->set_loading(is_loading); }

@@ -128,12 +128,13 @@ MemberDetails Member::details(NodeNumber member) const {
                             .ops_per_s = heard->load->ops_per_s};
   }
   if (member == number()) {
-    details.lease_left_ms = control_->lease_left_us() / kUsPerMs;
+    details.lease_left_ms = control_->leases().left_us() / kUsPerMs;
     details.clock_offset_us = 0;
     details.round_trip_us = 0;
     details.map_version = raw(map().version);
-    details.behind = control_->behind();
-    show_redundancy(control_->redundancy(), details);
+    const control::LocalStatus& status = control_->status();
+    details.behind = status.count_of(status.counts().behind);
+    show_redundancy(status.counts().redundancy, details);
     return details;
   }
   if (const auto left_us = control_->granted_left_us(member)) {
@@ -197,7 +198,7 @@ std::optional<RaftStatus> Member::raft() const {
                     .log_bytes = control_->storage()->log_bytes(),
                     .voters = raft->configuration().voters,
                     .learners = raft->configuration().learners,
-                    .lease_left_us = control_->lease_left_us(),
+                    .lease_left_us = control_->leases().left_us(),
                     .elections_won = figures.elections_won,
                     .leases_granted = figures.leases_granted,
                     .leases_denied = figures.leases_denied,

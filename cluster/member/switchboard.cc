@@ -90,7 +90,7 @@ Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
 // --- events for the data path --------------------------------------------------------------------
 
 bool Switchboard::may_report_lease() const {
-  const std::optional<LogIndex> named = control_->first_lease_map();
+  const std::optional<LogIndex> named = control_->leases().first_map();
   return !is_lease_told_ && named && *named <= control_->map().version;
 }
 
@@ -107,7 +107,7 @@ void Switchboard::dispatch_events() {
   }
   if (may_report_lease()) {
     is_lease_told_ = true;
-    data_->on_lease(*control_->first_lease_map());
+    data_->on_lease(*control_->leases().first_map());
   }
   for (const LinkEvent& news : std::exchange(link_events_, {})) {
     if (news.link == bus::LinkKind::data && bypassed_.contains(news.member)) continue;

@@ -93,7 +93,8 @@ bool most_clocks_are_right(World& world) {
 }
 
 bool may_lack_time(World& world, Machine& machine) {
-  if (machine.observe([](control::Control& control) { return control.cluster_time_us(); })) {
+  if (machine.observe(
+          [](control::Control& control) { return control.timekeeper().cluster_time_us(); })) {
     return false;
   }
   for (size_t i = 0; i < world.nodes(); ++i) {

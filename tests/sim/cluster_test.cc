@@ -244,7 +244,7 @@ TEST_CASE("cluster: one that is cut off is down for the others, and back when it
     const topology::Member* seen = newest_map(bench.world)->find(old.control()->number());
     return seen->state == topology::MemberState::down;
   }));
-  CHECK(old.observe([](control::Control& it) { return it.lease_left_us(); }) == 0);
+  CHECK(old.observe([](control::Control& it) { return it.leases().left_us(); }) == 0);
   cut_off(bench, old, false);
   CHECK(bench.comes_to_rest());
   CHECK(bench.complaints() == 0);

@@ -29,6 +29,16 @@ uint64_t LeaseKeeper::until_us() const {
   return may_hold_lease() ? lease_.until_us(context_.map.version) : 0;
 }
 
+uint64_t LeaseKeeper::left_us() const {
+  const uint64_t until = until_us();
+  return until - std::min(until, context_.now_us());
+}
+
+uint64_t LeaseKeeper::max_us() const {
+  const raft::Options& options = context_.options.raft;
+  return raft::lengthened(options.election_timeout_us, options.drift_permille);
+}
+
 void LeaseKeeper::renew(const raft::Raft& raft) {
   QUORIS_ASSERT(context_.is_taking_part());
   const uint64_t now = context_.now_us();

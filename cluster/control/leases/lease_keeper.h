@@ -18,9 +18,14 @@ class LeaseKeeper {
   void on_leader_change();
 
   // --- the holder -----------------------------------------------------------------------------
-  // When this node's lease ends; 0 if it has none.
+  // Returns the expiry time of this node's lease, or 0 if it has none.
   [[nodiscard]] uint64_t until_us() const;
+  // Returns the time left on that lease. Reads the clock.
+  [[nodiscard]] uint64_t left_us() const;
+  // Returns the longest time that any member's lease can last, by this node's clock.
+  [[nodiscard]] uint64_t max_us() const;
 
+  // Returns the map version that the leader named when it granted this process its first lease.
   [[nodiscard]] std::optional<LogIndex> first_map() const { return lease_.first_map(); }
 
   [[nodiscard]] uint64_t renewal_due_us() const { return renewal_due_us_; }

@@ -311,7 +311,7 @@ void ClusterChecker::check_member(Machine& machine, const topology::ClusterMap& 
     wrong.push_back(fmt::format("{} takes node number {} for the leader", machine.name(),
                                 raw(control->leader())));
   }
-  if (machine.observe([](control::Control& it) { return it.lease_left_us(); }) == 0) {
+  if (machine.observe([](control::Control& it) { return it.leases().left_us(); }) == 0) {
     wrong.push_back(fmt::format("{} has no lease", machine.name()));
   }
   check_gossip(machine, map, wrong);

@@ -25,7 +25,8 @@ uint64_t end_of(Machine& machine, uint64_t left_us) {
 
 uint64_t lease_end_us(Machine& machine) {
   if (machine.control() == nullptr) return 0;
-  return end_of(machine, machine.observe([](control::Control& it) { return it.lease_left_us(); }));
+  return end_of(machine,
+                machine.observe([](control::Control& it) { return it.leases().left_us(); }));
 }
 
 uint64_t local_us(Machine& machine) {

@@ -35,7 +35,7 @@ size_t smallest_majority(World& world) {
       return member.state != topology::MemberState::down ||
              control->raft()->configuration().is_voter(member.number);
     };
-    const auto counted = std::ranges::count_if(control->known_map().members, counts);
+    const auto counted = std::ranges::count_if(control->peers().known_map().members, counts);
     members = std::min(members, static_cast<size_t>(counted));
   }
   return members / 2 + 1;
@@ -82,8 +82,8 @@ void TimeChecker::check(Machine& machine) {
     return excess_us > 0 &&
            !excuse_if(excess_us <= majority_error_us_, Excuse::time_wrong_majority);
   };
-  const std::optional<int64_t> time_us =
-      machine.observe([](control::Control& control) { return control.cluster_time_us(); });
+  const std::optional<int64_t> time_us = machine.observe(
+      [](control::Control& control) { return control.timekeeper().cluster_time_us(); });
   if (time_us && is_too_far(std::abs(*time_us - true_us))) {
     complain(fmt::format("{} us: the time of {} is off by {} ms, but no majority of clocks was",
                          world().now_us(), machine.name(), (*time_us - true_us) / 1'000));

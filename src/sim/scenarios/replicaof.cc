@@ -342,7 +342,8 @@ class Replicaof final : public Scenario {
     const auto first =
         std::ranges::find(map.members, topology::MemberState::up, &topology::Member::state);
     return first != map.members.end() && first->number == machine.member()->number() &&
-           machine.observe([](control::Control& control) { return control.lease_left_us() > 0; });
+           machine.observe(
+               [](control::Control& control) { return control.leases().left_us() > 0; });
   }
 
   void on_turn(Machine& machine) override {

@@ -16,7 +16,7 @@ bool sees_only_this_build(const control::Control& control) {
     return member.program == server::kQuorisVersion;
   };
   return control.is_member() && std::ranges::all_of(control.map().members, is_current) &&
-         !control.has_seen_member_before(bus::kProtocolVersions.max);
+         !control.peers().has_seen_member_before(bus::kProtocolVersions.max);
 }
 
 }  // namespace

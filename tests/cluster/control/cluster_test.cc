@@ -39,7 +39,7 @@ TEST_CASE("control: one node founds a cluster of its own", "[control]") {
   settle(world, 1);
   CHECK(world.control(0).number() == NodeNumber{1});
   CHECK(world.control(0).map().partitions.size() == topology::kPartitionsDefault);
-  world.until([&] { return world.control(0).lease_left_us() > 0; }, 200, "a lease");
+  world.until([&] { return world.control(0).leases().left_us() > 0; }, 200, "a lease");
 }
 
 TEST_CASE("control: three nodes started at once agree on one leader, all three voters",
@@ -85,13 +85,13 @@ TEST_CASE("control: a node that falls silent has no lease when the map says that
   world.advance_ms(1'000);
   const size_t leader = world.leader();
   const size_t other = (leader + 1) % 3;
-  CHECK(world.control(other).lease_left_us() > 0);
+  CHECK(world.control(other).leases().left_us() > 0);
   world.isolate(other);
   world.until(
       [&] {
         const bool is_down =
             is_state(world, leader, world.node(other).config.name, MemberState::down);
-        if (is_down) CHECK(world.control(other).lease_left_us() == 0);
+        if (is_down) CHECK(world.control(other).leases().left_us() == 0);
         return is_down;
       },
       5'000, "down");
@@ -113,7 +113,7 @@ TEST_CASE("control: a leader that is cut off has neither lease nor followers", "
                world.control(other).leader() != raft::kNobody;
       },
       2'000, "a new leader");
-  CHECK(world.control(old).lease_left_us() == 0);
+  CHECK(world.control(old).leases().left_us() == 0);
   world.until([&] { return !world.control(old).is_settled_leader(); }, 1'000, "it steps down");
   world.mend();
   settle(world, 3);
@@ -134,9 +134,9 @@ uint64_t lease_of_slow_leader() {
   other.propose(topology::SetSetting{.name = "consistency", .value = "ONE"},
                 [](const ProposalResult& /*result*/) {});
   world.until([&] { return other.map().version > before; }, 1'000, "committed");
-  world.advance_ms(other.lease_max_us() / 1000 + 1);
+  world.advance_ms(other.leases().max_us() / 1000 + 1);
   REQUIRE(world.control(leader).map().version == before);
-  return world.control(leader).lease_left_us();
+  return world.control(leader).leases().left_us();
 }
 
 }  // namespace
@@ -196,7 +196,7 @@ TEST_CASE("control: a node that starts without a majority shows what it knew to 
   CHECK(world.control(asked).raft()->log().base().index < version);
   world.advance_ms(5'000);
   CHECK(world.control(asked).leader() == raft::kNobody);
-  CHECK(world.control(asked).lease_left_us() == 0);
+  CHECK(world.control(asked).leases().left_us() == 0);
   CHECK(world.control(asked).map_hash() == hash);
   for (size_t i = 0; i < 3; ++i) {
     if (i != asked) REQUIRE(world.node(i).start());

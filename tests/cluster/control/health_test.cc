@@ -55,7 +55,7 @@ class HealthWorld : public SharedWorld {
     for (int second = 0; second < 12; ++second) {
       world.advance_ms(1'000);
       REQUIRE(world.is_settled());
-      for (size_t i = 0; i < world.size(); ++i) REQUIRE(world.control(i).lease_left_us() > 0);
+      for (size_t i = 0; i < world.size(); ++i) REQUIRE(world.control(i).leases().left_us() > 0);
     }
     CHECK(map().version == version);
   }
@@ -179,8 +179,8 @@ TEST_CASE("health: without its rules, broken links cost leases or leaders", "[he
   plant_bug(bug);
   test.world.advance_ms(7'000);
   plant_bug({});
-  CHECK(
-      (test.world.control(1).lease_left_us() == 0 || test.world.control(0).raft()->term() > term));
+  CHECK((test.world.control(1).leases().left_us() == 0 ||
+         test.world.control(0).raft()->term() > term));
 }
 
 TEST_CASE("health: a stalled data link is bypassed", "[health]") {

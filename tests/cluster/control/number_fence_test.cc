@@ -62,7 +62,7 @@ TEST_CASE("number fence: the next holder never replays the former one's history"
   REQUIRE(next.start());
   CHECK(next.control().raft()->snapshot_index() >=
         topology::number_pool(world.control(1).map()).retired_at);
-  world.until([&] { return next.control().lease_left_us() > 0; }, 5'000, "a lease");
+  world.until([&] { return next.control().leases().left_us() > 0; }, 5'000, "a lease");
   CHECK(topology::start_count(world.holder()->boot) == 2);
 }
 

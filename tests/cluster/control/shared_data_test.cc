@@ -217,7 +217,8 @@ TEST_CASE("shared data: no node is let in that doesn't know what the others hold
   const bool is_needed = GENERATE(false, true);
   if (is_needed) {
     for (const size_t holder : {0, 2}) {
-      shared.world.control(holder).need_version(bus::kVersionOfThirdRelease, "novelties");
+      shared.world.control(holder).admission().need_version(bus::kVersionOfThirdRelease,
+                                                            "novelties");
     }
   }
   shared.kill(1);

@@ -14,13 +14,15 @@ constexpr int64_t kClockJumpUs = 7'200'000'000;
 int64_t time_error_ms(ControlWorld& world, size_t index, int64_t moved_us = 0) {
   sim::SimClock& clock = world.node(index).clock();
   const int64_t true_us = clock.wall_us() - clock.wall_error_us();
-  return std::abs(world.control(index).cluster_time_us().value() - true_us - moved_us) / 1'000;
+  return std::abs(world.control(index).timekeeper().cluster_time_us().value() - true_us -
+                  moved_us) /
+         1'000;
 }
 
 void await_leases(ControlWorld& world) {
   for (size_t i = 0; i < world.size(); ++i) {
-    world.until([&] { return world.is_settled() && world.control(i).lease_left_us() > 0; }, 10'000,
-                "a lease");
+    world.until([&] { return world.is_settled() && world.control(i).leases().left_us() > 0; },
+                10'000, "a lease");
   }
 }
 
@@ -36,7 +38,7 @@ TEST_CASE("control: a member whose wall clock jumps keeps its time and its lease
   for (int i = 0; i < 30; ++i) {
     world.advance_ms(100);
     REQUIRE(time_error_ms(world, wrong) <= 1);
-    REQUIRE(world.control(wrong).lease_left_us() > 0);
+    REQUIRE(world.control(wrong).leases().left_us() > 0);
   }
   CHECK(world.node(wrong).has_logged("ms off the cluster time"));
   // A newcomer is judged by the cluster time, whomever it asks.
@@ -54,8 +56,8 @@ TEST_CASE("control: a member that starts with a wrong clock has the time before 
   world.node(1).kill();
   world.node(1).clock().jump_wall_us(kClockJumpUs);
   REQUIRE(world.node(1).start());
-  CHECK_FALSE(world.control(1).cluster_time_us());
-  world.until([&] { return world.control(1).lease_left_us() > 0; }, 5'000, "a lease");
+  CHECK_FALSE(world.control(1).timekeeper().cluster_time_us());
+  world.until([&] { return world.control(1).leases().left_us() > 0; }, 5'000, "a lease");
   CHECK(time_error_ms(world, 1) <= 1);
 }
 
@@ -70,7 +72,7 @@ TEST_CASE("control: two members that start with different clocks wait until they
   for (const size_t i : {0, 1}) REQUIRE(world.node(i).start());
   world.advance_ms(7'000);
   for (const size_t i : {0, 1}) {
-    CHECK(world.control(i).lease_left_us() == 0);
+    CHECK(world.control(i).leases().left_us() == 0);
     CHECK(world.node(i).has_logged("because the nodes' clocks disagree"));
   }
   CHECK(world.node(world.leader()).has_logged("is STALE: its clock is off by "));
@@ -96,7 +98,7 @@ TEST_CASE("control: a majority of the voters finds the time after a restart", "[
   for (size_t i = 0; i < world.size(); ++i) world.node(i).kill();
   for (const size_t i : survivors) REQUIRE(world.node(i).start());
   for (const size_t i : survivors) {
-    world.until([&] { return world.control(i).lease_left_us() > 0; }, 30'000, "a lease");
+    world.until([&] { return world.control(i).leases().left_us() > 0; }, 30'000, "a lease");
     CHECK(time_error_ms(world, i) <= 1);
   }
 }
@@ -111,7 +113,7 @@ TEST_CASE("control: all clocks are set together, and the time follows them", "[c
   world.advance_ms(500);
   for (size_t i = 0; i < world.size(); ++i) {
     CHECK(time_error_ms(world, i, by_us) <= 1);
-    CHECK(world.control(i).lease_left_us() > 0);
+    CHECK(world.control(i).leases().left_us() > 0);
   }
 }
 
