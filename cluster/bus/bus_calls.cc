@@ -91,7 +91,7 @@ void Bus::call(Peer& peer, LinkKind kind) {
 
 void Bus::set_back(Backoff& backoff, EndReason reason, const Connection& connection) {
   // A call that timed out has waited already. A node that returns is thus called within two
-  // seconds, which a founder with an empty directory relies on (control/bootstrap/forming.h).
+  // seconds, which a first member without data relies on (control/bootstrap/forming.h).
   if (connection.was_open() || connection.has_call_timed_out()) backoff.attempts = 0;
   const bool waits_for_people =
       reason == EndReason::refused && connection.notice().reason != Refusal::not_ready;

@@ -1,5 +1,4 @@
-// Control: this node's control plane. It tracks membership, liveness, the Raft leader, partition
-// ownership and leases.
+// Control: this node's control plane.
 //
 // Control assembles Raft, gossip and one class for each job (README.md), routes messages to them
 // and runs the turn. open() bootstraps a cluster, resumes as the member that the directory names,
@@ -8,9 +7,6 @@
 // Its owner, cluster/member, drives it: begin_turn(), the bus events, end_turn(). Otherwise only
 // its timer and disk completions call it. It runs no callbacks during a breath (begin_breath() to
 // end_breath()), which serves the control link while a long command blocks the node's loop.
-//
-// Invariants: only Raft's entries change the map. A holder never trusts a lease for longer than its
-// grantor does. Only the map assigns node numbers.
 // Start reading at pump().
 #pragma once
 

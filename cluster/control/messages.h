@@ -1,8 +1,6 @@
-// The messages of the control link: the rows of gossip, Raft and control in one table, and
-// control's own structs.
+// The messages of the control link: one table for gossip, Raft and the control plane's own.
 //
-// Ordinals are append-only and never reused (message_table.h). What peers say is checked by whoever
-// takes it: here by is_valid(), sizes by the channel's frame limit.
+// Ordinals are append-only and never reused (message_table.h). Receivers validate all fields.
 #pragma once
 
 #include <cstdint>
@@ -18,36 +16,34 @@
 
 namespace quoris::control {
 
-// A node without a number asks to be let in. Answered by JoinAnswer over the same link.
+// A node without a number asks to join. JoinAnswer comes over the same link.
 struct JoinRequest {
-  topology::Newcomer newcomer;     // host empty: as the receiver sees it
-  std::string reached_host;        // the receiver's host as the newcomer knows it
-  uint8_t replication_factor = 0;  // of earlier programs: 0, or it has to be the cluster's
-  uint16_t partitions = 0;         // 0: not said; else it has to be the cluster's
+  topology::Newcomer newcomer;     // the receiver fills in an empty host
+  std::string reached_host;        // the address at which the sender reached the receiver
+  uint8_t replication_factor = 0;  // sent by older releases; 0 or the cluster's value
+  uint16_t partitions = 0;         // 0 or the cluster's value
 
   static constexpr FieldList<&JoinRequest::newcomer, &JoinRequest::reached_host,
                              &JoinRequest::replication_factor, &JoinRequest::partitions>
       kFields{};
 };
 
-// number 0: not let in; `is_final`: asking again is of no use before somebody changes something.
+// Number 0 is a refusal. `is_final` means that a retry will fail until an operator acts.
 //
-// A map that no frame takes comes in pieces instead, each with number 0, of which the last is
-// final. They arrive in order and behind one another. A program that doesn't put them together
-// reads `error` in them.
+// A map that exceeds a frame is sent in consecutive pieces with number 0, and the last is final. An
+// older release that cannot join the pieces reports their `error`.
 struct JoinAnswer {
   NodeNumber number{0};
-  std::string error{};  // for people
+  std::string error{};  // for the log
   bool is_final = false;
-  std::string map{};  // topology::encode_map(), or a piece of that; the newcomer is in it
+  std::string map{};  // the encoded map with the new member, or a piece of it
 
   static constexpr FieldList<&JoinAnswer::number, &JoinAnswer::error, &JoinAnswer::is_final,
                              &JoinAnswer::map>
       kFields{};
 };
 
-// A change of the map that the sender asks the leader to propose. The same request may come again
-// while no answer has arrived; all changes bear being proposed twice (map_change.h).
+// Asks the leader to propose a change. It may be resent: all changes are idempotent (map_change.h).
 struct Propose {
   uint64_t request = 0;
   std::string change;  // topology::encode_change()
@@ -55,8 +51,7 @@ struct Propose {
   static constexpr FieldList<&Propose::request, &Propose::change> kFields{};
 };
 
-// What became of it: `index` is where it was applied. Not taken (it is no leader, or can't now):
-// index 0, to be asked again, elsewhere perhaps.
+// `index` is the applied entry, or 0 if the receiver cannot propose now and the sender must retry.
 struct ProposeAnswer {
   uint64_t request = 0;
   LogIndex index{0};
@@ -71,7 +66,7 @@ struct ProposeAnswer {
       kFields{};
 };
 
-// A member asks the leader for a lease, for the life that `boot` says.
+// Asks the leader for a lease for the process that `boot` names.
 struct LeaseRequest {
   uint64_t sequence = 0;
   BootNumber boot{0};
@@ -79,8 +74,8 @@ struct LeaseRequest {
   static constexpr FieldList<&LeaseRequest::sequence, &LeaseRequest::boot> kFields{};
 };
 
-// A lease for `duration_us` from the sending of the request on; 0: none. It counts once the holder
-// has applied the map of `map_version`.
+// Grants a lease for `duration_us` from when the request was sent; 0 denies it. The lease is valid
+// once the holder has applied `map_version`.
 struct LeaseGrant {
   uint64_t sequence = 0;
   Term term{0};

@@ -1,4 +1,4 @@
-// ProposalResult: what became of a change of the map that this node has asked for.
+// ProposalResult: the outcome of a map change that this node has requested.
 #pragma once
 
 #include <cstdint>
@@ -13,14 +13,14 @@ struct ProposalResult {
   enum class Kind : uint8_t {
     applied,
     refused,      // by the map: `why`, `message`
-    unreachable,  // no leader answered in time: it may still come about if one `was_asked`
+    unreachable,  // no leader answered in time; the change may still apply if `was_asked`
   };
 
   Kind kind = Kind::unreachable;
   topology::Applied applied{};
   topology::Refusal why{};
   std::string message{};
-  bool was_asked = false;  // a leader, be it this node
+  bool was_asked = false;  // the change was sent to a leader, which may be this node
 };
 
 using ProposalDone = std::function<void(const ProposalResult&)>;

@@ -11,7 +11,7 @@ void ProposalRouter::on_leader_change() {
 }
 
 void ProposalRouter::add(const topology::MapChange& change, ProposalDone done) {
-  // A join times out early, because the newcomer retries by itself. A lingering proposal could
+  // A join times out early, because the new node retries by itself. A lingering proposal could
   // admit it again after it has joined through another member and left.
   constexpr uint64_t kJoinRetries = 5;
   const uint64_t timeout_us = std::holds_alternative<topology::AddMember>(change)

@@ -1,11 +1,9 @@
-// Proposals: changes of the map that this node has asked for, and what became of them.
+// Proposals: the map changes that this node has requested, and their results.
 //
-// Each is with the leader, here or elsewhere, until it is applied, refused or given up. A leader
-// that goes away may have taken it or not, so it is proposed again to the next one: changes bear
-// that (map_change.h), and the second answer tells what holds.
+// A proposal is pending until it is applied, is refused or times out. It is resent to each new
+// leader, which is safe because changes are idempotent (map_change.h).
 //
-// Invariants: `done` is called once per proposal, by whoever asks take_ready().
-// Limits: the caller's (Options::proposals_max). Pure.
+// take_ready() returns each proposal once. The caller enforces Options::proposals_max. Pure.
 #pragma once
 
 #include <cstdint>
@@ -29,14 +27,14 @@ class Proposals {
     ProposalDone done;
     uint64_t send_at_us = 0;
     uint64_t give_up_at_us = 0;
-    // What the leader has said; the result waits until the entry is applied here.
+    // The leader's answer, which is held until this node has applied the entry.
     LogIndex awaited{0};
     ProposalResult result{};
   };
 
   void add(std::string change, ProposalDone done, uint64_t now_us, uint64_t timeout_us);
 
-  // Requests of each life have numbers of their own.
+  // Each boot has its own request numbers.
   void begin_boot(BootNumber boot) { last_request_ = raw(boot) << 32U; }
 
   // Number of proposals that have no answer yet.
@@ -44,16 +42,16 @@ class Proposals {
 
   // Proposals that are to be sent now; each is due again after `retry_us`.
   [[nodiscard]] std::vector<Propose> take_due(uint64_t now_us, uint64_t retry_us);
-  // A leader gets it. Else it surely doesn't come about.
+  // Records that a leader was sent the proposal. Until then it cannot take effect.
   void note_asked(uint64_t request);
-  // When something is due, the maximum if nothing is.
+  // Returns the next deadline, or the maximum if there is none.
   [[nodiscard]] uint64_t next_due_us() const;
 
-  // The leader changed: all that has no answer is due at once.
+  // Makes all unanswered proposals due, for a new leader.
   void send_again(uint64_t now_us);
 
   void on_answer(const ProposeAnswer& answer, LogIndex applied, uint64_t now_us, uint64_t retry_us);
-  // The map has got there.
+  // Called when the map has reached this version.
   void on_applied(LogIndex index);
   void give_up(uint64_t now_us);
 
@@ -69,8 +67,7 @@ class Proposals {
   uint64_t last_request_ = 0;
 };
 
-// The leader's side: what it has proposed for others (and itself), by the index it is going to
-// have. An entry of another term in its place: it was not to be.
+// The leader's pending proposals by log index. One is lost if its index gets another term's entry.
 class Requests {
  public:
   struct Request {
@@ -79,7 +76,7 @@ class Requests {
     Term term{0};
   };
 
-  // The same request is under way already.
+  // Returns true if the same request is already pending.
   [[nodiscard]] bool has(NodeNumber from, uint64_t request) const;
 
   void add(LogIndex index, const Request& request) { by_index_.emplace(index, request); }

@@ -1,6 +1,6 @@
-// StartConfig: what the start of a node was told of its cluster, by flags and settings.
+// StartConfig: the cluster flags and settings that a node was started with.
 //
-// What is empty or 0 was not said: the data directory knows it, or there is a default.
+// A field that is empty or 0 is unset, and comes from the data directory or a default.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ struct StartConfig {
   std::string name;                   // --node-id; drawn if the directory has none
   std::string announce_host;          // where others reach this node; else it is found out
   std::string bind_host;              // the one address that it listens on, if it is only one
-  // By which a founder is reached on its own machine. It goes by this until others know better.
+  // The first member's local address, which it announces until a peer reports a better one.
   std::string local_host = "127.0.0.1";
   uint16_t client_port = 0;    // never 0
   uint16_t cluster_port = 0;   // never 0
@@ -29,18 +29,17 @@ struct StartConfig {
   uint8_t weight = 0;
   uint8_t replication_factor = 0;
   uint16_t partitions = 0;
-  // Of a cluster that this node founds: settings that are the same on all nodes.
+  // The cluster-wide settings, if this node creates the cluster.
   std::vector<topology::Setting> settings{};
-  // The cluster is to keep its data together: one that this node founds, and one whose members keep
-  // keys of their own (topology/merge.h).
+  // A new cluster shares its data, and members with separate keys merge them (topology/merge.h).
   bool shares_data = false;
-  bool has_own_data = false;  // the directory's, of a node that ran alone. Only of a founder
+  bool has_own_data = false;  // the first member brings keys from a standalone node
   std::vector<HostPort> seeds;
   // The seeds may create the cluster if none of them has one (seed_bootstrap.h).
   bool bootstraps_with_seeds = false;
   std::optional<std::string> alternate_secret{};  // see bus::LocalNode
   std::optional<topology::HostIdentity> host{};
-  // Without `partitions`, a cluster that this node founds is growable to this many. 0: it is not.
+  // Without `partitions`, a new cluster can split into this many. With 0 it is not growable.
   uint16_t capacity = 0;
   bool serves_slots = false;  // this node has a slots port or `cluster-client-mode slots`
 };

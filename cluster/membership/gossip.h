@@ -1,31 +1,18 @@
-// Gossip: who of the cluster's members seems to be there, and how far their clocks are off.
+// Gossip: detects failed members and measures their clock offsets, by SWIM with Lifeguard. Pure:
+// the owner passes in messages, ticks and link events, and checks next_due_us() after each call.
+// The map defines the members, and only the leader marks one as down there.
 //
-// SWIM's failure detector and its dissemination with Lifeguard's extensions, as a pure core: the
-// owner hands in messages, ticks and what it knows of links, and takes messages and events out.
-// Members come from the cluster map; gossip spreads opinions of them, and the map's `down` is
-// another's decision. No opinion here is a proof.
+// Unlike the paper's datagrams, a link is ordered and reliable until it breaks:
+//  - The owner drops messages for a broken link, so an unsent ping counts as unanswered.
+//  - A suspect is told at once, so a paused node refutes within a round trip of resuming.
+//  - A broken link triggers direct and indirect probes. The suspicion is short only if the suspect
+//    closed the links of all required accusers and refuses new ones, as a paused process would not.
 //
-// The channel below is ordered and reliable or broken, unlike the paper's datagrams:
-//  - A message to a member whose link is lost is handed out all the same, and the owner drops it: a
-//    ping that cannot be sent is a ping that gets no answer.
-//  - Loss shows as delay, and what is sent to a member that stalls is read when it goes on. So the
-//    suspicion is told to the suspect at once: the news waits in its socket, and is refuted within
-//    a round trip of its waking.
-//  - A link that breaks is a reason to probe at once, by way of others too. It proves nothing:
-//    links break without their process, and stay up without it. Only when all the accusers needed
-//    had their links closed by the other side, and none could be made anew, the suspicion is
-//    short: a process that stalls keeps its links and its kernel accepts new ones, one that died
-//    does not.
-//  - After each call see next_due_us(): acks move deadlines, hints bring them near.
-//
-// Invariants: a member is declared down only after a failed probe, a suspicion told to it, and a
-// timeout; nobody is accused for deadlines that passed while this node's own loop stood still
-// (note_late). The same calls with the same Rng give the same output.
-// Limits: kMemberNumberMax members, kOutgoingMax messages and kEventsMax events between two calls
-// of take_output(): beyond that they are dropped and counted; members() always tells the truth.
-// Errors: none; what a peer sends is checked, and counted where it is refused.
-// Sources: SWIM (Das, Gupta, Motivala 2002); Lifeguard (Dadgar, Phillips, Currey 2017). Each piece
-// names its section in the file that it stands in.
+// Invariants: a member is down only after a failed probe, a suspicion sent to it, and a timeout.
+// Deadlines that pass while this node's own loop is paused accuse nobody (note_late).
+// Limits: kMemberNumberMax members. Output beyond kOutgoingMax messages and kEventsMax events is
+// dropped and counted, as are invalid messages; members() stays accurate.
+// Sources: SWIM (Das, Gupta, Motivala 2002); Lifeguard (Dadgar, Phillips, Currey 2017).
 #pragma once
 
 #include <cstddef>

@@ -17,8 +17,7 @@ void Gossip::hear(Member& from, const Piggyback& piggyback) {
   for (const MemberNotes& notes : piggyback.notes) hear_notes(number, notes);
 }
 
-// It believes all to be alive that the map has; those who are not it would have to find out by
-// itself, one a period.
+// A node that has just started assumes that all members are alive. This tells it which are not.
 void Gossip::inform_new_peer() {
   for (const Member& member : members_.all()) {
     if (member.standing.health != Health::alive) corrections_.push_back(member.number);

@@ -1,11 +1,8 @@
-// The members as this node sees them: from the cluster map who they are, from gossip how they are.
+// MemberTable: the members of the cluster map, with what gossip knows about each.
 //
-// What is said of a member is ordered by (boot, incarnation, health), healths as alive < suspect <
-// down: the greater one holds. So opinions may come late, twice or in any order, and all who have
-// heard the same agree. Only the member itself begins a new boot or raises its incarnation, which
-// is how it refutes (4.2). Unlike in the paper `down` is no end: the map says who is a member, and
-// whoever answers again is back.
-// Incarnation 0 is that of a member which has not been heard of in this life; it counts from 1.
+// Claims about a member are ordered by (boot, incarnation, alive < suspect < down). The greatest
+// wins, so they may arrive late, twice or in any order. Only a member raises its own boot or its
+// incarnation, which is 0 until it is heard. Unlike in the paper, a down member may return.
 //
 // Limits: kMemberNumberMax. References to members last until set().
 // Pure. Source: SWIM (Das et al. 2002) 4.2, the order of messages.
@@ -54,7 +51,7 @@ enum class Link : uint8_t {
 struct Member {
   NodeNumber number{};
   Standing standing;
-  uint64_t since_us = 0;               // its health is what it is
+  uint64_t since_us = 0;               // when its health last changed
   std::optional<Suspicion> suspicion;  // while it is suspect
   Link link = Link::unknown;
   uint64_t notes_version = 0;  // 0: none
@@ -82,8 +79,7 @@ class MemberTable {
     std::vector<NodeNumber> came;
   };
 
-  // Members that are not in `wanted` go, new ones come, believed alive and not heard of; so is one
-  // of whom the map knows a later life. The others keep what is known of them.
+  // Replaces the member list. A new or restarted member starts as alive and not yet heard.
   // REQUIRES: numbers from 1 to kMemberNumberMax, each once.
   Change set(std::span<const MemberSpec> wanted, uint64_t now_us);
 
@@ -107,8 +103,7 @@ class MemberTable {
 
   [[nodiscard]] const std::set<NodeNumber>& suspects() const { return suspects_; }
 
-  // Every change of a standing goes through here. Ends a suspicion of before; another boot has no
-  // notes yet.
+  // The only way to change a standing. It ends any suspicion, and a new boot clears the notes.
   void change(Member& member, Standing standing, uint64_t now_us);
 
  private:

@@ -1,6 +1,6 @@
 // Whom to probe next: round-robin over a shuffled list.
 //
-// The list is walked from end to end and then shuffled anew; a newcomer gets a random place. So
+// The list is walked from end to end and then shuffled anew; a new node gets a random place. So
 // each member is probed at least once in 2 * size - 1 turns: a crash is found within a bound, not
 // only on average.
 // Source: SWIM (Das et al. 2002) 4.3.

@@ -23,8 +23,8 @@ constexpr NodeNumber kFirstMember{1};
 
 }  // namespace
 
-// A founder that brought keys along has the right directory. After a crash the end of forming may
-// be in the log and not yet in the map.
+// A first member that brought keys has the right directory. After a crash the end of forming may be
+// in the log and not yet in the map.
 bool Forming::may_be_second_cluster() const {
   return topology::is_forming(peers_.known_map()) && !context_.map.is_merging() &&
          status_.counts().keys == 0;

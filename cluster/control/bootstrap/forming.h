@@ -3,7 +3,7 @@
 // (topology/merge.h).
 //
 // A node with an empty directory and no seed cannot tell a first start from a lost disk. If its
-// cluster exists, the members keep calling its address. So a founder first listens for such a call,
+// cluster exists, the members keep calling its address. So the node first listens for such a call,
 // and exits if one comes. bootstrap-expect covers the case that no member can reach it.
 #pragma once
 

@@ -19,7 +19,7 @@ namespace {
 // A piece of this size fits into a frame beside the other fields of an answer.
 constexpr size_t kMapPieceMax = bus::kFrameBytesMax - 1024;
 
-// Newcomers compare this text, and all releases send it.
+// New nodes compare this text, and all releases send it.
 constexpr const char* kNoMemberYet = "the node that was asked is no member yet";
 constexpr std::string_view kBootstrapAdvice =
     ". If the cluster is new, set bootstrap-expect and the same seeds on all nodes, or start one "
@@ -54,7 +54,7 @@ std::optional<JoinAnswer> check_join(const Context& context, const JoinRequest& 
 
 }  // namespace
 
-// --- the newcomer -------------------------------------------------------------------------------
+// --- the new node -------------------------------------------------------------------------------
 
 // Any member can forward the request to the leader. All connected ones are asked, because one may
 // be partitioned from the others.
@@ -149,7 +149,7 @@ void JoinHandler::on_request(const bus::Sender& from, const JoinRequest& request
       }
     }
   }
-  // A newcomer from another machine knows a better address for this node than a loopback one.
+  // A new node from another machine knows a better address for this node than a loopback one.
   if (is_loopback(self_.host) && self_.file.announce_host.empty() &&
       topology::is_host(request.reached_host) && !is_loopback(request.reached_host)) {
     self_.host = request.reached_host;
@@ -194,7 +194,7 @@ void JoinHandler::answer(bus::PeerId guest, const ProposalResult& result) {
   links_.flush();
 }
 
-// If a piece is lost, the newcomer asks again.
+// If a piece is lost, the new node asks again.
 void JoinHandler::send_map(bus::PeerId guest, NodeNumber number) {
   std::string map = topology::encode_map(context_.map);
   if (map.size() <= kMapPieceMax) {

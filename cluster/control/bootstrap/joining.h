@@ -1,5 +1,5 @@
-// The two sides of JOIN. A newcomer asks any member, which proposes AddMember and, once that is
-// applied, answers with the newcomer's number and the map.
+// The two sides of JOIN. A new node asks any member, which proposes AddMember and, once that is
+// applied, answers with the new node's number and the map.
 #pragma once
 
 #include <map>
@@ -11,7 +11,7 @@
 
 namespace quoris::control {
 
-// The newcomer's side.
+// The new node's side.
 class Joiner {
  public:
   // The cluster's map once this node is admitted and has saved its number; until then nothing.
@@ -72,7 +72,7 @@ class JoinHandler {
   bus::Channel<ControlMessages> channel_;
   ProposeChange propose_;
   std::set<std::string> joining_;  // identities whose AddMember is pending
-  LogLimiter refused_;             // by newcomer and reason
+  LogLimiter refused_;             // by new node and reason
 };
 
 }  // namespace quoris::control

@@ -1,10 +1,7 @@
-// quoris.cluster: what a data directory knows of the cluster that it belongs to, so that a restart
-// needs no flags.
+// quoris.cluster: a data directory's record of its cluster, so that a restart needs no flags.
 //
-// Written when the node is let in or founds, at each start (the boot number counts its lives), and
-// when an address changes. The map itself stands with Raft's files: this one is there before them,
-// and has a number only after them.
-// Errors: corrupt, of the disk.
+// It is written on joining or creating a cluster, at each start, and when an address changes. It is
+// created before Raft's files, which hold the map, and gets a node number only after them.
 #pragma once
 
 #include <cstdint>
@@ -23,18 +20,18 @@ inline constexpr const char* kNodeFileName = "quoris.cluster";
 
 struct NodeFile {
   std::string cluster_name;
-  std::string cluster_id;  // empty: not let in yet
-  NodeNumber number{0};    // 0: not let in yet
-  BootNumber boot{0};      // of the life that wrote it
+  std::string cluster_id;  // empty until the node has joined
+  NodeNumber number{0};    // 0 until the node has joined
+  BootNumber boot{0};      // of the process that wrote the file
   std::string name;        // --node-id
   std::string secret;
-  std::string announce_host;  // empty: found out
+  std::string announce_host;  // empty: detected
   std::string rack;
   uint8_t weight = 1;
   uint16_t client_port = 0;
   uint16_t cluster_port = 0;
   uint16_t announce_port = 0;      // not stored; 0: client_port
-  uint8_t replication_factor = 0;  // wished for; 0: not said
+  uint8_t replication_factor = 0;  // as configured; 0 if unset
   uint16_t partitions = 0;         // the same
   std::vector<HostPort> contacts;  // seeds, and members when it was written
   std::string promised_to{};       // see seed_bootstrap.h; stored only until the node is a member
@@ -49,8 +46,7 @@ struct NodeFile {
   void add_contact(const HostPort& contact);
 };
 
-// Nothing if there is none: the directory belongs to no cluster. Errors: corrupt also if there is
-// none beside Raft's files.
+// Returns nothing if the file is missing. That is the error corrupt if Raft's files exist.
 [[nodiscard]] Result<std::optional<NodeFile>> read_node_file(Disk& disk,
                                                              const std::string& directory);
 // Durable when it returns.

@@ -1,6 +1,6 @@
 // FormerMembers: the processes that were last dropped from the map.
 //
-// Several members forward a newcomer's join request to the leader. One that arrives after the node
+// Several members forward a new node's join request to the leader. One that arrives after the node
 // has joined and left would add a member that never comes up. A node that was removed before it
 // learnt of its admission sends the same request, so the refusal is temporary.
 //

@@ -20,8 +20,8 @@ class LeaderLoop {
         forming_(forming),
         monitor_(monitor) {}
 
-  // Acts if the period is over or the map has changed. True if it has proposed something. Both
-  // pointers are null on a newcomer.
+  // Acts if the period is over or the map has changed. Returns true if it has proposed something.
+  // Both pointers are null until this node has joined.
   [[nodiscard]] bool run(raft::Raft* raft, const membership::Gossip* gossip);
 
   [[nodiscard]] uint64_t due_us() const { return due_us_; }

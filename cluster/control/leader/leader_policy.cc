@@ -29,8 +29,7 @@ using membership::Health;
 using topology::Member;
 using topology::MemberState;
 
-// A clock that was off counts as right again only well within the limit, so that one at the limit
-// doesn't go back and forth.
+// Hysteresis: a stale member's clock must return to this share of the limit.
 constexpr int64_t kClockBackPercent = 80;
 
 class Decider {
@@ -55,7 +54,7 @@ class Decider {
     const auto is_cut_off = [&](const Member& member) {
       if (member.number == self_) return false;
       const MemberView seen = view_.look(member.number);
-      // It was taken for down, and only others can hear that it is not.
+      // The map marks the member as down, and only other nodes hear that it is back.
       const bool is_back = member.state == MemberState::down && seen.alive_us > return_us;
       if (member.state != MemberState::up && !is_back) return false;
       return seen.health == Health::alive && seen.was_heard && seen.boot == member.boot &&
@@ -126,11 +125,11 @@ class Decider {
   [[nodiscard]] Orders take() { return std::move(orders_); }
 
  private:
-  // False: there is nothing to do before the rate allows more moves.
+  // Returns false if all remaining moves wait for the rate limit.
   [[nodiscard]] bool plan_moves(Planning& planning) {
     size_t at_once = moves_at_once();
     const uint32_t rate = at_once == topology::kAllAtOnce ? 0 : topology::moves_per_second(map_);
-    // A rate spreads moves by itself.
+    // A rate limit already spaces the moves out.
     const bool gathers = at_once != topology::kAllAtOnce && rate == 0;
     if (gathers && limits_.now_us < planning.next_us) return false;
     const size_t allowed = planning.rate.allowed(rate, limits_.now_us);
@@ -139,7 +138,7 @@ class Decider {
     topology::Plan plan = topology::make_plan(map_, at_once);
     planning.rate.take(plan.moves.size(), rate, limits_.now_us);
     if (!plan.moves.empty()) planning.next_us = limits_.now_us + limits_.between_plans_us;
-    // Their primaries hand them over by themselves, when nothing is cut off by it.
+    // Primaries transfer these partitions themselves, so that no request is interrupted.
     plan.handovers.clear();
     orders_.changes = topology::changes_of(plan);
     if (allowed > 0) {
@@ -196,13 +195,12 @@ class Decider {
     return clock_offset_us <= limit && clock_offset_us >= -limit;
   }
 
-  // Where a member does not know, as after a start, this node's clock is the one to compare with:
-  // it leads because its own is right, or because no majority says whose is.
+  // A member that has just started reports no offset, so it is compared with the leader's clock.
   [[nodiscard]] static std::optional<int64_t> offset_us(const MemberView& seen) {
     return seen.clock_offset_us ? seen.clock_offset_us : seen.clock_to_leader_us;
   }
 
-  // It is known that it may not own anything.
+  // A member whose clock offset is unknown may be neither unfit nor fit.
   [[nodiscard]] bool is_unfit(const Member& member, const MemberView& seen) const {
     const std::optional<int64_t> offset = offset_us(seen);
     const bool is_loading = map_.shares_data() && (seen.flags & membership::Notes::kLoading) != 0;
@@ -210,23 +208,22 @@ class Decider {
            (offset && !is_right(member, *offset));
   }
 
-  // It is known that it may.
   [[nodiscard]] bool is_fit(const Member& member, const MemberView& seen) const {
     const std::optional<int64_t> offset = offset_us(seen);
     return has_disk(seen) && !asks_for_failover(seen) && offset && is_right(member, *offset);
   }
 
-  // Not asked of a member that is up: while that loads it wants no lease.
+  // A member that is up needs no such check, because it requests no lease while it loads.
   [[nodiscard]] bool has_loaded(const MemberView& seen) const {
     return !map_.shares_data() || (seen.flags & membership::Notes::kHasLoaded) != 0;
   }
 
-  // One that was away can be up again.
+  // Returns true if a down or stale member may be marked up.
   [[nodiscard]] bool may_return(const Member& member, const MemberView& seen) const {
     return is_fit(member, seen) && has_loaded(seen);
   }
 
-  // All, while none of those that hold partitions has a key. What is not known may be much.
+  // There is no limit if every node with replicas is known to have no keys.
   [[nodiscard]] size_t moves_at_once() const {
     const std::vector<topology::Holding> holdings = topology::holdings(map_);
     const bool is_empty = std::ranges::all_of(holdings, [this](const topology::Holding& holding) {
@@ -236,7 +233,7 @@ class Decider {
     return is_empty ? topology::kAllAtOnce : limits_.moves_at_once;
   }
 
-  // In the life that the map knows, and near the end of the log.
+  // Returns true if the process that the map names is alive and has nearly all of the Raft log.
   [[nodiscard]] static bool is_here(const Member& member, const MemberView& seen) {
     return seen.health == Health::alive && seen.was_heard && seen.boot == member.boot &&
            seen.has_caught_up;
@@ -249,7 +246,7 @@ class Decider {
         (seen.flags & membership::Notes::kLeaving) != 0) {
       orders_.hand_over = true;
     }
-    // It leads, so it is there.
+    // The leader needs no liveness check.
     const bool is_away = is_stale || member.state == MemberState::down;
     if (is_away ? may_return(member, seen) : member.state == MemberState::joining) {
       change(member, MemberState::up, seen);
@@ -257,7 +254,7 @@ class Decider {
   }
 
   void look_at(const Member& member, const MemberView& seen) {
-    // A later life that the map was never told of counts as well: the one it knows is over.
+    // If a later boot is down, the boot that the map names has ended too.
     const bool is_gone = (seen.health == Health::down && seen.boot >= member.boot) ||
                          (seen.flags & membership::Notes::kLeaving) != 0;
     switch (member.state) {
@@ -266,7 +263,7 @@ class Decider {
           change(member, MemberState::down, seen);
         } else if (is_here(member, seen) && !is_unfit(member, seen) &&
                    !topology::awaits_host_name(map_, member)) {
-          // Its clock was looked at when it was let in.
+          // Admission has already checked its clock.
           change(member, MemberState::up, seen);
         }
         return;
@@ -320,8 +317,7 @@ class Decider {
         .incarnation = incarnation});
   }
 
-  // Somebody comes with an empty directory under the name of a node that is down: he is to take its
-  // place, which no other has to take before.
+  // Returns true if a joining node has the name of a down member, whose replicas it will take.
   [[nodiscard]] bool is_being_replaced() const {
     return std::ranges::any_of(map_.members, [this](const Member& member) {
       const Member* successor = topology::successor_of(map_, member);
@@ -365,12 +361,12 @@ class Decider {
             .is_long_away = away_us >= limits_.voter_away_us};
   }
 
-  // Its place among the voters has to be given up first, and this node's own by somebody else.
+  // A member must stop voting before its removal, and a leader never removes itself.
   [[nodiscard]] bool may_be_removed(const topology::MapChange& change) const {
     const auto* removal = std::get_if<topology::RemoveMember>(&change);
     if (removal == nullptr) return true;
     const NodeNumber node = removal->member.number;
-    // One that leaves takes along nothing that it had of its own.
+    // A departing member must first merge the keys that it brought into the cluster.
     if (map_.is_merging() && topology::contains(topology::awaited_members(map_), node)) {
       return false;
     }

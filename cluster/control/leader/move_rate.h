@@ -1,6 +1,6 @@
-// MoveRate: how many partitions may begin to move now, so that in a second not more do than is set.
+// MoveRate: limits how many partitions begin to move per second.
 //
-// What was not used a tenth of a second ago is lost: moves don't come in bursts. Pure.
+// Unused allowance expires after a tenth of a second, which prevents bursts. Pure.
 #pragma once
 
 #include <algorithm>

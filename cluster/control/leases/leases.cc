@@ -19,8 +19,7 @@ void LeaseHolder::on_grant(const LeaseGrant& grant, uint64_t drift_permille) {
   const uint64_t until_us = asked->second + shortened(grant.duration_us, drift_permille);
   asked_.erase(asked_.begin(), std::next(asked));
   if (grant.duration_us == 0) return;
-  // The grant may be a new leader's: the old one's has run out before this was made, or goes on to
-  // count.
+  // A new leader's grant may follow the old leader's, which has expired or remains valid.
   term_ = grant.term;
   if (until_us <= until_us_) return;
   until_us_ = until_us;

@@ -1,14 +1,11 @@
 // Leases: for how long a node may act on the map that it has (docs/protocol.md, "Replies" 5).
 //
-// The holder asks the leader, and counts from when it *sent* the request; the leader counts from
-// when it answered, which is later. Each allows for the drift of the two clocks, so the holder's
-// lease ends first. The leader grants nothing beyond its own lease (raft.h), nor to a member that
-// it is about to declare down; and it declares nobody down before what it granted has run out.
-// A new leader knows nothing of the grants of the old one: Raft::may_act_from_us() says when they
-// are over.
+// The holder counts from when it sent the request, and the leader from when it answered. Both allow
+// for clock drift, so the holder's lease ends first. No grant outlasts the leader's own lease
+// (raft.h). Before the leader marks a member down, it withholds grants until the last has expired.
+// A new leader does not know earlier grants, so it waits until Raft::may_act_from_us().
 //
-// Times are this node's monotonic clock, microseconds. Pure.
-// Source: Gray and Cheriton 1989, "Leases".
+// Pure. Times are monotonic microseconds. Source: Gray and Cheriton 1989, "Leases".
 #pragma once
 
 #include <cstdint>
@@ -20,31 +17,29 @@
 
 namespace quoris::control {
 
-// A duration less what the faster of two clocks may gain in it: so many thousandths, both ways
-// together (raft::Options).
+// Subtracts the largest drift between two clocks (raft::Options) from a duration.
 [[nodiscard]] constexpr uint64_t shortened(uint64_t duration_us, uint64_t drift_permille) {
   return duration_us - duration_us * drift_permille / 1000;
 }
 
 class LeaseHolder {
  public:
-  // Requests of each life have numbers of their own, so that no answer to an earlier one counts.
+  // Each boot has its own sequence numbers, so a grant to an earlier process is ignored.
   void begin_boot(BootNumber boot) { last_sequence_ = raw(boot) << 32U; }
 
-  // The request to send now.
+  // Records a request, and returns its sequence number.
   [[nodiscard]] uint64_t ask(uint64_t now_us);
 
-  // What is no answer to one of the last requests is passed over. A grant of an older term than
-  // one that was seen counts for nothing.
+  // Ignores a grant that answers no recent request, or has an older term than an earlier grant.
   void on_grant(const LeaseGrant& grant, uint64_t drift_permille);
 
-  // The node grants to itself, as the leader.
+  // Takes the lease that the leader grants to itself.
   void take(Term term, uint64_t until_us, LogIndex map_version);
 
-  // The end of the lease that counts with this map; 0: none.
+  // Returns the expiry time, or 0 if there is no lease or it needs a newer map than `applied`.
   [[nodiscard]] uint64_t until_us(LogIndex applied) const;
 
-  // The version of the map that came with the first lease of this life; nothing before it.
+  // Returns the map version that came with this process's first lease.
   [[nodiscard]] std::optional<LogIndex> first_map() const { return first_map_; }
 
  private:
@@ -70,7 +65,7 @@ class LeaseGrants {
     return requests_.extract(node).mapped();
   }
 
-  // How long a node's lease may be that asks now; 0: none. `own_until_us` is the leader's.
+  // Returns the duration of a new lease, or 0 to deny it. `own_until_us` ends the leader's lease.
   [[nodiscard]] uint64_t grant(NodeNumber node, uint64_t now_us, uint64_t own_until_us);
 
   // The node gets no lease any more, until allow().
@@ -81,11 +76,11 @@ class LeaseGrants {
   // Forgets former members whose leases have ended.
   void keep_members(const topology::ClusterMap& map, uint64_t now_us);
 
-  // What was granted has surely run out.
+  // Returns true if every lease granted to the node has expired.
   [[nodiscard]] bool is_over(NodeNumber node, uint64_t now_us) const;
   [[nodiscard]] uint64_t left_us(NodeNumber node, uint64_t now_us) const;
 
-  // Leadership begins, or is gone.
+  // Called when the leader changes.
   void clear() {
     grants_.clear();
     requests_.clear();

@@ -1,15 +1,12 @@
 // Recovery of a cluster whose majority is gone for good: one survivor's data directory becomes a
 // cluster of its own (`quoris recover --new-cluster DIR`).
 //
-// The survivor takes all that its Raft has, committed or not, for decided: an entry that it lacks
-// may have been decided without it, one that it has may never have been. It becomes the only voter
-// and the only owner of every partition; all others are down and depart, for their directories
-// belong to the old cluster. The new one has another id: an old majority that returns is refused,
-// and refuses. Whoever is to come back comes back with an empty directory.
+// The survivor treats its whole Raft log as committed, although the old cluster may have committed
+// more or less. It becomes the only voter and the only replica, and all other members depart. The
+// new cluster has a new id, so the old members can rejoin only with empty directories.
 //
-// Order of the writes: quoris.cluster first, so that a directory that a crash leaves half way
-// belongs to nobody else's cluster, where its old votes count for nothing; then Raft's. Recovering
-// it again ends what was begun. Blocks.
+// quoris.cluster is written before Raft's files, so a half-recovered directory cannot vote in the
+// old cluster. Running the recovery again completes it. Blocks.
 #pragma once
 
 #include <functional>
