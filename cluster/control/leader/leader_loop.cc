@@ -45,7 +45,7 @@ class LeaderLoop::View final : public LeaderView {
     }
     const membership::Member* seen = gossip_.find(node);
     if (seen == nullptr) return view;
-    view.health = seen->standing.health;
+    view.liveness = context.health.liveness(node);
     view.was_heard = seen->was_heard();
     view.boot = seen->standing.boot;
     view.incarnation = seen->standing.incarnation;
@@ -60,7 +60,7 @@ class LeaderLoop::View final : public LeaderView {
     }
     const uint64_t since_us = std::max<uint64_t>(1, now_us_ - seen->since_us);
     if (seen->is_down()) view.down_us = since_us;
-    if (view.health == membership::Health::alive) view.alive_us = since_us;
+    if (view.liveness == Liveness::alive) view.alive_us = since_us;
     return view;
   }
 
@@ -198,7 +198,7 @@ NodeNumber LeaderLoop::best_successor(const raft::Raft& raft,
     const Member* member = context_.map.find(voter);
     const MemberView seen = view.look(voter);
     const bool is_here = member != nullptr && member->state == MemberState::up &&
-                         !member->departs && seen.health == membership::Health::alive &&
+                         !member->departs && seen.liveness == Liveness::alive &&
                          (seen.flags & ~kHarmless) == 0 && seen.has_caught_up;
     if (voter == context_.self.number || !is_here || seen.unlinked_us > 0) continue;
     if (best == raft::kNobody || defects(voter) < defects(best)) best = voter;

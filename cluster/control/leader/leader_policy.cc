@@ -25,7 +25,6 @@ namespace quoris::control {
 
 namespace {
 
-using membership::Health;
 using topology::Member;
 using topology::MemberState;
 
@@ -51,16 +50,16 @@ class Decider {
   void look_at_links() {
     // A link that was lost takes some time to come back.
     const uint64_t return_us = 3 * limits_.link_away_us;
-    const auto is_cut_off = [&](const Member& member) {
+    const auto lacks_link = [&](const Member& member) {
       if (member.number == self_) return false;
       const MemberView seen = view_.look(member.number);
       // The map marks the member as down, and only other nodes hear that it is back.
       const bool is_back = member.state == MemberState::down && seen.alive_us > return_us;
       if (member.state != MemberState::up && !is_back) return false;
-      return seen.health == Health::alive && seen.was_heard && seen.boot == member.boot &&
+      return seen.liveness == Liveness::alive && seen.was_heard && seen.boot == member.boot &&
              std::max(seen.silent_us, seen.unlinked_us) > limits_.link_away_us;
     };
-    if (limits_.link_away_us == 0 || !std::ranges::any_of(map_.members, is_cut_off)) return;
+    if (limits_.link_away_us == 0 || !std::ranges::any_of(map_.members, lacks_link)) return;
     orders_.lacks_link = true;
   }
 
@@ -161,7 +160,7 @@ class Decider {
     if (!declines(master)) return master;
     const auto successor = std::ranges::find_if(map_.members, [&](const Member& member) {
       const MemberView seen = view_.look(member.number);
-      return member.state == MemberState::up && seen.health == Health::alive &&
+      return member.state == MemberState::up && seen.liveness == Liveness::alive &&
              !declines(member.number);
     });
     return successor != map_.members.end() ? successor->number : master;
@@ -235,7 +234,7 @@ class Decider {
 
   // Returns true if the process that the map names is alive and has nearly all of the Raft log.
   [[nodiscard]] static bool is_here(const Member& member, const MemberView& seen) {
-    return seen.health == Health::alive && seen.was_heard && seen.boot == member.boot &&
+    return seen.liveness == Liveness::alive && seen.was_heard && seen.boot == member.boot &&
            seen.has_caught_up;
   }
 
@@ -255,7 +254,7 @@ class Decider {
 
   void look_at(const Member& member, const MemberView& seen) {
     // If a later boot is down, the boot that the map names has ended too.
-    const bool is_gone = (seen.health == Health::down && seen.boot >= member.boot) ||
+    const bool is_gone = (seen.liveness == Liveness::down && seen.boot >= member.boot) ||
                          (seen.flags & membership::Notes::kLeaving) != 0;
     switch (member.state) {
       case MemberState::joining:

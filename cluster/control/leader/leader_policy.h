@@ -8,9 +8,9 @@
 #include <optional>
 #include <vector>
 
+#include "cluster/control/health/peer_health.h"
 #include "cluster/control/leader/move_rate.h"
 #include "cluster/control/leader/split_driver.h"
-#include "cluster/membership/gossip.h"
 #include "cluster/raft/configuration.h"
 #include "cluster/topology/cluster_map.h"
 #include "cluster/topology/map_change.h"
@@ -19,7 +19,7 @@ namespace quoris::control {
 
 // A member as the leader sees it.
 struct MemberView {
-  membership::Health health = membership::Health::alive;
+  Liveness liveness = Liveness::alive;
   bool was_heard = false;  // since `boot` began
   BootNumber boot{0};
   Incarnation incarnation{0};

@@ -12,7 +12,6 @@
 namespace quoris::control {
 namespace {
 
-using membership::Health;
 using membership::Notes;
 using topology::MemberState;
 using topology::testing::node;
@@ -71,7 +70,7 @@ struct Scene final : LeaderView {
 
   void gone(uint16_t number, bool is_lease_over, uint64_t down_us = 1) {
     MemberView& view = seen[node(number)];
-    view.health = Health::down;
+    view.liveness = Liveness::down;
     view.is_lease_over = is_lease_over;
     view.down_us = down_us;
   }
@@ -129,11 +128,11 @@ TEST_CASE("leader policy: who can't hear a member that others hear leaves the le
   scene.seen[node(2)].silent_us = 1'100'000;
   CHECK(scene.decide().lacks_link);
   // It may be dead.
-  scene.seen[node(2)].health = Health::suspect;
+  scene.seen[node(2)].liveness = Liveness::suspect;
   CHECK_FALSE(scene.decide().lacks_link);
   // It was taken for that, and others have heard it since.
   scene.cluster.set_state(node(2), MemberState::down);
-  scene.seen[node(2)].health = Health::alive;
+  scene.seen[node(2)].liveness = Liveness::alive;
   scene.seen[node(2)].alive_us = 900'000;
   CHECK_FALSE(scene.decide().lacks_link);
   scene.seen[node(2)].alive_us = 3'100'000;
