@@ -15,9 +15,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/table_sizes.h"
 #include "cluster/bus/bus.h"
@@ -46,9 +43,7 @@ class Control final : private raft::StorageOwner {
     std::string directory;  // open and locked
     std::string identity;   // the directory's id, 40 hexadecimal digits
     std::string program;    // version of this build
-    // Called when the process must exit, for example because another process uses its data, the
-    // node was removed, or its address belongs to another node. Called once, never from inside a
-    // call to Control or during a breath.
+    // Called once if the process must exit, but never from inside a call to Control or in a breath.
     std::function<void(const std::string& why)> on_fatal;
   };
 
@@ -97,11 +92,11 @@ class Control final : private raft::StorageOwner {
 
   [[nodiscard]] BootNumber boot() const { return self_.file.boot; }
 
+  [[nodiscard]] const std::string& program() const { return self_.program; }
+
   [[nodiscard]] const std::string& identity() const { return self_.identity; }
 
   [[nodiscard]] const std::string& name() const { return self_.file.name; }
-
-  [[nodiscard]] const std::string& program() const { return self_.program; }
 
   // Returns true if the node left on request (CLUSTER LEAVE), rather than being removed while down.
   [[nodiscard]] bool has_left() const { return applier_.has_left(); }

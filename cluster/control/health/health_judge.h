@@ -12,8 +12,8 @@
 #include <set>
 #include <vector>
 
-#include "cluster/control/health/health_options.h"
 #include "cluster/control/health/health_report.h"
+#include "cluster/control/options.h"
 #include "cluster/topology/degraded.h"
 
 namespace quoris::control {
