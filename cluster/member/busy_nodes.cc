@@ -34,8 +34,10 @@ void BusyNodes::note_turn() {
   if (std::exchange(is_busy_, false)) send_notices();
   if (busy_.empty()) return;
   const uint64_t now = now_us();
-  std::erase_if(busy_, [now](const auto& one) {
-    return now > one.second.at_us + timing().busy_notice_ttl_us;
+  std::erase_if(busy_, [this, now](const auto& one) {
+    const bool has_expired = now > one.second.at_us + timing().busy_notice_ttl_us;
+    if (has_expired) control_.health().set_activity(one.first, Activity::normal);
+    return has_expired;
   });
 }
 
@@ -54,7 +56,7 @@ void BusyNodes::send_notices() {
   const BusyNotice notice{
       .boot = control_.boot(), .is_busy = is_busy_, .script = script_, .killed = killed_};
   for (const topology::Member& member : control_.map().members) {
-    if (control_.speaks(member.number, bus::kProtocolVersions.min)) {
+    if (control_.peers().speaks(member.number, bus::kProtocolVersions.min)) {
       send_busy_message(links_, member.number, notice);
     }
   }
@@ -71,7 +73,7 @@ bool BusyNodes::fail_over() {
   QUORIS_ASSERT(script_.is_past_threshold);
   if (is_failing_over_ || control_.map().replication_in_force < kFailoverReplicasMin) return false;
   is_failing_over_ = true;
-  control_.set_stuck(true);
+  control_.status().set_flag(membership::Notes::kScriptFailover, true);
   return true;
 }
 
@@ -85,7 +87,8 @@ bool BusyNodes::take_kill() {
 
 void BusyNodes::end_script() {
   const LongScript ended = std::exchange(script_, {});
-  if (std::exchange(is_failing_over_, false)) control_.set_stuck(false);
+  is_failing_over_ = false;
+  control_.status().set_flag(membership::Notes::kScriptFailover, false);
   if (is_busy_ && ended.is_past_threshold) send_notices();
 }
 
@@ -112,9 +115,7 @@ bool BusyNodes::was_killed(const RemoteScript& target) const {
 }
 
 Activity BusyNodes::activity_of(NodeNumber node) const {
-  const auto found = busy_.find(node);
-  if (found == busy_.end()) return Activity::normal;
-  return found->second.running.script.is_past_threshold ? Activity::blocked : Activity::busy;
+  return control_.health().of(node).activity;
 }
 
 bool BusyNodes::runs_script(NodeNumber node) const {
@@ -141,6 +142,8 @@ Status BusyNodes::on_message(const bus::Sender& from, bus::Words words) {
   if (const auto* notice = std::get_if<BusyNotice>(&*message)) {
     topology::keep_members(killed_at_, control_.map());
     if (notice->killed != 0) killed_at_[node] = {notice->boot, notice->killed};
+    const Activity activity = notice->script.is_past_threshold ? Activity::blocked : Activity::busy;
+    control_.health().set_activity(node, notice->is_busy ? activity : Activity::normal);
     busy_.erase(node);
     if (!notice->is_busy) return ok();
     busy_[node] = {.at_us = now_us(),

@@ -122,7 +122,7 @@ void Gossip::step(NodeNumber from, const Message& message, Moment now) {
   const bool is_known = sender != nullptr && from != members_.self().number;
   if (!is_known || piggyback_of(message).mine.boot < sender->standing.boot) {
     is_known ? figures_.stale_lives++ : figures_.strangers++;
-    answer_stranger(from, message);
+    answer_unlisted(from, message);
     return;
   }
   corrections_.clear();
@@ -165,7 +165,7 @@ void Gossip::on_link_lost(NodeNumber member, LinkLoss loss, Moment now) {
   Member* known = members_.find(member);
   if (known == nullptr || member == members_.self().number) return;
   const bool was_lost = known->link_is_lost();
-  known->link = loss == LinkLoss::closed ? Link::closed : Link::silent;
+  known->link = loss == LinkLoss::closed ? Link::closed : Link::dropped;
   if (Probe* probe = probes_.of(member)) {
     if (probe->ask_at_us != kNever) ask_others(*probe);
   } else if (!was_lost && !known->is_down()) {
@@ -220,7 +220,7 @@ std::vector<PeerClocks> Gossip::clocks(Moment now) const {
 
 // Somebody of a newer map than ours, or of an older one, or an old life of a member: a peer of the
 // channel, so it gets its ack, or it would suspect us; but its news is not to be trusted.
-void Gossip::answer_stranger(NodeNumber from, const Message& message) {
+void Gossip::answer_unlisted(NodeNumber from, const Message& message) {
   const auto* ping = std::get_if<Ping>(&message);
   if (ping == nullptr) return;
   send(from, Ack{.sequence = ping->sequence,

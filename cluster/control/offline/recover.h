@@ -1,0 +1,29 @@
+// Recovery of a cluster whose majority is gone for good: one survivor's data directory becomes a
+// cluster of its own (`quoris recover --new-cluster DIR`).
+//
+// The survivor treats its whole Raft log as committed, although the old cluster may have committed
+// more or less. It becomes the only voter and the only replica, and all other members depart. The
+// new cluster has a new id, so the old members can rejoin only with empty directories.
+//
+// quoris.cluster is written before Raft's files, so a half-recovered directory cannot vote in the
+// old cluster. Running the recovery again completes it. Blocks.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "base/disk.h"
+#include "base/env.h"
+
+namespace quoris::control {
+
+// Says what is lost, and what was done; `print` gets lines, without their end.
+// Errors: already_exists if a node runs in the directory; not_found if it holds no member of a
+// cluster; corrupt, unsupported, those of the disk.
+// `is_sharded`: the node's data has several partitions, even if its Raft log has lost the split.
+[[nodiscard]] Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory,
+                                            const std::function<void(std::string_view)>& print,
+                                            bool is_sharded = false);
+
+}  // namespace quoris::control
