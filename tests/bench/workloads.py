@@ -140,21 +140,30 @@ def bullmq(stack, options):
 PARTS = {part.__name__: part for part in (requests, bullmq)}
 
 
-def parse_options():
-    parser = argparse.ArgumentParser(prog="scripts/bench workloads", description=__doc__,
+def options_parser(name, description, parts):
+    parser = argparse.ArgumentParser(prog=f"scripts/bench {name}", description=description,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--parts", type=choices_of(PARTS), default=",".join(PARTS),
+    parser.add_argument("--parts", type=choices_of(parts), default=",".join(parts),
                         help="comma-separated (all)")
-    parser.add_argument("--workloads", type=choices_of(WORKLOADS), default=",".join(WORKLOADS),
-                        help="comma-separated (%(default)s)")
     parser.add_argument("--partitions", type=positive(int), help="(each binary's default)")
     parser.add_argument("--rounds", type=positive(int), default=5, help="(%(default)s)")
     parser.add_argument("--seconds", type=positive(float), default=1,
-                        help="of one measurement (%(default)s)")
+                        help="of one measurement of CPU (%(default)s)")
+    return parser
+
+
+def run(parser, **fixed_options):
+    os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+    sys.exit(main(parser.parse_args(namespace=argparse.Namespace(**fixed_options))))
+
+
+def workloads_parser():
+    parser = options_parser("workloads", __doc__, PARTS)
+    parser.add_argument("--workloads", type=choices_of(WORKLOADS), default=",".join(WORKLOADS),
+                        help="comma-separated (%(default)s)")
     add_beside_option(parser)
-    return parser.parse_args()
+    return parser
 
 
 if __name__ == "__main__":
-    os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
-    sys.exit(main(parse_options()))
+    run(workloads_parser())
