@@ -16,6 +16,7 @@
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
+#include "cluster/topology/primary_rack.h"
 #include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/stranded_moves.h"
@@ -156,13 +157,20 @@ class Decider {
              (topology::is_degraded(map_, node) &&
               !QUORIS_PLANTED("health: a degraded node stays the clients' master"));
     };
+    const auto is_fit = [&](const Member& member) {
+      return member.state == MemberState::up &&
+             view_.look(member.number).liveness == Liveness::alive && !declines(member.number);
+    };
     const NodeNumber master = topology::client_master(map_);
+    const std::vector<NodeNumber> preferred = topology::preferred_primaries(map_);
+    if (topology::contains(preferred, master) && !declines(master)) return master;
+    // Clients return to the primary rack only after partitions have, which shows that it serves.
+    for (const topology::Partition& partition : map_.partitions) {
+      const NodeNumber node = partition.primary.node;
+      if (topology::contains(preferred, node) && is_fit(*map_.find(node))) return node;
+    }
     if (!declines(master)) return master;
-    const auto successor = std::ranges::find_if(map_.members, [&](const Member& member) {
-      const MemberView seen = view_.look(member.number);
-      return member.state == MemberState::up && seen.liveness == Liveness::alive &&
-             !declines(member.number);
-    });
+    const auto successor = std::ranges::find_if(map_.members, is_fit);
     return successor != map_.members.end() ? successor->number : master;
   }
 
