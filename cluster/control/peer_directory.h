@@ -36,7 +36,8 @@ class PeerDirectory {
   PeerDirectory(const Context& context, bus::Links& links)
       : context_(context), map_(context.map), links_(links), channel_(links) {}
 
-  // Sends to a member or an unlisted peer. A message that cannot be sent is lost: all protocols retry.
+  // Sends to a member or an unlisted peer. A message that cannot be sent is lost: all protocols
+  // retry.
   template <class Message>
   void send(NodeNumber to, const Message& message) {
     if constexpr (std::is_constructible_v<RelayedMessage, Message>) {

@@ -191,7 +191,8 @@ class Member final : public TurnHandler {
   void set_keys(uint64_t keys);
   // Sets the memory use and operation rate that other nodes display for this one.
   void set_load(const NodeLoad& load);
-  // Reports the log's fsyncs for the judgement of this node's health (control/health/health_monitor.h).
+  // Reports the log's fsyncs for the judgement of this node's health
+  // (control/health/health_monitor.h).
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
   // Reports that a large item is advancing on the data link to or from `peer`.
   void note_transfer(NodeNumber peer);

@@ -1,8 +1,8 @@
 // Degraded members: nodes that are up, but that the others do not reach well.
 //
-// The leader records its verdict (control/health/health_judge.h) as a setting of the map. A degraded
-// member keeps its replicas, its vote and its lease. It is only the last choice for any role, so no
-// safety rule depends on the mark. Pure.
+// The leader records its verdict (control/health/health_judge.h) as a setting of the map. A
+// degraded member keeps its replicas, its vote and its lease. It is only the last choice for any
+// role, so no safety rule depends on the mark. Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // Formation: the time from the founding of a cluster until it first serves data.
 //
 // The founder puts the marker `forming` among the map's settings, and the leader removes it once
-// (control/bootstrap/forming.h). Nothing sets it again, so a cluster that has formed never blocks this way.
-// Pure.
+// (control/bootstrap/forming.h). Nothing sets it again, so a cluster that has formed never blocks
+// this way. Pure.
 #pragma once
 
 #include <cstddef>

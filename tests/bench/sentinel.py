@@ -150,7 +150,8 @@ def measure(start, fault):
 def faults(_stack, options):
     if reason := namespaces.why_not():
         raise unittest.SkipTest(reason)
-    print_head(f"Beside {peers.newest('valkey')}; medians, and the worst in brackets:", "", *SYSTEMS)
+    print_head(f"Beside {peers.newest('valkey')}; medians, and the worst in brackets:",
+               "", *SYSTEMS)
     for fault in ("kill", "partition"):
         rounds = [[measure(start, fault) for start in SYSTEMS.values()]
                   for _ in range(options.rounds)]

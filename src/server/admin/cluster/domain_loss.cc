@@ -88,7 +88,8 @@ DomainLosses domain_losses(const member::ClusterView& view,
   return losses;
 }
 
-// Voters are never the limit: they can be spread wherever the replicas can (control/leader/voters.h).
+// Voters are never the limit: they can be spread wherever the replicas can
+// (control/leader/voters.h).
 DomainLosses domain_losses_after(const topology::ClusterMap& map, const topology::Plan& plan) {
   QuorumGroups groups;
   std::vector<bool> moves(map.partitions.size());

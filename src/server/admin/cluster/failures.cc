@@ -72,7 +72,8 @@ size_t failures_tolerated(const member::ClusterView& view,
   return std::min(tolerated, beyond_majority(voters_up, voters));
 }
 
-// Voters are never the limit: they tolerate as many failures as the replicas (control/leader/voters.h).
+// Voters are never the limit: they tolerate as many failures as the replicas
+// (control/leader/voters.h).
 size_t failures_tolerated_then(const topology::ClusterMap& map) {
   const auto staying = static_cast<size_t>(std::ranges::count_if(
       map.members, [](const topology::Member& member) { return !member.departs; }));
