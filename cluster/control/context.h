@@ -1,6 +1,6 @@
 // Context: what all parts of Control share, which is the environment and a read-only view of this
-// node and its cluster map. Raft and gossip exist only on a member, so the parts that need them
-// take them as arguments.
+// node, its cluster map and its peers' health. Raft and gossip exist only on a member, so the parts
+// that need them take them as arguments.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,8 @@
 #include "base/env.h"
 #include "base/log.h"
 #include "base/units.h"
-#include "cluster/control/node_file.h"
+#include "cluster/control/bootstrap/node_file.h"
+#include "cluster/control/health/peer_health.h"
 #include "cluster/control/options.h"
 #include "cluster/topology/map_change.h"
 
@@ -28,13 +29,13 @@ struct Self {
   NodeNumber number{0};  // 0 until the node runs as a member, even if `file` has a number
   std::string host{};    // where others reach this node; empty: not known yet
 
-  [[nodiscard]] topology::Newcomer as_newcomer() const;
+  [[nodiscard]] topology::Newcomer as_new_member() const;
   // Writes the node file durably.
   [[nodiscard]] Status save(Disk& disk) const;
 };
 
 enum class Phase : uint8_t {
-  newcomer,  // asks to join
+  joining,  // has no node number yet
   member,
   stopping,  // hands over its roles
   over,      // after a fatal error
@@ -57,6 +58,7 @@ struct Context {
   const Self& self;
   const Phase& phase;
   const topology::ClusterMap& map;
+  const PeerHealth& health;
   Statistics& statistics;
 
   [[nodiscard]] uint64_t now_us() const { return env.clock.monotonic_ns() / kNsPerUs; }

@@ -8,10 +8,7 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
-#include "base/text.h"
-#include "cluster/control/backup_marker.h"
 #include "cluster/control/event_log.h"
-#include "cluster/control/start.h"
 #include "cluster/topology/map_codec.h"
 
 namespace quoris::control {
@@ -43,7 +40,6 @@ inline constexpr bool kIsIn<T, std::variant<Ts...>> = (std::same_as<T, Ts> || ..
 
 Control::Control(const Parts& parts, const Options& options, const StartConfig& config)
     : options_(options),
-      config_(config),
       self_{.directory = parts.directory, .identity = parts.identity, .program = parts.program},
       context_{.env = parts.env,
                .log = parts.log,
@@ -51,10 +47,12 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
                .self = self_,
                .phase = phase_,
                .map = map_,
+               .health = health_,
                .statistics = statistics_},
       links_(parts.links),
       on_fatal_(parts.on_fatal),
-      forming_(context_, peers_, status_, config.shares_data) {
+      forming_(context_, peers_, status_, config.shares_data),
+      bootstrap_(context_, self_, map_, links_, peers_, forming_, config) {
   announcer_.set_host_identity(config.host);
 }
 
@@ -63,83 +61,15 @@ Control::~Control() { context_.env.timers.cancel(timer_); }
 Result<std::unique_ptr<Control>> Control::open(const Parts& parts, const Options& options,
                                                const StartConfig& config) {
   std::unique_ptr<Control> control(new Control(parts, options, config));
-  if (Status status = control->load(config); !status) return status.error();
-  return control;
-}
-
-// All checks come before the first write.
-//
-// The order of the writes survives a power cut: first the node file without a number, then Raft's
-// files (even if empty), then the number. So a number without Raft's files, or Raft's files without
-// the node file, mean that files were lost.
-Status Control::load(const StartConfig& config) {
-  using Kind = StartDecision::Kind;
-  Disk& disk = context_.env.disk;
-  const Result<StoredNode> stored = read_stored_node(disk, self_);
-  if (!stored) return stored.error();
-  map_ = stored->map;
-  if (stored->is_member()) peers_.look_ahead(stored->raft);
-  const Result<StartDecision> decision = decide_start(self_, *stored, known_map(), config);
-  if (!decision) return decision.error();
-  self_ = decision->self;
-  if (self_.old_secret) {
-    context_.log.write(
-        LogLevel::notice,
-        "cluster: the configured cluster-secret differs from the one in the data directory; using "
-        "the configured one, which will be saved once another member accepts it");
-  }
-  if (Status usable = check_secret(self_.file.secret); !usable) return usable;
-  if (Status usable = check_secret(config.alternate_secret.value_or("")); !usable) return usable;
-  const bool has_others = known_map().members.size() > 1;
-  if (Status status = check_backup_marker(disk, self_.directory, has_others); !status)
-    return status;
-  if (decision->kind == Kind::resume) peers_.call_seeds(config.seeds);
-  raft::SnapshotPtr first;
-  if (decision->kind == Kind::bootstrap) {
-    Result<raft::SnapshotPtr> made = bootstrap_cluster(self_, config, context_.env.rng, map_);
-    if (!made) return made.error();
-    first = std::move(made).value();
-  }
-  // The new boot number is durable before any other node hears of it.
-  if (Status saved = self_.save(disk); !saved) return saved;
-  Result<raft::StoredState> state = open_storage(first);
+  Bootstrap::Progress state = control->bootstrap_.load(*control, control->storage_);
   if (!state) return state.error();
-  if (decision->kind == Kind::join) {
-    stored_ = std::move(state).value();
-  } else {
-    make_member(std::move(state).value());
-  }
-  return ok();
-}
-
-// `first` is the snapshot of a new cluster, or null.
-Result<raft::StoredState> Control::open_storage(const raft::SnapshotPtr& first) {
-  auto opened = raft::RaftStorage::open(context_.env.disk, *this, self_.directory);
-  if (!opened) return opened.error();
-  storage_ = std::move(opened->storage);
-  if (first == nullptr) return std::move(opened->state);
-  return store_new_cluster(first);
-}
-
-// The founder saves its number only after the snapshot.
-Result<raft::StoredState> Control::store_new_cluster(const raft::SnapshotPtr& first) {
-  Result<raft::StoredState> state = storage_->found(first);
-  if (!state) return state;
-  self_.file.number = self_.number = first->configuration.voters.front();
-  self_.file.cluster_id = map_.id;
-  self_.file.replication_factor = 0;
-  self_.file.partitions = 0;
-  peers_.look_ahead({});
-  if (Status saved = self_.save(context_.env.disk); !saved) return saved.error();
-  context_.log.write(LogLevel::notice,
-                     "cluster: created the new cluster {} with {}; this is node {}", map_.name,
-                     counted(map_.partitions.size(), "partition"), raw(self_.number));
-  return state;
+  if (*state) control->make_member(std::move(**state));
+  return control;
 }
 
 // Starts Raft and gossip.
 void Control::make_member(raft::StoredState state) {
-  QUORIS_ASSERT(phase_ == Phase::newcomer);
+  QUORIS_ASSERT(phase_ == Phase::joining);
   QUORIS_ASSERT(self_.number != topology::kNoNode);
   raft::Options raft_options = options_.raft;
   raft_options.self = self_.number;
@@ -148,13 +78,14 @@ void Control::make_member(raft::StoredState state) {
   gossip_ = std::make_unique<membership::Gossip>(
       membership::MemberSpec{.number = self_.number, .boot = self_.file.boot}, options_.gossip,
       context_.env.rng, time_.moment());
-  proposals_.own().begin_life(self_.file.boot);
-  leases_.begin_life();
+  health_.attach(*gossip_);
+  proposals_.own().begin_boot(self_.file.boot);
+  leases_.begin_boot();
   phase_ = Phase::member;
 }
 
 void Control::start() {
-  QUORIS_ASSERT(phase_ == Phase::newcomer || phase_ == Phase::member);
+  QUORIS_ASSERT(phase_ == Phase::joining || phase_ == Phase::member);
   forming_.start_listening();
   update_peers();
   publish_notes();
@@ -166,7 +97,7 @@ void Control::start() {
 }
 
 Status Control::add_seed(const HostPort& seed) {
-  if (phase_ != Phase::newcomer) {
+  if (phase_ != Phase::joining) {
     return Error{Errc::unsupported,
                  fmt::format("this node is already a member of the cluster {}", map_.name)};
   }
@@ -175,40 +106,19 @@ Status Control::add_seed(const HostPort& seed) {
   return ok();
 }
 
-void Control::ask_seeds() {
-  joiner_.ask();
-  if (!seed_bootstrap_.is_active()) return;
-  forming_.count_listening_time();
-  const std::optional<HostPort> own = seed_bootstrap_.run(forming_.has_listened());
-  if (!own) return;
-  if (self_.host.empty()) self_.host = own->host;
+// Runs one step of Bootstrap, and starts as a member if that step has completed it.
+void Control::advance_bootstrap(const std::function<Bootstrap::Progress()>& step) {
+  if (phase_ != Phase::joining) return;
   const topology::ClusterMap before = map_;
-  if (seed_bootstrap_.needs_fixed_layout()) config_.capacity = 0;
-  const auto first = bootstrap_cluster(self_, config_, context_.env.rng, map_);
-  if (!first) return fatal(first.error().message);
-  Result<raft::StoredState> state = store_new_cluster(*first);
+  Bootstrap::Progress state = step();
   if (!state) return fatal(state.error().message);
-  become_member(std::move(state).value(), before);
-}
-
-void Control::on_join_answer(const bus::Sender& from, const JoinAnswer& answer) {
-  if (phase_ != Phase::newcomer) return;
-  Joiner::Progress progress = joiner_.on_answer(from, answer, seed_bootstrap_.is_active());
-  if (!progress) return fatal(progress.error().message);
-  if (!*progress) return;
-  const topology::ClusterMap before = std::exchange(map_, std::move(**progress));
-  context_.log.write(LogLevel::notice, "cluster: this is node {} of the cluster {} ({} members)",
-                     raw(self_.number), map_.name, map_.members.size());
-  become_member(std::exchange(stored_, {}), before);
-}
-
-void Control::become_member(raft::StoredState state, const topology::ClusterMap& before) {
+  if (!*state) return;
   // Reconnect with the new number. A member that learns of this node later would treat the old
   // links as a non-member's, and could not follow this node if it is the leader by then.
   for (const bus::LinkStatus& link : links_.links()) {
     if (link.number == topology::kNoNode) links_.drop(link.peer);
   }
-  make_member(std::move(state));
+  make_member(std::move(**state));
   map_changed(before);
 }
 
@@ -216,67 +126,43 @@ void Control::become_member(raft::StoredState state, const topology::ClusterMap&
 
 std::optional<bus::Notice> Control::admit(const bus::PeerFacts& peer) {
   std::optional<bus::Notice> refusal = admission_.admit(peer);
-  if (!refusal) seed_bootstrap_.on_admitted(peer);
+  if (!refusal) bootstrap_.seeds().on_admitted(peer);
   return refusal;
 }
 
 void Control::on_refused(const bus::RefusalReport& report) {
-  seed_bootstrap_.on_refused(report);
-  // A node may be one of its own seeds, but should not be the only one.
-  const bool is_self = report.notice.reason == bus::Refusal::itself;
-  if (is_self && (seed_bootstrap_.is_active() || self_.file.contacts.size() > 1)) return;
-  // A node that refuses early in the handshake has not sent its name.
-  const std::string_view who =
-      report.node.name.empty() ? std::string_view("the node") : report.node.name;
-  const bool is_true = !report.by_peer || report.proven || self_.file.secret.empty();
-  if (is_true && peers_.is_alone_with_seeds() && report.began_here &&
-      report.notice.reason == bus::Refusal::other_data) {
-    return fatal(fmt::format(
-        "{} at {} belongs to another cluster than this data directory ({}, id {}): to join that "
-        "cluster, start with an empty directory; to keep this one, start without --seed",
-        who, report.address, map_.name, map_.id));
+  const bool is_trusted = !report.by_peer || report.proven || self_.file.secret.empty();
+  // Only the answer to a connection that this node made can remove it.
+  const bool is_answer = is_trusted && report.by_peer && report.began_here;
+  if (is_answer && report.notice.reason == bus::Refusal::removed) {
+    return depart("refused by the cluster: " + report.notice.text);
   }
-  if (!report.by_peer || (!is_true && !is_self)) return;
-  switch (report.notice.reason) {
-    case bus::Refusal::removed:
-      // Only the answer to a connection that this node made counts.
-      if (!report.began_here) break;
-      return depart("refused by the cluster: " + report.notice.text);
-    case bus::Refusal::other_identity:
-    case bus::Refusal::other_data:
-      if (!report.began_here) fatal_if_failed(forming_.on_called_by_other_cluster(report));
-      break;
-    default:
-      break;
-  }
-  if (phase_ != Phase::newcomer || !joiner_.is_new_refusal(report.notice.text)) return;
-  context_.log.write(LogLevel::warning, "cannot join the cluster: refused by {} at {}: {}", who,
-                     report.address, report.notice.text);
+  fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
 }
 
 void Control::on_link_up(bus::PeerId peer, bus::LinkKind link) {
   if (link != bus::LinkKind::control) return;
-  joiner_.ask_soon();
+  bootstrap_.joiner().ask_soon();
   if (const topology::Member* member = peers_.member_of(peer)) {
-    peers_.forget_relay(member->number);
+    health_.stop_relaying(member->number, Relaying::control);
     if (gossip_ != nullptr) gossip_->on_link_made(member->number, time_.moment());
   } else {
-    peers_.note_stranger(peer);
+    peers_.note_unlisted(peer);
   }
 }
 
 void Control::on_link_down(bus::PeerId peer, bus::LinkKind link, bus::EndReason reason) {
   if (link != bus::LinkKind::control) return;
-  peers_.forget_stranger(peer);
-  joiner_.on_link_down(peer);
-  seed_bootstrap_.on_link_down(peer);
+  peers_.forget_unlisted(peer);
+  bootstrap_.joiner().on_link_down(peer);
+  bootstrap_.seeds().on_link_down(peer);
   const topology::Member* member = peers_.member_of(peer);
   if (gossip_ == nullptr || member == nullptr) return;
   using bus::EndReason;
   const bool is_closed =
       reason == EndReason::gone || reason == EndReason::unreachable || reason == EndReason::refused;
   gossip_->on_link_lost(member->number,
-                        is_closed ? membership::LinkLoss::closed : membership::LinkLoss::silent,
+                        is_closed ? membership::LinkLoss::closed : membership::LinkLoss::dropped,
                         time_.moment());
 }
 
@@ -284,19 +170,19 @@ Status Control::on_message(const bus::Sender& from, bus::Words words) {
   if (HealthMonitor::takes(words)) return on_health_message(from, words);
   auto decoded = bus::Channel<ControlMessages>::decode(from, words);
   if (!decoded) return decoded.error();
-  if (from.number == topology::kNoNode) peers_.note_stranger(from.peer);
+  if (from.number == topology::kNoNode) peers_.note_unlisted(from.peer);
   std::visit([&](const auto& message) { dispatch(from, message); }, *decoded);
   return ok();
 }
 
 Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
   if (!context_.is_taking_part()) return ok();
-  const auto relayed = health_.on_message(from, words, *gossip_);
+  const auto relayed = monitor_.on_message(from, words, *gossip_);
   if (!relayed) return relayed.error();
   if (!*relayed) return ok();
   const NodeNumber sender = (*relayed)->from;
   const std::optional<bus::PeerId> member = links_.find(sender);
-  const std::optional<bus::PeerId> peer = member ? member : peers_.find_stranger(sender);
+  const std::optional<bus::PeerId> peer = member ? member : peers_.find_unlisted(sender);
   if (!peer) return ok();
   const bus::Sender origin{.peer = *peer, .number = member ? sender : topology::kNoNode};
   std::visit([&](const auto& message) { dispatch(origin, message); }, (*relayed)->message);
@@ -308,11 +194,11 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
   if constexpr (std::same_as<Message, JoinRequest>) {
     join_handler_.on_request(from, message);
   } else if constexpr (std::same_as<Message, JoinAnswer>) {
-    on_join_answer(from, message);
+    advance_bootstrap([&] { return bootstrap_.on_join_answer(from, message); });
   } else if constexpr (std::same_as<Message, SeedQuery>) {
-    if (phase_ != Phase::over) seed_bootstrap_.on_query(from, message);
+    if (phase_ != Phase::over) bootstrap_.seeds().on_query(from, message);
   } else if constexpr (std::same_as<Message, SeedAnswer>) {
-    seed_bootstrap_.on_answer(from, message);
+    bootstrap_.seeds().on_answer(from, message);
   } else if constexpr (std::same_as<Message, Propose>) {
     if (raft_ != nullptr) proposals_.on_propose(from, message, *raft_);
   } else if constexpr (std::same_as<Message, ProposeAnswer>) {
@@ -331,7 +217,7 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
     const NodeNumber node = peers_.number_of(from);
     constexpr bool kIsFromLeader =
         std::same_as<Message, raft::Heartbeat> || std::same_as<Message, raft::Append>;
-    if (kIsFromLeader && health_.judge().shuns(node)) return;
+    if (kIsFromLeader && monitor_.judge().ignores_as_leader(node)) return;
     // Request the lease in the same packet that answers the heartbeat.
     if (std::same_as<Message, raft::Heartbeat>) leases_.renew_soon();
     if (raft_ != nullptr && node != topology::kNoNode) raft_->step(now_us(), node, message);
@@ -357,7 +243,7 @@ void Control::note_lateness() {
   timer_due_us_ = now;
 }
 
-// Processes the output of Raft, gossip and the leader's duties until there is none left.
+// Processes the output of Raft, gossip and the leader loop until there is none left.
 void Control::pump() {
   if (is_pumping_) return;
   if (phase_ == Phase::over) return deliver_posts();
@@ -368,7 +254,7 @@ void Control::pump() {
   while (more && phase_ != Phase::over) {
     more = take_raft_output();
     more = take_gossip_output() || more;
-    more = duties_.run(raft_.get(), gossip_.get()) || more;
+    more = leader_loop_.run(raft_.get(), gossip_.get()) || more;
   }
   if (phase_ != Phase::over) {
     note_leader();
@@ -389,7 +275,9 @@ void Control::do_what_is_due() {
   const uint64_t now = now_us();
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
-  if (phase_ == Phase::newcomer && joiner_.due_us() <= now) ask_seeds();
+  if (phase_ == Phase::joining && bootstrap_.due_us() <= now) {
+    advance_bootstrap([this] { return bootstrap_.ask_seeds(*storage_); });
+  }
   if (raft_ != nullptr && leases_.renewal_due_us() <= now) {
     adjust_time();
     leases_.renew(*raft_);
@@ -404,7 +292,7 @@ void Control::do_what_is_due() {
       number_fence_.run(raft_->snapshot_index(), storage_->is_idle() && !storage_->has_failed());
     }
   }
-  if (raft_ != nullptr && health_.due_us() <= now) health_.run(*raft_, *gossip_, is_breathing_);
+  if (raft_ != nullptr && monitor_.due_us() <= now) monitor_.run(*raft_, *gossip_, is_breathing_);
   proposals_.own().give_up(now);
   if (raft_ != nullptr) proposals_.send_due(*raft_);
 }
@@ -452,20 +340,20 @@ bool Control::take_gossip_output() {
                       raw(event.boot), raw(self_.file.boot)));
     } else {
       log_gossip_event(context_, event);
-      duties_.run_soon();
+      leader_loop_.run_soon();
     }
   }
   return !output.messages.empty() || !output.events.empty();
 }
 
 void Control::on_persisted(uint64_t sequence) {
-  QUORIS_ASSERT(phase_ != Phase::newcomer);
+  QUORIS_ASSERT(phase_ != Phase::joining);
   raft_->persisted(now_us(), sequence);
   pump();
 }
 
 void Control::on_storage_failed(const Error& error) {
-  QUORIS_ASSERT(phase_ != Phase::newcomer);
+  QUORIS_ASSERT(phase_ != Phase::joining);
   context_.log.write(LogLevel::warning,
                      "raft: cannot write the Raft state to disk: {}. This node doesn't vote until "
                      "the disk is writable again. Check the disk and its free space",
@@ -521,10 +409,10 @@ void Control::note_commit() {
 uint64_t Control::next_due_us() const {
   uint64_t due = kNever;
   if (raft_ != nullptr) due = std::min({due, raft_->wake_at_us(), leases_.renewal_due_us()});
-  if (gossip_ != nullptr) due = std::min({due, gossip_->next_due_us(), health_.due_us()});
+  if (gossip_ != nullptr) due = std::min({due, gossip_->next_due_us(), monitor_.due_us()});
   if (commit_due_us_ != 0) due = std::min(due, commit_due_us_);
-  if (phase_ == Phase::newcomer) due = std::min(due, joiner_.due_us());
-  if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, duties_.due_us());
+  if (phase_ == Phase::joining) due = std::min(due, bootstrap_.due_us());
+  if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, leader_loop_.due_us());
   const bool is_waiting =
       stopped_ != nullptr || QUORIS_PLANTED("control: a stop that is over is waited for");
   if (phase_ == Phase::stopping && is_waiting) due = std::min(due, stop_by_us_);
@@ -561,7 +449,7 @@ void Control::map_changed(const topology::ClusterMap& before) {
   proposals_.own().on_applied(map_.version);
   // From now on the members are those of the map, not those of the log as it was at the start.
   if (peers_.take_end_of_ahead(before.version)) update_peers();
-  log_degraded_members(context_, before, health_.judge());
+  log_degraded_members(context_, before, monitor_.judge());
   log_split(context_, before);
   if (before.members == map_.members && before.partitions == map_.partitions) return;
   log_member_changes(context_, before, *gossip_, time_);
@@ -579,7 +467,7 @@ void Control::note_leader() {
   known_leader_ = raft_->leader();
   known_term_ = raft_->term();
   // A new leader starts without grants and without pending proposals.
-  duties_.on_leader_change();
+  leader_loop_.on_leader_change();
   proposals_.on_leader_change();
   leases_.on_leader_change();
   if (known_leader_ == self_.number) ++statistics_.elections_won;
@@ -592,7 +480,7 @@ void Control::update_peers() {
   peers_.update_bus();
   if (gossip_ == nullptr) return;
   std::vector<membership::MemberSpec> specs;
-  for (const topology::Member& member : known_map().members) {
+  for (const topology::Member& member : peers_.known_map().members) {
     specs.push_back({.number = member.number, .boot = member.boot});
   }
   gossip_->set_members(specs, time_.moment());
@@ -601,7 +489,7 @@ void Control::update_peers() {
 
 // A node asks for no lease while the cluster time is unknown.
 void Control::adjust_time() {
-  if (time_.adjust(*gossip_, *raft_, known_map())) leases_.renew_soon();
+  if (time_.adjust(*gossip_, *raft_, peers_.known_map())) leases_.renew_soon();
 }
 
 void Control::publish_notes() {
@@ -649,7 +537,7 @@ Status Control::hand_over(NodeNumber to) {
   if (to == self_.number)
     return Error{Errc::invalid_argument, "this node is already the Raft leader"};
   if (!raft_->hand_over(now_us(),
-                        to == raft::kNobody ? duties_.best_successor(*raft_, *gossip_) : to)) {
+                        to == raft::kNobody ? leader_loop_.best_successor(*raft_, *gossip_) : to)) {
     return Error{Errc::unsupported, "no other voter could take over now"};
   }
   pump_soon();
@@ -731,18 +619,6 @@ NodeNumber Control::leader() const { return raft_ == nullptr ? raft::kNobody : r
 
 bool Control::is_settled_leader() const { return raft_ != nullptr && raft_->is_settled_leader(); }
 
-uint64_t Control::lease_max_us() const {
-  return raft::lengthened(options_.raft.election_timeout_us, options_.raft.drift_permille);
-}
-
-uint64_t Control::lease_until_us() const { return raft_ == nullptr ? 0 : leases_.until_us(); }
-
-uint64_t Control::lease_left_us() const {
-  const uint64_t until = lease_until_us();
-  const uint64_t now = now_us();
-  return until > now ? until - now : 0;
-}
-
 std::optional<uint64_t> Control::granted_left_us(NodeNumber node) const {
   if (!is_settled_leader()) return std::nullopt;
   return leases_.grants().left_us(node, now_us());
@@ -753,32 +629,15 @@ std::optional<membership::ClockEstimate::Reading> Control::clock_of(NodeNumber n
   return gossip_->clock(node, time_.moment());
 }
 
-bool Control::is_suspect(const topology::Member& member) const {
-  const membership::Member* seen = gossip_ == nullptr ? nullptr : gossip_->find(member.number);
-  return is_serving(member) && seen != nullptr &&
-         seen->standing.health != membership::Health::alive;
-}
-
 bool Control::is_held_back() const {
   const topology::Member* self = context_.own_entry();
   if (self == nullptr || raft_ == nullptr || gossip_ == nullptr) return false;
   if (self->state != topology::MemberState::stale && !storage_->has_failed()) return false;
   const std::vector<NodeNumber>& voters = raft_->configuration().voters;
   const auto is_heard = [this](NodeNumber voter) {
-    const membership::Member* seen = gossip_->find(voter);
-    return voter == self_.number ||
-           (seen != nullptr && seen->standing.health == membership::Health::alive);
+    return voter == self_.number || health_.liveness(voter) == Liveness::alive;
   };
   return static_cast<size_t>(std::ranges::count_if(voters, is_heard)) > voters.size() / 2;
-}
-
-bool Control::is_well(NodeNumber member) const {
-  using membership::Notes;
-  constexpr uint32_t kUnfit = Notes::kDiskFailing | Notes::kLeaving | Notes::kLoading |
-                              Notes::kDeclinesPartitions | Notes::kStuck;
-  const membership::Member* seen = gossip_ == nullptr ? nullptr : gossip_->find(member);
-  return seen != nullptr && seen->standing.health == membership::Health::alive &&
-         (seen->notes.flags & kUnfit) == 0;
 }
 
 }  // namespace quoris::control
