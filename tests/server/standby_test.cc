@@ -51,6 +51,16 @@ struct Standby {
     say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", id, file.size(), file));
   }
 
+  void fill_memory() {
+    machine.host().heap_bytes = size_t{1} << 30;
+    machine.set("maxmemory", "10");
+  }
+
+  void free_memory() {
+    machine.set("maxmemory", "0");
+    machine.advance_ms(200);
+  }
+
   const store::JournalStatus& journal() { return machine.node().storage().journal().status(); }
 
   std::string_view kind;
@@ -131,6 +141,14 @@ TEST_CASE("standby: a source with a new history needs a repeated REPLICAOF", "[r
     standby.machine.kill();
     REQUIRE(standby.machine.start());
   }
+  SECTION("after a promotion, and a restart with the old configuration") {
+    REQUIRE(standby.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+    standby.machine.advance_ms(200);
+    REQUIRE(standby.machine.node().runtime().settings().take_over(*find_setting("replicaof"),
+                                                                  "source 6379"));
+    standby.machine.kill();
+    REQUIRE(standby.machine.start());
+  }
   standby.await_psync();
   standby.offer_copy(kMark, "2");
   REQUIRE(standby.ask({"GET", "n"}) == "$1\r\n1\r\n");
@@ -171,16 +189,66 @@ TEST_CASE("standby: it tries the source's other nodes, unless a proxy is in betw
 TEST_CASE("standby: the lag counts from the last PING that is applied", "[replica]") {
   Standby standby;
   CHECK(standby.shows("master_lag_ms:-1\r"));
-  standby.machine.host().heap_bytes = size_t{1} << 30;
-  standby.machine.set("maxmemory", "10");
+  standby.fill_memory();
   standby.say(request({"PING", "1000"}));
   standby.say(request({"INCR", "n"}) + request({"PING", "2000"}));
   CHECK(standby.shows("master_last_applied_time_ms:1000\r"));
-  standby.machine.set("maxmemory", "0");
-  standby.machine.advance_ms(200);
+  standby.free_memory();
   CHECK(standby.shows("master_last_applied_time_ms:2000\r"));
   CHECK(standby.shows(
       fmt::format("master_lag_ms:{}\r", standby.machine.node().runtime().now_ms() - 2000)));
+}
+
+TEST_CASE("standby: the source may change its id while writes wait here", "[replica]") {
+  Standby standby;
+  const std::string increment = request({"INCR", "n"});
+  standby.fill_memory();
+  standby.say(increment + request({"SELECT", "1"}));
+  standby.source.hang_up();
+  standby.await_psync();
+  standby.say(fmt::format("+CONTINUE {}\r\n{}", kMark, increment));
+  CHECK(standby.journal().header.database == DbIndex{0});  // a restart would continue there
+  standby.free_memory();
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n1\r\n");
+  CHECK(standby.journal().header.id == kMark);
+  CHECK(standby.shows("master_link_status:up"));
+}
+
+TEST_CASE("standby: a full node keeps its data until a snapshot can be loaded", "[replica]") {
+  Standby standby;
+  standby.fill_memory();
+  standby.say(request({"INCR", "n"}));
+  standby.source.hang_up();
+  standby.await_psync();
+  standby.offer_copy(kId, "7");
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
+  standby.free_memory();
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n7\r\n");
+}
+
+TEST_CASE("standby: a slow disk holds the stream back at the log's budget", "[replica]") {
+  constexpr uint64_t kBudget = 200'000;
+  Standby standby;
+  standby.machine.disk().set_latency_us(300'000);
+  standby.machine.node().storage().durability().log()->set_memory_budget(kBudget / 2, kBudget);
+  const std::string write = request({"SET", "k", std::string(kBudget / 10, 'x')});
+  for (int i = 0; i < 30; ++i) standby.source.say(standby.machine, write);
+  CHECK(standby.journal().end < kBudget);
+  standby.machine.disk().set_latency_us(100);
+  standby.machine.advance_ms(2'000);
+  CHECK(standby.journal().end == 30 * write.size());
+}
+
+TEST_CASE("standby: a snapshot and a restart keep the keys that only the source may expire",
+          "[replica]") {
+  Standby standby;
+  standby.say(request({"PEXPIREAT", "n", "2"}));
+  REQUIRE(standby.ask({"SAVE"}) == "+OK\r\n");
+  standby.machine.kill();
+  REQUIRE(standby.machine.start());
+  standby.await_psync();
+  standby.say("+CONTINUE\r\n" + request({"PERSIST", "n"}));
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
 }
 
 }  // namespace quoris::server::standby_test

@@ -75,6 +75,11 @@ class FollowingMembers : public SourcePerNode, public ThreeMembers {
     say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n", kMark, kFirstOffset, size));
   }
 
+  void fill_memory(size_t node) {
+    machine(node).host().heap_bytes = size_t{1} << 30;
+    machine(node).set("maxmemory", "10");
+  }
+
   bool shows(size_t node, const std::string& field) {
     return has(ask(node, {"INFO", "replication"}), field);
   }
@@ -427,13 +432,11 @@ TEST_CASE("cluster replicaof: batched writes are applied once", "[replica]") {
   members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
   members.await_stream();
 
-  DurableMachine& primary = members.machine(2);
-  primary.host().heap_bytes = size_t{1} << 30;
-  primary.set("maxmemory", "10");
+  members.fill_memory(2);
   members.write_all(increment, 300);
   REQUIRE(
       members.run_until([&] { return members.shows(members.holder, "master_link_problem:OOM"); }));
-  primary.set("maxmemory", "0");
+  members.machine(2).set("maxmemory", "0");
   members.await_stream();
   CHECK(members.ask(0, {"GET", key}) == "$3\r\n312\r\n");
 }
@@ -478,14 +481,40 @@ TEST_CASE("cluster replicaof: a promotion applies all that is stored", "[replica
 TEST_CASE("cluster replicaof: a full standby with one partition can be promoted", "[replica]") {
   FollowingMembers members(1);
   members.copy(dump({{"n", "1"}}));
-  for (size_t i = 0; i < 3; ++i) {
-    members.machine(i).host().heap_bytes = size_t{1} << 30;
-    members.machine(i).set("maxmemory", "10");
-  }
+  for (size_t i = 0; i < 3; ++i) members.fill_memory(i);
   members.write({"INCR", "n"});
+  const bool has_snapshot = GENERATE(false, true);
+  if (has_snapshot) {
+    const std::string file = dump({{"n", "7"}});
+    members.offer_snapshot(file.size());
+    members.say(file);
+    members.run(300);
+  }
   CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
   CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n1\r\n");
   CHECK_FALSE(members.shows(0, std::string(kId)));  // followers may have the INCR
+}
+
+TEST_CASE("cluster replicaof: partitions at different offsets are promoted only by force",
+          "[replica]") {
+  FollowingMembers members(ThreeMembers::kPartitions, "0.4.0", "+QUORIS");
+  members.copy(dump({}));
+  members.fill_memory(2);
+  members.write_all(TestClient::request_of({"INCR", members.key_led_by(2)}) +
+                    TestClient::request_of({"INCR", members.key_led_by(0)}));
+  members.run(300);
+  SECTION("the operator has accepted a source with a new history") {
+    members.offer_snapshot(100);
+    REQUIRE(members.ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
+  }
+  SECTION("the operator has chosen a smaller source") {
+    REQUIRE(members.ask(0, {"REPLICAOF", "smaller", "6379"}) == "+OK\r\n");
+  }
+  CHECK(members.await_psync() == FollowingMembers::psync("?", -1));
+  REQUIRE(members.ask(0, {"DBSIZE"}) == ":1\r\n");
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}).starts_with("-TRYAGAIN"));
+  CHECK(members.sources[members.holder].is_connected());
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE", "FORCE"}) == "+OK\r\n");
 }
 
 TEST_CASE("cluster replicaof: the link and its connection survive the split", "[replica]") {
