@@ -35,7 +35,7 @@ bool is_only_in_redis(std::string_view command) {
       " armget armset arnext arop arring arscan arseek arset client|import-source"
       " cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations"
       " cluster|migrateslots cluster|migration cluster|syncslots clusterscan"
-      " failover hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"
+      " hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop"
       " module trimslots vadd vcard vdim vemb vgetattr vinfo"
       " vismember vlinks vrandmember vrange vrem vsetattr vsim ";
   const auto is_listed = [kNames](std::string_view name) {

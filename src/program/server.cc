@@ -14,6 +14,7 @@
 #include "net/crash_report.h"
 #include "net/files.h"
 #include "persistence/manifest.h"
+#include "server/admin/failover/failover.h"
 #include "server/admin/start_users.h"
 #include "server/settings/client_port.h"
 #include "server/settings/special_settings.h"
@@ -149,6 +150,7 @@ Status Server::start() {
   const int64_t maxclients = values().maxclients;
   if (Status status = fit_maxclients(); !status) return status;
   make_node();
+  if (Status status = node_->modules().failover->restore_role(); !status) return status;
   if (Status status = listen(); !status) return status;
   if (Status status = watch_signals(); !status) return status;
   announce();

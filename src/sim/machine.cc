@@ -10,6 +10,7 @@
 #include "cluster/topology/formation.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
+#include "server/admin/failover/failover.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/monitoring/status_report.h"
 #include "server/settings/versions.h"
@@ -142,6 +143,9 @@ void Machine::start() {
   life_->node->storage().outbox().add_listener(*this);
   world_.network().listen(host_, kClientPort, life_->node->connections().clients());
   loop_.set_turn_handler(this);
+  const Status restored = life_->node->modules().failover->restore_role();
+  if (state_ == State::off) return;
+  if (!restored) return fail_start(restored.error());
   life_->node->start();
   if (life_->member != nullptr) {
     world_.network().listen(host_, kClusterPort, life_->member->acceptor());

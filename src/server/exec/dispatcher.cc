@@ -14,6 +14,7 @@
 #include "server/connection/connections.h"
 #include "server/exec/access_level.h"
 #include "server/exec/command_memory.h"
+#include "server/exec/demotion_fence.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/flush_log.h"
@@ -328,6 +329,8 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
   if (!error.empty()) return refuse(&command, reply, error);
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&command, reply, errors::kCopyingSource);
+  if (is_behind_demotion(runtime_, caller) && (flags & command::write) != 0) [[unlikely]]
+    return refuse(&command, reply, errors::kReadOnlyReplica);
   run_at_primary(caller, [&] { call(caller, command, arguments, key, reply); });
   if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
@@ -346,6 +349,9 @@ void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const W
   if (!error.empty()) return refuse(&exec, reply, error);
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&exec, reply, errors::kCopyingSource);
+  if (is_behind_demotion(runtime_, caller) && (transaction.flags_of_all & command::write) != 0)
+      [[unlikely]]
+    return refuse(&exec, reply, errors::kReadOnlyReplica);
   run_at_primary(caller, [&] {
     run_transaction(runtime_, storage_, exec_, caller, transaction, watched, reply, ends);
   });

@@ -7,6 +7,7 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/admin/cluster/cluster_admin.h"
+#include "server/admin/failover/failover.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/node_figures.h"
@@ -68,7 +69,9 @@ Node::Node(const Parts& parts)
                .jobs = *jobs_,
                .cluster_replies = cluster_replies_,
                .control = *this},
-      recorder_(std::make_unique<Recorder>(modules_)) {
+      recorder_(std::make_unique<Recorder>(modules_)),
+      failover_(std::make_unique<Failover>(modules_)) {
+  modules_.failover = failover_.get();
   disk_backlog_ = std::make_unique<DiskBacklog>(runtime_, storage_, *journal_);
   modules_.disk_backlog = disk_backlog_.get();
   modules_.recorder = recorder_.get();
@@ -160,7 +163,10 @@ void Node::run_turn() {
   in_turn_ = true;
   runtime_.begin_turn();
   if (map_watch_ != nullptr) map_watch_->refresh();
-  if (runtime_.cluster() != nullptr) replicaof_->begin_turn();
+  if (runtime_.cluster() != nullptr) {
+    replicaof_->begin_turn();
+    failover_->begin_turn();
+  }
   storage_.journal().refresh();
   SharedData* const shared = shared_data();
   if (runtime_.is_merging()) [[unlikely]]
@@ -307,6 +313,7 @@ void Node::tick() {
   journal_->tick();
   disk_backlog_->tick();
   replicaof_->tick();
+  failover_->tick();
   jobs_->tick();
   followers_->tick();
   exec_.exports().tick();

@@ -131,6 +131,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<Followers> followers_;
   Modules modules_;
   std::unique_ptr<Recorder> recorder_;
+  std::unique_ptr<Failover> failover_;
 
   uint64_t next_second_ns_ = 0;
   uint64_t last_turn_cpu_ns_ = 0;

@@ -17,6 +17,7 @@
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/merging.h"
 #include "server/routing/shared_data.h"
+#include "server/storage/local_journal.h"
 
 namespace quoris::server {
 
@@ -133,7 +134,8 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
       wanted.generation = present->generation;
       wanted.origin = present->origin;
     }
-    wanted.was_demoted = present && present->was_demoted;
+    wanted.was_demoted =
+        present ? present->was_demoted : node.storage.journal().map_generation() != 0;
     return claim_link(map, wanted, cluster.number(), cluster.boot());
   };
   change_map(context, {step}, [was_followed](resp::ReplyWriter& reply) {

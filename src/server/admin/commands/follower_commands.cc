@@ -8,6 +8,7 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "server/admin/failover/promotion_request.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/interop/followers/followers.h"
@@ -93,6 +94,9 @@ void handle_replconf(NodeContext& context) {
 void handle_psync(NodeContext& context) {
   const auto next_byte = command::integer_argument(context.argument(2));
   if (!next_byte) return context.reply().error(next_byte.error());
+  if (context.count() == 4 && command::is(context.argument(3), "FAILOVER")) {
+    return accept_failover(context, std::string(context.argument(1)), *next_byte);
+  }
   if (context.count() > 3) return context.reply().error(command::errors::kSyntax);
   context.node().followers->add(context.session(), context.argument(1), *next_byte);
 }

@@ -11,6 +11,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/cluster/cluster_replicaof.h"
+#include "server/admin/failover/failover.h"
 #include "server/admin/modules.h"
 #include "server/exec/exec.h"
 #include "server/exec/node_context.h"
@@ -35,6 +36,7 @@ void handle_replicaof(NodeContext& context) {
   if (context.count() > 3 && !is_forced) {
     return context.reply().error(errors::wrong_arity(context.command().full_name));
   }
+  if (node.failover->is_waiting()) return context.reply().error(kReplicaofDuringFailover);
   if (ends && !is_forced && node.runtime.upstream().is_copying) {
     return context.reply().error(kPromotionWhileLoading);
   }
@@ -56,6 +58,10 @@ void handle_replicaof(NodeContext& context) {
     return set_cluster_source(context, ends ? std::nullopt : std::optional(wanted.replicaof),
                               is_forced);
   }
+  const Status stored = node.failover->note_replicaof(
+      ends ? std::nullopt : std::optional(SourceSetting{.address = wanted.replicaof}));
+  if (!stored)
+    return context.reply().error("ERR the role can't be stored: " + stored.error().message);
   static_cast<void>(node.runtime.settings().take_over(row, ends ? std::string() : source));
   replica.look();
   context.reply().ok();

@@ -9,6 +9,7 @@
 #include "command/type_commands.h"
 #include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/cluster/cluster_sections.h"
+#include "server/admin/failover/failover.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/follower_info.h"
 #include "server/admin/monitoring/keyspace_figures.h"
@@ -344,8 +345,9 @@ void write_replication(Modules& node, InfoWriter& out) {
   write_follower_lines(node, out);
   if (requires_replicas(node.runtime.values()))
     out.add("min_slaves_good_slaves", fewest_good_replicas(node.runtime, node.storage));
-  out.add("master_failover_state", "no-failover");
+  node.failover->write_state(out);
   write_journal_fields(node, out);
+  node.failover->write_more_info(out);
   if (replica.is_active()) replica.write_more_info(out);
   write_replica_info(node, out);
   SharedData* const shared = node.shared_data;

@@ -5,6 +5,7 @@
 #include "command/row_parts.h"
 #include "server/admin/commands/follower_commands.h"
 #include "server/admin/commands/replicaof_commands.h"
+#include "server/admin/failover/failover_command.h"
 #include "server/admin/rows/rows.h"
 
 namespace quoris::server {
@@ -141,9 +142,37 @@ constexpr auto kPsyncArguments = std::to_array<Argument>({
     {.name = "offset", .type = ArgumentType::integer},
 });
 
+constexpr auto kFailoverTarget = std::to_array<Argument>({
+    {.name = "host"},
+    {.name = "port", .type = ArgumentType::integer},
+    optional_word("force", "FORCE"),
+});
+
+constexpr auto kSiteFailoverArguments = std::to_array<Argument>({
+    {.name = "target",
+     .type = ArgumentType::block,
+     .token = "TO",
+     .flags = Argument::optional,
+     .arguments = kFailoverTarget},
+    optional_word("abort", "ABORT"),
+    {.name = "milliseconds",
+     .type = ArgumentType::integer,
+     .token = "TIMEOUT",
+     .flags = Argument::optional},
+});
+
 constexpr auto kReplicaRows = std::array{
     copy_of("REPLICAOF", "5.0.0"),
     old_copy_of(),
+    CommandSpec{.name = "FAILOVER",
+                .arity = -1,
+                .flags = admin | noscript | stale,
+                .group = CommandGroup::server,
+                .since = "6.2.0",
+                .complexity = "O(1)",
+                .summary = "Swaps roles with a follower, without losing a write.",
+                .arguments = kSiteFailoverArguments,
+                .node_handler = &handle_failover},
     CommandSpec{.name = "REPLCONF",
                 .arity = -1,
                 .flags = admin | noscript | loading | stale | allow_busy,

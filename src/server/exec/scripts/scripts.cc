@@ -11,6 +11,7 @@
 #include "server/connection/connections.h"
 #include "server/connection/session.h"
 #include "server/exec/command_memory.h"
+#include "server/exec/demotion_fence.h"
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/scripts/script_run.h"
@@ -167,7 +168,8 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
   ScriptRun host(runtime_, storage_, exec_, exec_.undo(), *session_, caller,
                  {.is_readonly = is_readonly || (flags & script::no_writes) != 0,
                   .may_pass_memory_limit = (flags & script::allow_oom) != 0,
-                  .is_read_only_replica = runtime_.refuses_writes_of(caller),
+                  .is_read_only_replica =
+                      runtime_.refuses_writes_of(caller) || is_behind_demotion(runtime_, caller),
                   .is_alone = debugging_.is_in_copy()});
   const auto arguments = context.arguments().subspan(kKeysAt);
   running_ = &host;

@@ -193,20 +193,25 @@ void SourceLink::end_greeting() {
 
 // "+QUORIS", the node's own address, and those of the other members. If this node has reached it at
 // another address, a proxy or NAT is in between, and the addresses mean nothing here.
-void SourceLink::take_addresses(std::string_view line) {
-  peer_ = {.is_quoris = true};
+std::vector<HostPort> source_addresses(std::string_view line, const HostPort& dialled,
+                                       std::string_view resolved) {
   const std::vector<std::string> words = split_arguments(line).value_or(std::vector<std::string>());
-  if (words.size() < 2) return;
-  if (words[1] != format_host_port(options_.source) && words[1] != stream_->peer_address()) return;
+  if (words.size() < 2 || (words[1] != format_host_port(dialled) && words[1] != resolved))
+    return {};
+  std::vector<HostPort> addresses;
   for (size_t i = 1; i < words.size() && i <= kSourceAddressesMax; ++i) {
     const Result<HostPort> address = parse_host_port(words[i]);
-    if (address && is_unquoted_word(words[i])) peer_.addresses.push_back(*address);
+    if (address && is_unquoted_word(words[i])) addresses.push_back(*address);
   }
-  std::ranges::sort(peer_.addresses);
+  std::ranges::sort(addresses);
+  return addresses;
 }
 
 void SourceLink::take_answer(std::string_view line) {
-  if (line.starts_with("+QUORIS")) take_addresses(line);
+  if (line.starts_with("+QUORIS")) {
+    peer_ = {.is_quoris = true,
+             .addresses = source_addresses(line, options_.source, stream_->peer_address())};
+  }
   const bool asks_for_cluster = greetings_.front().front() == "CLUSTER";
   if (asks_for_cluster && peer_.is_quoris) return end_greeting();
   if (asks_for_cluster && line.front() == ':') {

@@ -41,6 +41,10 @@ struct StreamPlace {
   uint64_t offset = 0;
 };
 
+// Returns the addresses of the source's nodes from its reply to REPLCONF quoris.
+[[nodiscard]] std::vector<HostPort> source_addresses(std::string_view line, const HostPort& dialled,
+                                                     std::string_view resolved = {});
+
 class SourceLink final : private ConnectHandler {
  public:
   class Taker {
@@ -137,7 +141,6 @@ class SourceLink final : private ConnectHandler {
   void say(std::span<const std::string_view> words);
   void send_psync();
   void end_greeting();
-  void take_addresses(std::string_view line);
   void fail(const std::string& why);
   void disconnect(const std::string& why);
 

@@ -132,6 +132,7 @@ bool InPlaceRunner::may_run_queue(Session& session) const {
   Runtime& runtime = parts_.runtime;
   if (!may_have_segments(session) || !has_only_segment_entries(transaction) ||
       transaction.bytes > kLargeItemBytes || runtime.upstream().is_active() ||
+      runtime.switchover() == Switchover::sealed ||
       runtime.cluster_databases().support == command::ClusterDatabases::Support::unconfirmed) {
     return false;
   }

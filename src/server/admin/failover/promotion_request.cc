@@ -1,0 +1,124 @@
+#include "server/admin/failover/promotion_request.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/weak_self.h"
+#include "cluster/member/member.h"
+#include "server/admin/failover/failover.h"
+#include "server/admin/modules.h"
+#include "server/exec/node_context.h"
+#include "server/interop/followers/followers.h"
+#include "server/interop/jobs/job.h"
+#include "server/interop/journal/journal_client.h"
+#include "server/interop/replicaof/replicaof.h"
+
+namespace quoris::server {
+
+namespace {
+
+class PromotionRequest final : public Job {
+ public:
+  PromotionRequest(NodeContext& context, std::string id, int64_t next_byte)
+      : Job(context.node().runtime, context.node().connections, context.session()),
+        node_(context.node()),
+        id_(std::move(id)),
+        next_byte_(next_byte) {
+    later(0, [this] { read_status(); });
+  }
+
+ private:
+  static constexpr uint64_t kPollUs = 10'000;
+
+  [[nodiscard]] std::optional<SourceSetting> source() {
+    const member::Member* const cluster = runtime().cluster();
+    return cluster != nullptr ? source_in(cluster->map()) : runtime().upstream().source;
+  }
+
+  void poll() {
+    later(kPollUs, [this] { read_status(); });
+  }
+
+  void refuse(std::string_view error) { finish(fmt::format("-{}\r\n", error)); }
+
+  void read_status() {
+    if (client() == nullptr) return finish({});
+    node_.journal.submit({}, [self = self_.ref(), before = source()](JournalAnswer&& answer) {
+      PromotionRequest* const request = self.get();
+      if (request == nullptr) return;
+      if (answer.outcome == JournalOutcome::unavailable || before != request->source()) {
+        return request->poll();
+      }
+      request->decide(answer.status, before);
+    });
+  }
+
+  void decide(const store::JournalStatus& status, const std::optional<SourceSetting>& followed) {
+    if (client() == nullptr) return finish({});
+    const bool is_current = status.is_on() && status.header.id == id_;
+    const bool is_promoted = !is_current && status.continues(id_, 0) && !status.header.is_following;
+    if (!followed) {
+      if (is_promoted || has_begun_) return serve();
+      return refuse("ERR PSYNC FAILOVER can't be sent to a master.");
+    }
+    if (followed->is_promoting && (is_current || is_promoted || has_begun_)) return poll();
+    const member::Member* const cluster = runtime().cluster();
+    std::string_view error;
+    if (cluster != nullptr ? is_loading_from_source(cluster->map())
+                           : runtime().upstream().is_copying) {
+      error = kPromotionWhileLoading;
+    } else if (followed->is_stopped) {
+      error = "ERR this replica has stopped at a command that it can't apply";
+    } else if (!is_current || followed->handover_id == id_) {
+      error = kFailoverIdMismatch;
+    }
+    if (error.empty()) return promote();
+    return has_begun_ ? poll() : refuse(error);
+  }
+
+  void promote() {
+    if (!std::exchange(has_begun_, true)) {
+      runtime().log().write(LogLevel::notice, "FAILOVER: taking over from the source at {}",
+                            client()->stream().peer_address());
+    }
+    member::Member* const cluster = runtime().cluster();
+    if (cluster == nullptr) {
+      const Status promoted = node_.failover->set_role(std::nullopt);
+      return promoted ? serve() : refuse("ERR " + promoted.error().message);
+    }
+    cluster->propose(begin_promotion(cluster->map()),
+                     [self = self_.ref()](const member::ProposalResult& /*result*/) {
+                       if (PromotionRequest* const request = self.get()) request->poll();
+                     });
+  }
+
+  void serve() {
+    Session* const session = client();
+    finish({});
+    if (session != nullptr) node_.followers->add(*session, id_, next_byte_);
+  }
+
+  Modules& node_;
+  std::string id_;
+  int64_t next_byte_;
+  bool has_begun_ = false;
+  WeakSelf<PromotionRequest> self_{*this};
+};
+
+}  // namespace
+
+void accept_failover(NodeContext& context, std::string id, int64_t next_byte) {
+  if (context.session().is_follower) return;
+  const std::string refusal = context.node().exec.rights().refusal(
+      context.session(), Rights::Way::direct,
+      *context.node().runtime.commands().find_original("FAILOVER"),
+      std::array<std::string_view, 1>{"FAILOVER"});
+  if (!refusal.empty()) return context.reply().error(refusal);
+  context.node().jobs.add(std::make_unique<PromotionRequest>(context, std::move(id), next_byte));
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,84 @@
+#include "server/admin/failover/role_file.h"
+
+#include <fmt/format.h>
+
+#include <string_view>
+#include <utility>
+
+#include "base/planted.h"
+#include "persistence/paths.h"
+#include "persistence/record_file.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+namespace {
+
+constexpr std::string_view kRoleFileName = "quoris.role";
+constexpr std::string_view kRoleFileKind = "role";
+
+std::string replicaof_text(const HostPort& address) {
+  return address.host.empty() ? "" : fmt::format("{} {}", address.host, address.port);
+}
+
+}  // namespace
+
+Result<std::optional<SourceSetting>> RoleFile::load() {
+  std::optional<SourceSetting> source;
+  configured_ = replicaof_text(runtime_.values().replicaof);
+  const persistence::DataDirectory* const directory = storage_.durability().directory();
+  if (directory == nullptr || QUORIS_PLANTED("roles: a restart forgets the role")) return source;
+  const std::string path = persistence::join(directory->path(), kRoleFileName);
+  const auto record = persistence::read_record(runtime_.env().disk, path, kRoleFileKind);
+  if (!record && record.error().code == Errc::not_found) return source;
+  if (!record) return record.error();
+  const auto field = [&record](std::string_view name) {
+    const std::string* const value = record->find(name);
+    return value == nullptr ? std::string() : *value;
+  };
+  stored_ = persistence::record_text(kRoleFileKind, *record);
+  peer_ = field("peer");
+  if (!configured_.empty() && configured_ != peer_ && configured_ != field("configured")) {
+    return source;
+  }
+  const std::string followed = field("role") == "replica" ? peer_ : "";
+  if (!runtime_.settings().take_over(*find_setting("replicaof"), followed)) {
+    return Error{Errc::corrupt, path + " has an invalid address"};
+  }
+  if (followed != configured_) {
+    runtime_.log().write(LogLevel::notice,
+                         "this node keeps its last role (REPLICAOF {}) from {}, instead of the "
+                         "configured one. Send REPLICAOF to change it",
+                         followed.empty() ? "NO ONE" : followed, path);
+  }
+  if (followed.empty()) return source;
+  source = SourceSetting{.address = runtime_.values().replicaof,
+                         .handover_id = field("handover"),
+                         .is_handover_forced = field("forced") == "yes"};
+  return source;
+}
+
+Status RoleFile::store(const std::optional<SourceSetting>& source) {
+  const persistence::DataDirectory* const directory = storage_.durability().directory();
+  if (directory == nullptr) return ok();
+  const std::optional<SourceSetting>& last = source ? source : runtime_.upstream().source;
+  if (last) peer_ = replicaof_text(last->address);
+  persistence::Record record;
+  record.add("role", source ? "replica" : "master");
+  if (!peer_.empty()) record.add("peer", peer_);
+  if (!configured_.empty()) record.add("configured", configured_);
+  if (source && !source->handover_id.empty()) {
+    record.add("handover", source->handover_id);
+    record.add("forced", source->is_handover_forced ? "yes" : "no");
+  }
+  std::string text = persistence::record_text(kRoleFileKind, record);
+  if (text == stored_) return ok();
+  Status written = persistence::replace_record(runtime_.env().disk, directory->path(),
+                                               kRoleFileName, kRoleFileKind, record);
+  // After an error the file may hold either role, so the next call must write it.
+  stored_ = written ? std::move(text) : "unknown";
+  return written;
+}
+
+}  // namespace quoris::server
