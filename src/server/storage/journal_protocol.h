@@ -35,8 +35,6 @@ struct JournalRequest {
     // Ends following: takes a new id, keeps the current one as a former id, and renders writes.
     // Does nothing unless the journal is following. REQUIRES: all of its bytes are applied.
     promote = 8,
-    // Appends commands that need no database, such as REPLCONF GETACK, unless following.
-    insert = 9,
   };
 
   Action action = Action::status;

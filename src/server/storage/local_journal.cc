@@ -147,7 +147,7 @@ JournalAnswer LocalJournal::serve(const JournalRequest& request) {
     answer.outcome = run(request, answer.bytes);
   }
   if (!request.is_read()) refresh();
-  answer.status = status();
+  if (answer.outcome != JournalOutcome::unavailable) answer.status = status();
   return answer;
 }
 
@@ -183,11 +183,11 @@ JournalOutcome LocalJournal::run(const JournalRequest& request, std::string& byt
     case Action::append:
       return store_received(request);
     case Action::promote:
-      if (now.header.is_following) promote(true);
-      return JournalOutcome::done;
-    case Action::insert:
-      if (now.header.generation == 0) break;
-      append_bytes(request.bytes, false);
+      if (!now.header.is_following) return JournalOutcome::done;
+      // update_map() would take the pending proposal for a deposed owner's, and drop the former ids.
+      if (is_proposing_ && !QUORIS_PLANTED("journal: a promotion overtakes a change of the map"))
+        return JournalOutcome::unavailable;
+      promote(true);
       return JournalOutcome::done;
   }
   return JournalOutcome::mismatch;
@@ -257,6 +257,7 @@ void LocalJournal::begin_generation(store::JournalHeader& header) {
   header.cluster = cluster_id();
   header.generation = runtime_.env().rng.next() | 1;
   header.replaced_setting = map_setting_;
+  stopped_at_ = {};
   idle_seconds_ = 0;
 }
 
@@ -391,10 +392,20 @@ void LocalJournal::read_map() {
                         : 0;
 }
 
+// Returns true once a failover can no longer undo the change that ended the header's generation.
+bool LocalJournal::is_stop_committed() {
+  const member::Replication& replication = *runtime_.replication();
+  const member::Position now = replication.position(PartitionIndex{0});
+  if (now.synced != stopped_at_.synced) stopped_at_ = now;
+  return replication.is_committed(PartitionIndex{0}, stopped_at_) ||
+         QUORIS_PLANTED("journal: the map shows an uncommitted stop");
+}
+
 void LocalJournal::update_map() {
   const bool agrees =
       status().header.generation == map_generation_ && status().is_on() == is_on_in_map_;
   if (agrees || is_proposing_ || !storage_.may_change_data()) return;
+  if (status().header.generation == 0 && !is_stop_committed()) return;
   if (status().header.generation != 0 && status().header.replaced_setting != map_setting_) {
     // A deposed owner has changed the map, so other partitions may have stopped rendering.
     const Change change(*this);

@@ -15,6 +15,7 @@
 #include "base/table_sizes.h"
 #include "base/weak_self.h"
 #include "cluster/member/contract/executor.h"
+#include "cluster/member/contract/stats.h"
 #include "server/storage/journal_protocol.h"
 #include "server/storage/journal_trimming.h"
 #include "store/journal/stored_journal.h"
@@ -90,6 +91,7 @@ class LocalJournal final : private store::TextListener {
   void replace_id(store::JournalHeader& header, std::string id);
   void begin_generation(store::JournalHeader& header);
   void read_map();
+  [[nodiscard]] bool is_stop_committed();
   void update_map();
   void update_rendering();
   [[nodiscard]] store::JournalHeader new_header();
@@ -110,6 +112,7 @@ class LocalJournal final : private store::TextListener {
   uint64_t map_generation_ = 0;
   bool is_on_in_map_ = false;
   bool is_proposing_ = false;
+  member::Position stopped_at_;  // of partition 0, at or after the end of the last generation
   WeakSelf<LocalJournal> self_{*this};
 };
 

@@ -3,11 +3,16 @@
 #include <string>
 #include <vector>
 
+#include "cluster/member/replication.h"
+#include "server/admin/monitoring/table_report.h"
+#include "server/storage/local_journal.h"
 #include "sim/clients/sim_follower.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::spools_test {
 namespace {
+
+using Action = server::JournalRequest::Action;
 
 // Ticks and the disk backlog ask the journal's owner, whose answers would spread its clock.
 Setup quiet_setup() { return {.settings = {{"hz", "1"}, {"repl-backlog-disk-size", "0"}}}; }
@@ -40,8 +45,16 @@ struct Followed {
     return values == expected && follower.full_copies() == 1 && follower.problems().empty();
   }
 
-  void advance_clock(Role node) {
-    server::Node& own = *cluster.world().machine(node).node();
+  server::Node& node(Role role) { return *cluster.world().machine(role).node(); }
+
+  server::JournalAnswer serve(const server::JournalRequest& request) {
+    server::JournalAnswer answer = node(kSequencer).storage().journal().serve(request);
+    node(kSequencer).storage().outbox().end_turn();
+    return answer;
+  }
+
+  void advance_clock(Role role) {
+    server::Node& own = node(role);
     static_cast<void>(own.storage().store().versions().next(own.runtime().now_ms() + 5'000));
   }
 
@@ -165,6 +178,57 @@ TEST_CASE("spools: a stalled merge costs a full copy, but no write", "[sim][stor
   site.await_pings(2);
   CHECK(site.follower.full_copies() == 2);
   CHECK(site.follower.data()->run(std::vector<std::string>{"GET", "x"}).text == "last");
+}
+
+TEST_CASE("spools: they go on if a failover undoes the journal's removal", "[sim][stories]") {
+  tell("journal: the map shows an uncommitted stop", [] {
+    Followed site;
+    site.cluster.hold<data::Change>(kSequencer, kReplicas);
+    REQUIRE(site.serve({.action = Action::stop}).is_done());
+    site.cluster.run(100);
+    site.client.expect("SET x 1", "OK");
+    site.cluster.kill({kSequencer});
+    return site.gets("1");
+  });
+}
+
+TEST_CASE("spools: a promotion right after a demotion keeps the former id", "[sim][stories]") {
+  tell("journal: a promotion overtakes a change of the map", [] {
+    Followed site;
+    site.client.expect("REPLICAOF 10.9.7.1 6379", "OK");
+    site.cluster.run(500);
+    const store::JournalStatus before = site.serve({}).status;
+    REQUIRE(site.serve({.action = Action::follow, .id = before.header.id, .offset = before.end})
+                .is_done());
+    const member::Replication& owner = *site.node(kSequencer).runtime().replication();
+    const member::Position demoted = owner.position(PartitionIndex{0});
+    while (!owner.is_committed(PartitionIndex{0}, demoted)) {
+      site.cluster.world().queue().run_next(UINT64_MAX);
+    }
+    site.node(kSequencer).storage().journal().refresh();
+    site.cluster.run_until("the promotion",
+                           [&] { return site.serve({.action = Action::promote}).is_done(); });
+    site.cluster.run(200);
+    return site.serve({}).status.continues(before.header.id, before.end);
+  });
+}
+
+TEST_CASE("spools: the journal's own requests stay within the idle sizes", "[sim][stories]") {
+  Followed site(Setup{});
+  site.follower.close();
+  site.cluster.run(2'000);
+  uint64_t connections = 0;
+  for (int sample = 0; sample < 60; ++sample) {
+    site.cluster.run(7);
+    const auto role = static_cast<Role>(sample % kRoles);
+    const auto tables = server::table_sizes(site.node(role).modules()).all();
+    for (const char* const name : {"ordered_connections", "result_bytes", "journal_reads"}) {
+      INFO(name);
+      REQUIRE(tables.at(name).size <= tables.at(name).idle);
+    }
+    connections += tables.at("ordered_connections").size;
+  }
+  CHECK(connections > 0);
 }
 
 }  // namespace
