@@ -7,7 +7,7 @@
 #include "base/planted.h"
 #include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/transactions/pin_keeper.h"
-#include "cluster/data/transport/key_prefetch.h"
+#include "store/key_prefetch.h"
 #include "store/link_marker_key.h"
 #include "store/spool/spool_format.h"
 #include "store/type_info.h"
@@ -103,7 +103,7 @@ bool Workspace::move_in(PartitionIndex partition, DbIndex database, std::string_
 }
 
 void Workspace::prefetch_from(size_t first) {
-  KeyPrefetch prefetch(store_);
+  store::KeyPrefetch prefetch(store_);
   for (size_t i = first; i < std::min(locks_.keys().size(), first + kPrefetchedKeys); ++i) {
     const LockSet::Key& key = locks_.keys()[i];
     if (key.version != store::kNoVersion)

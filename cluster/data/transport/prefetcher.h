@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/data/context.h"
-#include "cluster/data/transport/key_prefetch.h"
+#include "store/key_prefetch.h"
 
 namespace quoris::data {
 
@@ -46,7 +46,7 @@ class Prefetcher {
 
   Context& context_;
   const Partitions& partitions_;
-  KeyPrefetch keys_;
+  store::KeyPrefetch keys_;
   std::vector<Touched> touched_;
   std::vector<PartitionIndex> applying_;
   std::vector<store::Mutation> mutations_;

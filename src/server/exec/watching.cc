@@ -8,8 +8,43 @@
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/key_prefetch.h"
 
 namespace quoris::server {
+
+namespace {
+
+// Prefetches the keys of a long transaction with borrowed arguments, such as a standby's batch.
+class TransactionPrefetch {
+ public:
+  TransactionPrefetch(store::Store& store, const Transaction& transaction)
+      : store_(store), transaction_(transaction), arguments_(transaction.borrowed) {}
+
+  // Called before each command, with the selected keyspace.
+  void advance(DbIndex db) {
+    constexpr size_t kGroupMin = 4;
+    constexpr size_t kGroupMax = 32;
+    const size_t first = position_++;
+    const std::vector<size_t>& counts = transaction_.borrowed_counts;
+    if (first % kGroupMax != 0 || first + kGroupMin > counts.size()) return;
+    store::KeyPrefetch keys(store_);
+    for (size_t i = first; i < std::min(first + kGroupMax, counts.size()); ++i) {
+      const uint32_t key = transaction_.queue[i].command->prefetch_key;
+      if (i < transaction_.keyspaces.size()) db = transaction_.keyspaces[i];
+      if (key != 0 && key < counts[i]) keys.add(db, arguments_[key]);
+      arguments_ = arguments_.subspan(counts[i]);
+    }
+    keys.load();
+  }
+
+ private:
+  store::Store& store_;
+  const Transaction& transaction_;
+  std::span<const std::string_view> arguments_;  // of the commands that are not prefetched yet
+  size_t position_ = 0;
+};
+
+}  // namespace
 
 store::Version version_now(Exec& exec, DbIndex db, const store::HashedKey& key) {
   return exec.writer(db).watched_version(key);
@@ -69,8 +104,10 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
   caller.set_in_exec(true);
   auto keyspace = transaction.keyspaces.begin();
   TransactionMemoryGate gate;
+  TransactionPrefetch prefetch(storage.store(), transaction);
   transaction.for_each([&](const command::Command& command, auto arguments) {
     if (caller.is_redirected) return;
+    prefetch.advance(caller.db);
     if (keyspace != transaction.keyspaces.end()) caller.db = *keyspace++;
     // The client's node replies to PUBLISH. The message is sent from here, in commit order.
     if (const std::optional<PubSub::Kind> kind = PubSub::published_by(command)) {

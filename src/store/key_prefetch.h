@@ -9,20 +9,20 @@
 #include "store/keyspace/prefetch.h"
 #include "store/store.h"
 
-namespace quoris::data {
+namespace quoris::store {
 
 class KeyPrefetch {
  public:
   static constexpr size_t kKeysMax = 96;
 
-  explicit KeyPrefetch(store::Store& store) : store_(store) {}
+  explicit KeyPrefetch(Store& store) : store_(store) {}
 
   // Ignores an unknown database, and keys beyond kKeysMax. `key` must outlive load_segments().
   void add(DbIndex db, std::string_view key) {
-    const store::Keyspace* const keyspace = count_ < kKeysMax ? store_.find(db) : nullptr;
+    const Keyspace* const keyspace = count_ < kKeysMax ? store_.find(db) : nullptr;
     if (keyspace == nullptr) return;
     lookups_[count_++] = {.keyspace = keyspace, .key = key};
-    store::prefetch_range(keyspace);
+    prefetch_range(keyspace);
   }
 
   void load_segments() {
@@ -56,14 +56,14 @@ class KeyPrefetch {
 
  private:
   struct Lookup {
-    const store::Keyspace* keyspace = nullptr;
+    const Keyspace* keyspace = nullptr;
     std::string_view key;
     uint64_t hash = 0;
   };
 
-  store::Store& store_;
+  Store& store_;
   std::array<Lookup, kKeysMax> lookups_;
   size_t count_ = 0;
 };
 
-}  // namespace quoris::data
+}  // namespace quoris::store
