@@ -48,13 +48,17 @@ struct JournalRequest {
   std::optional<uint64_t> floor{};
   std::optional<DbIndex> database{};  // selected at the new end
   bool is_follower = false;           // the request restarts the time of repl-backlog-ttl
+  // Set by JournalClient in a read: the length and checksum of its own replica's bytes at `offset`.
+  uint64_t local_bytes = 0;
+  uint64_t local_checksum = 0;
 
   [[nodiscard]] bool is_read() const { return action <= Action::read; }
 
   static constexpr FieldList<&JournalRequest::action, &JournalRequest::id, &JournalRequest::offset,
                              &JournalRequest::bytes_max, &JournalRequest::bytes,
                              &JournalRequest::generation, &JournalRequest::floor,
-                             &JournalRequest::database, &JournalRequest::is_follower>
+                             &JournalRequest::database, &JournalRequest::is_follower,
+                             &JournalRequest::local_bytes, &JournalRequest::local_checksum>
       kFields{};
 };
 
@@ -72,10 +76,12 @@ struct JournalAnswer {
   JournalOutcome outcome = JournalOutcome::unavailable;
   store::JournalStatus status{};  // committed; empty if `unavailable` or `unsupported`
   std::string bytes{};
+  bool confirms_local = false;  // the reader's own bytes are the committed ones, so none are sent
 
   [[nodiscard]] bool is_done() const { return outcome == JournalOutcome::done; }
 
-  static constexpr FieldList<&JournalAnswer::outcome, &JournalAnswer::status, &JournalAnswer::bytes>
+  static constexpr FieldList<&JournalAnswer::outcome, &JournalAnswer::status, &JournalAnswer::bytes,
+                             &JournalAnswer::confirms_local>
       kFields{};
 };
 

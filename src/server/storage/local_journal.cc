@@ -144,21 +144,21 @@ JournalAnswer LocalJournal::serve(const JournalRequest& request) {
     answer.outcome = JournalOutcome::fenced;
   } else {
     const Change change(*this);
-    answer.outcome = run(request, answer.bytes);
+    answer.outcome = run(request, answer);
   }
   if (!request.is_read()) refresh();
   if (answer.outcome != JournalOutcome::unavailable) answer.status = status();
   return answer;
 }
 
-JournalOutcome LocalJournal::run(const JournalRequest& request, std::string& bytes) {
+JournalOutcome LocalJournal::run(const JournalRequest& request, JournalAnswer& answer) {
   using Action = JournalRequest::Action;
   const store::JournalStatus& now = status();
   switch (request.action) {
     case Action::status:
       return JournalOutcome::done;
     case Action::read:
-      return read(request, bytes);
+      return read(request, answer);
     case Action::start:
       if (now.is_on()) return JournalOutcome::done;
       if (runtime_.upstream().is_active()) break;
@@ -193,12 +193,28 @@ JournalOutcome LocalJournal::run(const JournalRequest& request, std::string& byt
   return JournalOutcome::mismatch;
 }
 
-JournalOutcome LocalJournal::read(const JournalRequest& request, std::string& bytes) {
+JournalOutcome LocalJournal::read(const JournalRequest& request, JournalAnswer& answer) {
   if (!status().continues(request.id, request.offset)) return JournalOutcome::mismatch;
   if (request.offset < status().first) return JournalOutcome::trimmed;
   trimming_.note_read(request.offset);
-  bytes = stored_->read(request.offset, std::min(request.bytes_max, kJournalReadBytesMax));
+  const uint64_t length =
+      std::min({request.bytes_max, kJournalReadBytesMax, status().end - request.offset});
+  // A replica that lags far behind must not set the reader's pace.
+  answer.confirms_local =
+      request.local_bytes > length / 2 &&
+      (stored_->checksum(request.offset, request.local_bytes) == request.local_checksum ||
+       QUORIS_PLANTED("journal: a replica's bytes are served unchecked"));
+  if (!answer.confirms_local) answer.bytes = stored_->read(request.offset, length);
   return JournalOutcome::done;
+}
+
+std::string LocalJournal::read_unconfirmed(JournalRequest& request) {
+  if (request.action != JournalRequest::Action::read || !status().is_on()) return {};
+  std::string bytes =
+      stored_->read(request.offset, std::min(request.bytes_max, kJournalReadBytesMax));
+  request.local_bytes = bytes.size();
+  request.local_checksum = stored_->checksum(request.offset, bytes.size());
+  return bytes;
 }
 
 JournalOutcome LocalJournal::follow(const JournalRequest& request) {

@@ -50,6 +50,10 @@ class LocalJournal final : private store::TextListener {
   // Returns true if the owner may add commands of its own now.
   [[nodiscard]] bool may_insert();
 
+  // Returns this replica's bytes for a read, and describes them in the request. They may be a
+  // deposed primary's, so they count only if the answer confirms them.
+  [[nodiscard]] std::string read_unconfirmed(JournalRequest& request);
+
   // --- at the owner. All REQUIRE: is_owner() -----------------------------------------------------
   [[nodiscard]] JournalAnswer serve(const JournalRequest& request);
 
@@ -78,8 +82,8 @@ class LocalJournal final : private store::TextListener {
 
   void on_text(const store::TextUnit& unit) override;
 
-  [[nodiscard]] JournalOutcome run(const JournalRequest& request, std::string& bytes);
-  [[nodiscard]] JournalOutcome read(const JournalRequest& request, std::string& bytes);
+  [[nodiscard]] JournalOutcome run(const JournalRequest& request, JournalAnswer& answer);
+  [[nodiscard]] JournalOutcome read(const JournalRequest& request, JournalAnswer& answer);
   [[nodiscard]] JournalOutcome follow(const JournalRequest& request);
   [[nodiscard]] JournalOutcome store_received(const JournalRequest& request);
   void append_bytes(std::string_view bytes, bool outlives_batch);

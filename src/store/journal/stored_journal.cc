@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/field_codec.h"
+#include "base/hash.h"
 #include "store/write/apply_parts.h"
 
 namespace quoris::store {
@@ -55,18 +56,34 @@ void StoredJournal::load() {
              .end = last_chunk_ + find(last_key_).size()};
 }
 
+template <class Visit>
+void StoredJournal::for_each_part(uint64_t offset, uint64_t bytes_max, const Visit& visit) {
+  if (offset < status().first || offset > status_.end) return;
+  const uint64_t end = offset + std::min(bytes_max, status_.end - offset);
+  while (offset < end) {
+    const uint64_t within = (offset - status_.first) % kChunkBytes;
+    const std::string_view chunk = find(journal_chunk_key(offset - within));
+    if (chunk.size() <= within) return;  // a replica in the middle of a resync
+    const std::string_view part = chunk.substr(within, end - offset);
+    visit(part);
+    offset += part.size();
+  }
+}
+
 std::string StoredJournal::read(uint64_t offset, uint64_t bytes_max) {
   std::string bytes;
-  if (offset < status().first || offset > status_.end) return bytes;
-  const uint64_t end = offset + std::min(bytes_max, status_.end - offset);
-  bytes.reserve(end - offset);
-  for (uint64_t at = offset; at < end; at = offset + bytes.size()) {
-    const uint64_t within = (at - status_.first) % kChunkBytes;
-    const std::string_view chunk = find(journal_chunk_key(at - within));
-    if (chunk.size() <= within) break;  // a replica in the middle of a resync
-    bytes += chunk.substr(within, end - at);
-  }
+  for_each_part(offset, bytes_max, [&](std::string_view part) {
+    if (bytes.empty()) bytes.reserve(std::min(bytes_max, status_.end - offset));
+    bytes += part;
+  });
   return bytes;
+}
+
+uint64_t StoredJournal::checksum(uint64_t offset, uint64_t bytes_max) {
+  uint64_t sum = 0;
+  for_each_part(offset, bytes_max,
+                [&sum](std::string_view part) { sum = hash_bytes(part, {.seed = sum}); });
+  return sum;
 }
 
 void StoredJournal::write(MutationKind kind, std::string_view key, std::string_view value) {

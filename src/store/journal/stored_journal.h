@@ -39,6 +39,8 @@ class StoredJournal {
 
   // Returns up to `bytes_max` bytes, or none if `offset` is not kept.
   [[nodiscard]] std::string read(uint64_t offset, uint64_t bytes_max);
+  // Returns a checksum of what read() would return.
+  [[nodiscard]] uint64_t checksum(uint64_t offset, uint64_t bytes_max);
 
   // --- changes. All REQUIRE an open batch of the outbox ------------------------------------------
   // Sets the time for the versions of the following changes.
@@ -58,6 +60,8 @@ class StoredJournal {
  private:
   [[nodiscard]] std::string_view find(std::string_view key) const;
   void load();
+  template <class Visit>
+  void for_each_part(uint64_t offset, uint64_t bytes_max, const Visit& visit);
   void extend_last_chunk(std::string_view bytes, bool is_borrowed);
   void write_bounds();
   void write(MutationKind kind, std::string_view key, std::string_view value = {});

@@ -94,6 +94,22 @@ TEST_CASE("journal: a write at ONE is served only when a quorum has it", "[sim][
   });
 }
 
+TEST_CASE("journal: the owner confirms only bytes that equal its own", "[sim][stories]") {
+  tell("journal: a replica's bytes are served unchecked", [] {
+    Site owner(1);
+    Site diverged(1);
+    owner.ask("SET x kept");
+    diverged.ask("SET x lost");
+    server::JournalRequest read{.action = server::JournalRequest::Action::read,
+                                .id = owner.reader.id(),
+                                .bytes_max = 1'000};
+    const std::string bytes = owner.journal(0).read_unconfirmed(read);
+    REQUIRE(owner.journal(0).serve(read).confirms_local);
+    REQUIRE(diverged.journal(0).read_unconfirmed(read).size() == bytes.size());
+    return owner.journal(0).serve(read).bytes == bytes;
+  });
+}
+
 TEST_CASE("journal: a power cut of all nodes makes a new id", "[sim][stories]") {
   const auto story = [](size_t nodes) {
     Site site(nodes);

@@ -64,11 +64,11 @@ void JournalClient::submit(JournalRequest request, Done done) {
   later(0, [this, request = std::move(request), done = std::move(done)]() mutable {
     if (storage_.is_loading() || runtime_.is_sealed()) return finish({}, std::move(done));
     if (runtime_.cluster() == nullptr) return serve_here(request, std::move(done));
-    send(request, std::move(done));
+    send(std::move(request), std::move(done));
   });
 }
 
-void JournalClient::send(const JournalRequest& request, Done done) {
+void JournalClient::send(JournalRequest request, Done done) {
   member::Replication* const replication = runtime_.replication();
   if (replication == nullptr ||
       (!replication->supports(topology::Feature::journal) &&
@@ -77,6 +77,7 @@ void JournalClient::send(const JournalRequest& request, Done done) {
   }
   // The split waits until no request is open.
   if (runtime_.split_gate() != SplitGate::open) return finish({}, std::move(done));
+  std::string local = storage_.journal().read_unconfirmed(request);
   RemoteRequestWriter writer(RemoteRequestKind::journal, ForwardedCaller("", ""));
   writer.word(encode_fields(request));
   replication->requests().submit(
@@ -85,10 +86,11 @@ void JournalClient::send(const JournalRequest& request, Done done) {
        .read = QUORIS_PLANTED("journal: uncommitted bytes are served") ? Level::one : Level::quorum,
        .is_read = request.is_read(),
        .content = writer.take()},
-      [self = self_.ref(), done = std::move(done)](member::Outcome outcome,
-                                                   const std::string& reply) mutable {
+      [self = self_.ref(), local = std::move(local), done = std::move(done)](
+          member::Outcome outcome, const std::string& reply) mutable {
         std::optional<JournalAnswer> answer;
         if (outcome == member::Outcome::done) answer = decode_fields<JournalAnswer>(reply);
+        if (answer && answer->confirms_local) answer->bytes = std::move(local);
         JournalClient* const client = self.get();
         if (client != nullptr)
           client->finish(std::move(answer).value_or(JournalAnswer()), std::move(done));

@@ -70,7 +70,7 @@ class JournalClient {
     Done done;
   };
 
-  void send(const JournalRequest& request, Done done);
+  void send(JournalRequest request, Done done);
   void serve_here(const JournalRequest& request, Done done);
   void finish(JournalAnswer answer, Done done);
   void read_fallback(const JournalRequest& read, JournalAnswer answer, Done done);
