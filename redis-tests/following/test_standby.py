@@ -40,6 +40,14 @@ class StandaloneStandby(FollowingTest):
         self.assertEqual(full_syncs(standby), 1)
 
 
+class Handshake(FollowingTest):
+    def test_the_source_lists_the_announced_address(self):
+        source = self.redis()
+        standby, = self.site("--announce-host", "localhost", "--cluster-announce-port", "7")
+        follow(standby, source)
+        self.assertIn("ip=localhost,port=7,", info_of(source)["slave0"])
+
+
 class ShardedStandby(StandaloneStandby):
     NODES = 3
     SHAPE = SHARDED

@@ -141,11 +141,8 @@ TEST_CASE("standby: a source with a new history needs a repeated REPLICAOF", "[r
     standby.machine.kill();
     REQUIRE(standby.machine.start());
   }
-  SECTION("after a promotion, and a restart with the old configuration") {
-    REQUIRE(standby.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
-    standby.machine.advance_ms(200);
-    REQUIRE(standby.machine.node().runtime().settings().take_over(*find_setting("replicaof"),
-                                                                  "source 6379"));
+  SECTION("after a restart from a snapshot") {
+    REQUIRE(standby.ask({"SAVE"}) == "+OK\r\n");
     standby.machine.kill();
     REQUIRE(standby.machine.start());
   }
@@ -249,6 +246,18 @@ TEST_CASE("standby: a snapshot and a restart keep the keys that only the source 
   standby.await_psync();
   standby.say("+CONTINUE\r\n" + request({"PERSIST", "n"}));
   CHECK(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
+}
+
+TEST_CASE("standby: a key from Quoris that is left out stops the link", "[replica]") {
+  Standby standby;
+  standby.source.hang_up();
+  standby.await_psync();
+  const std::string file = replica_test::dump({{"n", "1"}}, "\xFE\x20");  // in database 32
+  standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kId, file.size(), file));
+  REQUIRE(standby.shows("master_link_needs_operator:1"));
+  standby.machine.kill();
+  REQUIRE(standby.machine.start());
+  CHECK(standby.await_psync() == request({"PSYNC", "?", "-1"}));
 }
 
 }  // namespace quoris::server::standby_test

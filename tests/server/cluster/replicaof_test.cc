@@ -498,10 +498,11 @@ TEST_CASE("cluster replicaof: a full standby with one partition can be promoted"
 TEST_CASE("cluster replicaof: partitions at different offsets are promoted only by force",
           "[replica]") {
   FollowingMembers members(ThreeMembers::kPartitions, "0.4.0", "+QUORIS");
-  members.copy(dump({}));
+  const std::string deleted = members.key_led_by(0);
+  members.copy(dump({{deleted, "x"}}));
   members.fill_memory(2);
   members.write_all(TestClient::request_of({"INCR", members.key_led_by(2)}) +
-                    TestClient::request_of({"INCR", members.key_led_by(0)}));
+                    TestClient::request_of({"DEL", deleted}));
   members.run(300);
   SECTION("the operator has accepted a source with a new history") {
     members.offer_snapshot(100);
@@ -511,7 +512,7 @@ TEST_CASE("cluster replicaof: partitions at different offsets are promoted only 
     REQUIRE(members.ask(0, {"REPLICAOF", "smaller", "6379"}) == "+OK\r\n");
   }
   CHECK(members.await_psync() == FollowingMembers::psync("?", -1));
-  REQUIRE(members.ask(0, {"DBSIZE"}) == ":1\r\n");
+  REQUIRE(members.ask(0, {"DBSIZE"}) == ":0\r\n");  // the source was never empty
   CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}).starts_with("-TRYAGAIN"));
   CHECK(members.sources[members.holder].is_connected());
   CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE", "FORCE"}) == "+OK\r\n");
@@ -582,6 +583,19 @@ TEST_CASE("cluster replicaof: the next holder knows that the source is Quoris", 
   members.stream.clear();
   members.copy(dump({{"n", "2"}}));
   CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n2\r\n");
+}
+
+TEST_CASE("cluster replicaof: a key from Quoris that is left out stops every holder", "[replica]") {
+  FollowingMembers members(1, "0.4.0", "+QUORIS");
+  const std::string file = dump({{"n", "1"}}, "\xFE\x20");  // in database 32
+  members.offer_snapshot(file.size());
+  members.say(file);
+  members.run(500);
+  members.kill(kHome);
+  members.run(4'000);
+  CHECK(members.shows(0, "master_link_needs_operator:1"));
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK_FALSE(members.shows(0, std::string(kMark)));
 }
 
 }  // namespace quoris::server::replica_test

@@ -23,6 +23,11 @@ namespace quoris::server {
 
 namespace {
 
+constexpr std::string_view kPromotionCancelled =
+    "TRYAGAIN the partitions are not at one offset of the source, or another REPLICAOF has "
+    "cancelled the promotion. Wait for master_link_status:up, or accept missing writes with "
+    "REPLICAOF NO ONE FORCE";
+
 // Reads from every partition at QUORUM. The requests carry this node's map, so afterwards every
 // primary that can still commit rejects writes from an earlier replication link.
 void fence_partitions(Modules& node, SessionId client, const ChangeDone& done) {
@@ -55,9 +60,7 @@ void await_promoted_map(Modules& node, SessionId client, uint64_t began_ns,
   }
   if (!source->is_promoting) {
     return done(
-        std::string(is_loading_from_source(map)
-                        ? kPromotionWhileLoading
-                        : "TRYAGAIN a full sync or another REPLICAOF has cancelled the promotion"));
+        std::string(is_loading_from_source(map) ? kPromotionWhileLoading : kPromotionCancelled));
   }
   if (node.runtime.env().clock.monotonic_ns() > began_ns + kPatienceNs) {
     return done(
@@ -117,8 +120,8 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
     const member::Member& cluster = *node.runtime.cluster();
     const std::string name(kSourceSetting);
     const std::optional<SourceSetting> present = source_in(map);
-    const bool is_stopped =
-        present && (present->is_stopped || node.replicaof.status().needs_operator);
+    const SourceStatus link = node.replicaof.status();
+    const bool is_stopped = present && (present->is_stopped || link.needs_operator);
     *was_followed = present && present->address == address && !is_stopped &&
                     !present->is_promoting && present->handover_id.empty();
     SourceSetting wanted{.address = address, .holder = cluster.number(), .home = cluster.number()};
@@ -129,8 +132,11 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
     // Propose a no-op, which the Raft leader refuses if this node's map is stale.
     if (*was_followed) return while_source_unchanged(map, name, *map.find_setting(name));
     // With the same origin, the link offers the history that it has. Otherwise it takes a full sync.
-    if (present && !present->is_stopped && !(is_stopped && present->address == address) &&
-        topology::supports(map, topology::Feature::journal)) {
+    // A full cluster could never finish that history, and so never get to another source's data.
+    const bool keeps_history =
+        present && !present->is_stopped &&
+        !(present->address == address ? is_stopped : link.problem.starts_with("OOM"));
+    if (keeps_history && topology::supports(map, topology::Feature::journal)) {
       wanted.generation = present->generation;
       wanted.origin = present->origin;
     }

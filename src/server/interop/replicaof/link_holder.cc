@@ -42,7 +42,7 @@ LinkHolder::LinkHolder(const LinkParts& parts, SourceSetting& source, HolderMemo
       ack_timer_(parts.runtime, [this] { acknowledge(); }) {
   make_replayer();
   stream_.open();
-  if (has_diverged_) stop("a command from the source has failed here");
+  if (has_diverged_) stop("data from the source could not be applied here");
 }
 
 uint64_t LinkHolder::now_ns() const { return runtime_.env().clock.monotonic_ns(); }
@@ -114,6 +114,7 @@ void LinkHolder::connect() {
   // With any other id, the request could promote a site that has since handed the role back.
   const bool asks_for_failover =
       !from.replication_id.empty() && from.replication_id == source_.handover_id;
+  may_load_ = false;
   SourceLink::Taker& self = *this;
   link_ = std::make_unique<SourceLink>(
       runtime_, parts_.storage, *transport,
@@ -206,16 +207,18 @@ bool LinkHolder::is_flagged() const {
 
 void LinkHolder::update_loading_flag() {
   if (!source_.is_fenced() || stage_ != Stage::following) return;
-  memory_.loading_flag.request((link_ && link_->is_loading()) || replayer_->is_incomplete());
+  const bool is_loading = may_load_ && link_ && link_->is_loading();
+  memory_.loading_flag.request(is_loading || replayer_->is_incomplete());
 }
 
-// Until the flush, the next holder must find a state of the source. So a cluster applies all that
-// is stored before it drops the journal.
+// All that is stored is applied first. So the next holder finds a state of the source until the
+// flush, and a site without memory or disk space keeps its data, and can still be promoted.
 bool LinkHolder::prepare_to_load() {
   if (source_.is_promoting || end_ != End::none || !stream_.is_idle()) return false;
-  if (source_.is_fenced() && replayer_->is_streaming() && !replayer_->is_drained()) return false;
+  if (replayer_->is_streaming() && !replayer_->is_drained()) return false;
   if (has_own_journal() && memory_.may_discard_history && !memory_.may_discard_history())
     return false;
+  may_load_ = true;
   update_loading_flag();
   if (source_.is_fenced() && !memory_.loading_flag.is_committed()) return false;
   if (stream_.journal().is_on() || !stream_.id().empty()) {
@@ -232,6 +235,7 @@ void LinkHolder::begin_snapshot(uint64_t major_version) {
   ++memory_.full_syncs;
   memory_.source_time_ms = 0;
   keys_ = major_version_ = 0;
+  left_out_before_ = left_out_.total();
   replayer_->begin_snapshot(FullCopyId::of(source_.generation, ++memory_.copies, major_version));
 }
 
@@ -253,6 +257,12 @@ void LinkHolder::end_snapshot(const StreamPlace& place, const rdb::FileStream& s
                         left_out_.counts()));
   runtime_.upstream().is_copying = false;
   unmark_loaded_node(runtime_, parts_.storage);
+  // Without a journal, a standalone node can't resume on this data after a restart either.
+  if (link_->peer().is_quoris && left_out_.total() > left_out_before_) {
+    has_diverged_ = true;
+    stop("this site can't hold all of the source's data; see master_not_taken_kinds");
+    if (runtime_.cluster() == nullptr) return;
+  }
   stream_.restart(
       {.replication_id = place.id, .offset = place.offset, .database = snapshot.stream_database()});
   replayer_->begin_stream(stream_.received());
@@ -283,7 +293,7 @@ void LinkHolder::begin_stream(const StreamPlace& place, const rdb::FileStream* s
 }
 
 void LinkHolder::take_piece(StreamPiece&& piece) {
-  if (end_ != End::none) return;
+  if (end_ != End::none || !stop_reason_.empty()) return;
   const uint64_t end = stream_.received().offset + piece.bytes.size();
   if (piece.time_ms != 0) pings_.emplace_back(end, piece.time_ms);
   if (piece.asks_for_ack) asked_at_ = end;
@@ -308,7 +318,7 @@ void LinkHolder::note_applied() {
 }
 
 void LinkHolder::acknowledge() {
-  if (!is_streaming()) return;
+  if (!is_streaming() || !stop_reason_.empty()) return;
   if (replayer_->is_streaming()) acknowledged_ = replayer_->offset();
   if (runtime_.cluster() != nullptr || !can_store_stream(parts_))
     return link_->acknowledge(acknowledged_);

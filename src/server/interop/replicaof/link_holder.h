@@ -137,6 +137,7 @@ class LinkHolder final : private SourceLink::Taker {
   uint64_t pause_ns_ = 0;
   uint64_t down_since_ns_ = 0;  // 0: it was never up
   bool was_up_ = false;
+  bool may_load_ = false;  // its snapshot waits only for the loading flag
   std::string problem_;
 
   // The source.
@@ -147,9 +148,10 @@ class LinkHolder final : private SourceLink::Taker {
   std::deque<std::pair<uint64_t, int64_t>> pings_;  // offsets and times that are not applied yet
 
   LeftOut left_out_;
-  uint64_t keys_ = 0;        // of the last snapshot
-  bool has_diverged_;        // a command from Quoris has failed
-  std::string stop_reason_;  // not empty: the link waits for the operator
+  uint64_t left_out_before_ = 0;  // its total when the last snapshot began
+  uint64_t keys_ = 0;             // of the last snapshot
+  bool has_diverged_;             // a command or key from Quoris has failed
+  std::string stop_reason_;       // not empty: the link waits for the operator
   LinkTimer ack_timer_;
   WeakSelf<LinkHolder> self_{*this};
 };

@@ -112,7 +112,7 @@ void LinkHolder::reopen() {
 
 // Every step may be repeated by the next holder.
 void LinkHolder::promote() {
-  if (replayer_->is_incomplete()) {
+  if (replayer_->is_incomplete() || replayer_->may_have_holes()) {
     SourceSetting withdrawn = source_;
     withdrawn.is_promoting = false;
     return propose_setting(format_source(withdrawn));

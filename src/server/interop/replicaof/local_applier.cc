@@ -45,6 +45,7 @@ void LocalApplier::run(Session* session) {
   const Durability& durability = parts_.storage.durability();
   if (durability.refuses()) return pause(durability.refusal());
   problem_.clear();
+  if (durability.is_log_over_budget()) return pause_.set(kUsPerMs);
   Exec& exec = parts_.exec;
   exec.dispatcher().begin_batch();
   const uint64_t until_ns = exec.dispatcher().clock_ns() + kNsPerMs;

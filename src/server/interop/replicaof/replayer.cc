@@ -58,6 +58,13 @@ bool Replayer::is_incomplete() const {
   return sequencer_->lowest_position() < position_at(0);
 }
 
+bool Replayer::may_have_holes() const {
+  if (!sequencer_ || sequencer_->partitions() == 1 || !stream_.journal().header.is_following)
+    return false;
+  if (!is_streaming_) return sequencer_->lowest_position() != sequencer_->highest_position();
+  return has_passed(stream_.stored()) || has_lost_writes();
+}
+
 bool Replayer::has_data_to_keep() const {
   // Pending parcels may complete the data.
   if (!applier_.is_through()) return true;

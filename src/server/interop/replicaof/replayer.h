@@ -47,6 +47,8 @@ class Replayer {
   [[nodiscard]] bool has_passed(uint64_t offset) const;
   // A full sync has begun to replace the data, and has not finished.
   [[nodiscard]] bool is_incomplete() const;
+  // The partitions may be at different offsets, and the stored stream can't align them.
+  [[nodiscard]] bool may_have_holes() const;
   // There may be complete data, which a failed transfer must not destroy.
   [[nodiscard]] bool has_data_to_keep() const;
 

@@ -123,7 +123,10 @@ void Replicaof::claim_if_due() {
 void Replicaof::tick() {
   look();
   if (runtime_.data_phase() == DataPhase::ready) unmark_loaded_node(runtime_, storage_);
-  const bool is_serving = !storage_.is_loading() && !runtime_.is_stopping() &&
+  // The first tick precedes the recovery, and a holder made then would find no journal.
+  const Durability& durability = storage_.durability();
+  const bool is_recovered = durability.directory() == nullptr || durability.is_ready();
+  const bool is_serving = is_recovered && !storage_.is_loading() && !runtime_.is_stopping() &&
                           (generation() == 0 || runtime_.replication() != nullptr);
   if (is_serving) claim_if_due();
   if (!is_serving || !keeps_link()) return holder_.reset();

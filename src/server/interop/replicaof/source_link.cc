@@ -13,7 +13,6 @@
 #include "resp/reply_writer.h"
 #include "server/interop/replicaof/staged_snapshot.h"
 #include "server/runtime/runtime.h"
-#include "server/settings/client_port.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -35,6 +34,14 @@ constexpr uint64_t kLoadPollUs = 5'000;
 // Ids and addresses go into INFO and the cluster map unquoted.
 bool is_unquoted_word(std::string_view word) {
   return !word.empty() && std::ranges::all_of(word, [](char c) { return c > '\'' && c <= 'z'; });
+}
+
+// After FAILOVER the source connects to this port, presumably with TLS if this link has it.
+int64_t port_for_source(const SettingValues& values) {
+  const bool is_tls = values.tls_port != 0 && (values.tls_replication || values.port == 0);
+  const int64_t mapped = is_tls ? values.cluster_announce_tls_port : values.cluster_announce_port;
+  if (mapped != 0) return mapped;
+  return is_tls ? values.tls_port : values.port;
 }
 
 std::string shown_line(std::string_view line) {
@@ -62,7 +69,9 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
   // Apart from Quoris, only a node of a Redis Cluster answers with a number.
   greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
   greetings_.push_back(
-      {"REPLCONF", "listening-port", std::to_string(client_port(runtime.values()))});
+      {"REPLCONF", "listening-port", std::to_string(port_for_source(runtime.values()))});
+  if (const std::string& host = runtime.values().announce_host; !host.empty())
+    greetings_.push_back({"REPLCONF", "ip-address", host});
   greetings_.push_back({"REPLCONF", "capa", "eof", "capa", "psync2"});
   // Valkey writes its snapshot for this version. Without one it has no way to say when fields
   // expire, and breaks off. Redis answers with an error, which does no harm.

@@ -125,6 +125,12 @@ void StoredStream::send() {
     const bool is_held = !has_failed_ && runtime.env().clock.monotonic_ns() < held_until_ns_;
     if (is_held) return retry_.set(kStreamRetryUs);
     if (is_append) change.floor = floor_;
+    // A standalone node's journal lacks the unapplied bytes. The new id names them too.
+    if (change.action == Action::follow && runtime.cluster() == nullptr &&
+        journal_.header.is_following) {
+      change.offset = parts_.storage.journal().status().end;
+      change.database.reset();
+    }
     is_sending_ = true;
     parts_.journal.submit(change, [self = self_.ref()](JournalAnswer&& answer) {
       if (StoredStream* const stream = self.get()) stream->on_answer(std::move(answer));
