@@ -6,6 +6,7 @@
 
 #include <optional>
 
+#include "base/planted.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -13,8 +14,9 @@ namespace quoris::server {
 // Returns true if the caller's writes get -READONLY, although its own node has admitted them.
 [[nodiscard]] inline bool is_behind_demotion(Runtime& runtime, const Caller& caller) {
   const std::optional<SourceSetting>& source = runtime.upstream().source;
-  if (!source) return runtime.switchover() == Switchover::sealed;
-  return source->was_demoted && runtime.refuses_writes_of(caller);
+  const bool is_late = source ? source->was_demoted && runtime.refuses_writes_of(caller)
+                              : runtime.switchover() == Switchover::sealed;
+  return is_late && !QUORIS_PLANTED("roles: a primary runs a late write");
 }
 
 }  // namespace quoris::server

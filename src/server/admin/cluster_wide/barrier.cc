@@ -8,6 +8,7 @@
 
 #include "base/field_codec.h"
 #include "base/join_strings.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "server/admin/cluster/cluster_admin.h"
@@ -58,6 +59,14 @@ bool has_unfinished_writes(SharedData& shared) {
   return shared.router().driver().has_open_writes() ||
          shared.replication().status().pending_hints > 0 || transactions.prepare_records > 0 ||
          transactions.commit_records > 0;
+}
+
+// Functions are in the map, so the data path doesn't see their changes.
+bool has_unfinished_function_change(Clients& clients) {
+  if (QUORIS_PLANTED("roles: the pause ignores changes of functions")) return false;
+  return std::ranges::any_of(clients.all(), [](const Session* session) {
+    return session->is_blocked() && session->blocked_command().full_name.starts_with("function|");
+  });
 }
 
 void poll_barrier(const std::shared_ptr<BarrierWait>& wait);
@@ -135,7 +144,8 @@ void answer_barrier(Modules& node, const member::Notification& question) {
   BarrierAnswer answer{.node = node.runtime.cluster()->number(),
                        .has_passed = config.seen() >= query->version,
                        .failure = {}};
-  if (query->drains_writes && (!node.runtime.is_paused() || has_unfinished_writes(shared))) {
+  if (query->drains_writes && (!node.runtime.is_paused() || has_unfinished_writes(shared) ||
+                               has_unfinished_function_change(node.connections.clients()))) {
     answer.has_passed = false;
   }
   for (const std::string& name : query->settings) {

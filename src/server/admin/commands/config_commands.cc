@@ -9,6 +9,7 @@
 #include "command/errors.h"
 #include "command/help.h"
 #include "server/admin/cluster_wide/cluster_config.h"
+#include "server/admin/failover/failover.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/modules.h"
@@ -183,6 +184,7 @@ void handle_config_rewrite(NodeContext& context) {
     failed(status.error());
     return;
   }
+  node.failover->note_config_rewrite();
   node.runtime.log().write(LogLevel::notice, "CONFIG REWRITE saved the current settings to {}",
                            path);
   context.reply().ok();

@@ -124,7 +124,8 @@ Status Failover::note_replicaof(const std::optional<SourceSetting>& source) {
 
 bool Failover::keeps_role() const {
   const std::optional<SourceSetting>& source = node_.runtime.upstream().source;
-  return role_file_.exists() || (source && source->is_guarded);
+  // After a restart every source is guarded, until the link has identified it.
+  return role_file_.exists() || (source && source->is_guarded && node_.replicaof.status().is_up());
 }
 
 bool Failover::may_discard_history() {

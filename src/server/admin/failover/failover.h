@@ -46,6 +46,8 @@ class Failover {
   // Records REPLICAOF on a standalone node, if its role is kept across restarts.
   [[nodiscard]] Status note_replicaof(const std::optional<SourceSetting>& source);
 
+  void note_config_rewrite() { role_file_.note_config_rewrite(); }
+
   void write_state(InfoWriter& out) const;
   // Writes the fields that Redis lacks.
   void write_more_info(InfoWriter& out) const;

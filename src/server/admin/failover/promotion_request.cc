@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/units.h"
 #include "base/weak_self.h"
 #include "cluster/member/member.h"
 #include "server/admin/failover/failover.h"
@@ -33,6 +34,10 @@ class PromotionRequest final : public Job {
 
  private:
   static constexpr uint64_t kPollUs = 10'000;
+  // A demoted Quoris still serves what this site lacks, after FORCE or a power cut here.
+  static constexpr uint64_t kCatchUpNs = 3 * kNsPerSecond;
+
+  [[nodiscard]] uint64_t now_ns() { return runtime().env().clock.monotonic_ns(); }
 
   [[nodiscard]] std::optional<SourceSetting> source() {
     const member::Member* const cluster = runtime().cluster();
@@ -71,12 +76,13 @@ class PromotionRequest final : public Job {
     if (cluster != nullptr ? is_loading_from_source(cluster->map())
                            : runtime().upstream().is_copying) {
       error = kPromotionWhileLoading;
-    } else if (followed->is_stopped) {
-      error = "ERR this replica has stopped at a command that it can't apply";
+    } else if (followed->is_stopped || node_.replicaof.status().needs_operator) {
+      error = "ERR this replica has stopped following; see its master_link_problem";
     } else if (!is_current || followed->handover_id == id_) {
       error = kFailoverIdMismatch;
     }
-    if (error.empty()) return promote();
+    const bool is_behind = next_byte_ > 0 && status.end < static_cast<uint64_t>(next_byte_ - 1);
+    if (error.empty()) return is_behind && now_ns() < began_ns_ + kCatchUpNs ? poll() : promote();
     return has_begun_ ? poll() : refuse(error);
   }
 
@@ -105,6 +111,7 @@ class PromotionRequest final : public Job {
   Modules& node_;
   std::string id_;
   int64_t next_byte_;
+  uint64_t began_ns_ = now_ns();
   bool has_begun_ = false;
   WeakSelf<PromotionRequest> self_{*this};
 };

@@ -39,10 +39,10 @@ Result<std::optional<SourceSetting>> RoleFile::load() {
   };
   stored_ = persistence::record_text(kRoleFileKind, *record);
   peer_ = field("peer");
-  if (!configured_.empty() && configured_ != peer_ && configured_ != field("configured")) {
+  const std::string followed = field("role") == "replica" ? peer_ : "";
+  if (!configured_.empty() && configured_ != followed && configured_ != field("configured")) {
     return source;
   }
-  const std::string followed = field("role") == "replica" ? peer_ : "";
   if (!runtime_.settings().take_over(*find_setting("replicaof"), followed)) {
     return Error{Errc::corrupt, path + " has an invalid address"};
   }
@@ -57,6 +57,11 @@ Result<std::optional<SourceSetting>> RoleFile::load() {
                          .handover_id = field("handover"),
                          .is_handover_forced = field("forced") == "yes"};
   return source;
+}
+
+void RoleFile::note_config_rewrite() {
+  const HostPort& address = runtime_.values().replicaof;
+  if (!address.host.empty()) configured_ = replicaof_text(address);
 }
 
 Status RoleFile::store(const std::optional<SourceSetting>& source) {
@@ -78,7 +83,11 @@ Status RoleFile::store(const std::optional<SourceSetting>& source) {
                                                kRoleFileName, kRoleFileKind, record);
   // After an error the file may hold either role, so the next call must write it.
   stored_ = written ? std::move(text) : "unknown";
-  return written;
+  if (written || source || !configured_.empty()) return written;
+  // A full disk must not prevent a promotion. Without the file, this node starts as a master.
+  Disk& disk = runtime_.env().disk;
+  if (!disk.remove(persistence::join(directory->path(), kRoleFileName))) return written;
+  return disk.sync_directory(directory->path());
 }
 
 }  // namespace quoris::server

@@ -20,11 +20,13 @@ class RoleFile {
  public:
   RoleFile(Runtime& runtime, Storage& storage) : runtime_(runtime), storage_(storage) {}
 
-  // Replaces the setting `replicaof`, unless that names a third server. Returns the stored source,
+  // Replaces the setting `replicaof`, unless an operator has changed it. Returns the stored source,
   // if it applies. Called once, at the start.
   [[nodiscard]] Result<std::optional<SourceSetting>> load();
 
   [[nodiscard]] bool exists() const { return !stored_.empty(); }
+
+  void note_config_rewrite();
 
   // The role is durable when this returns. It blocks only if the role has changed.
   [[nodiscard]] Status store(const std::optional<SourceSetting>& source);
@@ -32,7 +34,7 @@ class RoleFile {
  private:
   Runtime& runtime_;
   Storage& storage_;
-  std::string configured_;  // `replicaof` at the start
+  std::string configured_;  // `replicaof` at the start, or at the last CONFIG REWRITE
   std::string peer_;        // the last source
   std::string stored_;      // the file's text
 };

@@ -30,6 +30,9 @@ constexpr uint64_t kTargetProbeGapMaxMs = 1'000;
 }  // namespace
 
 std::string switchover_obstacle(Modules& node, bool is_forced) {
+  if (!node.runtime.values().replica_read_only) {
+    return "replica-read-only is off, so both sites would take writes";
+  }
   const member::Member* const cluster = node.runtime.cluster();
   if (cluster == nullptr) return {};
   if (topology::is_splitting(cluster->map())) return "the cluster is splitting";
