@@ -67,7 +67,7 @@ TEST_CASE("search: a third of the seeds draw an exclusive scenario, and each is 
     if (drawn.size() == 1 && find_scenario(drawn[0])->is_exclusive) ++exclusive;
   }
   CHECK(exclusive > 1'800);
-  CHECK(exclusive < 2'200);
+  CHECK(exclusive < 2'300);
   for (const ScenarioRow* row : scenario_rows()) {
     INFO(row->name);
     CHECK(names.contains(std::string(row->name)) == (row->permille > 0));

@@ -57,6 +57,8 @@ extern const ScenarioRow kSlotOrderScenario;
 extern const ScenarioRow kSlowReadersScenario;
 extern const ScenarioRow kSnapshotReadsScenario;
 extern const ScenarioRow kSplitCommandsScenario;
+extern const ScenarioRow kStandbyScenario;
+extern const ScenarioRow kStandbyFailoversScenario;
 extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
 extern const ScenarioRow kStrictOrderScenario;
@@ -131,6 +133,8 @@ constexpr std::array kScenarioRows = {
     &kSlowReadersScenario,           //
     &kSnapshotReadsScenario,         //
     &kSplitCommandsScenario,         //
+    &kStandbyScenario,               //
+    &kStandbyFailoversScenario,      //
     &kStrangerScenario,              //
     &kStreamsScenario,               //
     &kStrictOrderScenario,           //

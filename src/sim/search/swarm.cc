@@ -234,17 +234,21 @@ void Swarm::draw_scenarios() {
   // Exclusive runs have no register clients, and most have no random faults. Their share is fixed,
   // so that a new exclusive scenario takes no runs away from the checks of replication.
   constexpr uint64_t kExclusivePermille = 333;
-  // This one has a draw of its own, because a larger urn would change the runs of known seeds.
-  const ScenarioRow* const apart = find_scenario("large-transfers");
-  if (options_.upgrade_from == nullptr && rng(apart->name).chance(apart->permille)) {
-    options_.scenarios.emplace_back(apart->name);
+  // These have draws of their own, because a larger urn would change the runs of known seeds.
+  const ScenarioRow* const standby = find_scenario("standby");
+  const std::array apart = {find_scenario("large-transfers"), standby};
+  for (const ScenarioRow* row : apart) {
+    if (row == standby && !is_open("follower")) continue;
+    if (options_.upgrade_from != nullptr || !rng(row->name).chance(row->permille)) continue;
+    options_.scenarios.emplace_back(row->name);
     return;
   }
   SimRng draws = rng("exclusive scenario");
   if (draws.chance(kExclusivePermille)) {
     std::vector<std::string_view> urn;
     for (const ScenarioRow* row : scenario_rows()) {
-      if (row->is_exclusive && row != apart) urn.insert(urn.end(), row->permille, row->name);
+      if (!row->is_exclusive || std::ranges::count(apart, row) > 0) continue;
+      urn.insert(urn.end(), row->permille, row->name);
     }
     const std::string_view name = urn[draws.below(urn.size())];
     if (options_.upgrade_from == nullptr || find_scenario(name)->allows_upgrade) {
