@@ -225,6 +225,8 @@ void DiskBacklog::read_here(const Query& query, Served served) {
   if (!files_ || jobs_.size() >= kJobsMax || (is_stuck && !other_replicas().empty()))
     return served({});
   const auto bytes = std::make_shared<std::string>();
+  // used_memory counts this thread's allocations, so the job must not allocate what is freed here.
+  bytes->reserve(kServedBytes);
   const auto read = [query, bytes](Files& files) {
     const uint64_t end = std::min(files.end(), query.journal.end);
     if (query.offset < files.begin() || query.offset >= end) return ok();
@@ -237,7 +239,9 @@ void DiskBacklog::read_here(const Query& query, Served served) {
     Status done = ok();
     while (done && bytes->size() < wanted) {
       done = files.read(query.offset + bytes->size(),
-                        [&bytes](std::string_view part, int64_t /*time_ms*/) { *bytes += part; });
+                        [&bytes](std::string_view part, int64_t /*time_ms*/) {
+                          *bytes += part.substr(0, kServedBytes - bytes->size());
+                        });
     }
     bytes->resize(std::min<uint64_t>(bytes->size(), end - query.offset));
     return done;
