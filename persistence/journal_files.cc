@@ -141,6 +141,7 @@ Status JournalFiles::list() {
     std::from_chars(name.data() + prefix_.size(), name.data() + name.size(), begin);
     if (join(directory_, name) != path_of(begin)) continue;
     const auto file = disk_.open(path_of(begin), Disk::Open::read);
+    if (!file && file.error().code == Errc::not_found) continue;  // a running backup has pruned it
     const Result<uint64_t> size = file ? (*file)->size() : Result<uint64_t>(file.error());
     if (!size) return size.error();
     files_.push_back({.begin = begin, .size = *size});

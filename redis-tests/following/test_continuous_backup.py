@@ -1,6 +1,7 @@
 """`quoris backup --follow`, and restoring from it. Damage and gaps: tests/tools/continuous_test."""
 
 import os
+import random
 import re
 import subprocess
 import tarfile
@@ -11,8 +12,10 @@ from support.datasets.all_types import fill
 from support.datasets.stored_data import FOLDER
 from support.fixtures.bank import Bank
 from support.fixtures.restoring import moment
+from support.fixtures.saving import LOG
 from support.fixtures.tools import ToolTest, url
 from support.following import PATIENCE_S, FollowingTest, call
+from support.generators.random_writes import Features, RandomWrites
 from support.harness import QUORIS, clean_environment, wait_until
 
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
@@ -45,7 +48,10 @@ class ContinuousTest(ToolTest, FollowingTest):
 
     def journal(self):
         """The last two files."""
-        return b"".join(path.read_bytes() for path in sorted(self.backup.glob("*.qjnl"))[-2:])
+        try:
+            return b"".join(path.read_bytes() for path in sorted(self.backup.glob("*.qjnl"))[-2:])
+        except FileNotFoundError:  # pruned meanwhile
+            return self.journal()
 
     def catch_up(self, source):
         token = os.urandom(8).hex().encode()
@@ -92,6 +98,41 @@ class Standalone(ContinuousTest):
         self.quoris("restore", self.backup, "--before-flush", "--replace", "--match", "bal*",
                     *self.to)
         self.assertEqual(call(self.target, "GET", "balance"), b"2")
+
+    def test_random_writes_of_all_types_are_replayed(self):
+        source, = self.site()
+        writes = RandomWrites(random.Random(1), Features.MODULES)
+        with source.client() as client:
+            client.pipeline(writes.commands(500))
+            self.follow(source)
+            for _ in range(3):
+                client.pipeline(writes.commands(500))
+                self.check_current(source)
+
+    def test_a_snapshot_that_a_slow_follower_holds_is_not_stored_again(self):
+        source, = self.site()
+        self.raw_follower(source).psync()
+        self.follow(source, "--max-size-mb", "1")
+        call(source, "SET", "key", "v" * 400_000)
+        self.wait(lambda: "an old snapshot" in self.said())
+        self.assertEqual(self.said().count("new base:"), 1)
+        self.check_current(source)
+
+    def test_the_data_outlives_a_source_that_comes_back_empty(self):
+        (source,), (empty,) = self.site(*LOG), self.site()
+        call(source, "SET", "large", os.urandom(1_100_000))
+        process = self.follow(source, "--from", url(empty), "--max-size-mb", "1")
+        source.kill()
+        self.wait(lambda: "not a member" in self.said())
+        source.launch()
+        self.wait(lambda: self.said().count("following") == 2)
+        self.next_heartbeat()
+        self.catch_up(source)
+        self.end(process)
+        self.follow(empty, "--max-size-mb", "1")
+        said = self.quoris("restore", self.backup, *self.to, says="WARNING: the backup has a gap")
+        self.quoris("restore", self.backup, *re.search(rb"--until \S+", said)[0].split(), *self.to)
+        self.quoris("verify", url(source), url(self.target), says="no differences")
 
     def test_mistakes_on_the_command_line_end_it_at_once(self):
         command = ("backup", "--from", url(self.target))

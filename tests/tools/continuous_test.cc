@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "sim/env/sim_env.h"
+#include "tools/continuous/pruner.h"
 #include "tools/continuous/replay.h"
 
 namespace quoris::tools::continuous::continuous_test {
@@ -80,6 +81,15 @@ class Directory {
     return fmt::format("{}", fmt::join(names, ""));
   }
 
+  // Returns the number of bases that are left.
+  size_t prune(uint64_t bytes_max, const Pruner::InUse& in_use = {}) {
+    BackupOptions limits;
+    limits.bytes_max = bytes_max;
+    Pruner pruner(catalog_, limits, [](std::string_view /*line*/) {});
+    REQUIRE(pruner.prune(kStartS * 1'000, in_use));
+    return catalog_.bases.size();
+  }
+
   sim::SimEnv env{1};
   restore::Options options;
   std::string printed;
@@ -148,6 +158,57 @@ TEST_CASE_METHOD(Directory, "continuous backup: a gap is not passed over in sile
   CHECK(restored().starts_with("the backup has a gap, so a flush"));
   options.is_partial = true;
   CHECK(restored() == "A");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: the last writes before a gap are restorable",
+                 "[tools]") {
+  const int skew_s = GENERATE(0, 100);  // by which the source's clock is ahead
+  add({"SET a 1", ping(skew_s + 1), "SET b 1"}, 2);
+  add_base(10, 'B', true);
+  add({ping(skew_s + 11)}, 11);
+  CHECK(restored() == "B");
+  const size_t hint = printed.find("--until 2023");
+  REQUIRE(hint != std::string::npos);
+  CHECK(restored(printed.substr(hint + 8, 24)) == "Aab");
+  CHECK(restored(at(skew_s + 1)) == "Aa");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: --until warns of a much earlier moment",
+                 "[tools]") {
+  add({"SET a 1"}, 1);
+  add({"SET b 1"}, 100);
+  CHECK(restored(at(11)) == "Aa");
+  CHECK(printed.find("WARNING") == std::string::npos);
+  CHECK(restored(at(91)) == "Aa");
+  CHECK(printed.find("WARNING: that is 90 s earlier") != std::string::npos);
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: an emptied source doesn't displace the data",
+                 "[tools]") {
+  add({"SET a " + std::string(10'000, 'v'), ping(1)});
+  add_base(10, 'B', true);
+  CHECK(prune(8'000) == 2);
+  CHECK(restored(at(1)) == "Aa");
+  add({"SET b " + std::string(2'000, 'v')});
+  CHECK(prune(8'000) == 1);
+  CHECK(env.disk().bytes_used() < 3'000);
+  CHECK(restored() == "Bb");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: old bases make room for a growing one", "[tools]") {
+  add({ping(1)});
+  add_base(2, 'B');
+  const Pruner::InUse in_use{.base = Base{.history = 1, .offset = 99}.name() + ".part"};
+  const std::string path = "backup/" + in_use.base;
+  env.disk().set_capacity(env.disk().bytes_used() + Pruner::kFreeBytesMin + 10'000);
+  env.disk().put(path, std::string(10'000, 'v'));
+  CHECK(prune(8'000, in_use) == 2);
+  env.disk().put(path, std::string(20'000, 'v'));
+  CHECK(prune(8'000, in_use) == 1);
+  CHECK(env.disk().content(path));
+  CHECK(restored() == "B");
+  CHECK(prune(8'000) == 1);
+  CHECK_FALSE(env.disk().content(path));
 }
 
 TEST_CASE_METHOD(Directory, "continuous backup: damage and unknown commands need --partial",

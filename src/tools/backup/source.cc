@@ -40,9 +40,9 @@ Status BackupSource::read_members(Client& server) {
     return members_.contains(field_of(node, "id").text);
   };
   if (!members_.empty() && std::ranges::none_of(nodes->items, is_known)) {
-    return Error{Errc::invalid_argument,
-                 format_host_port(server.address()) +
-                     " is not a member of the cluster at which the backup began"};
+    return Error{Errc::invalid_argument, format_host_port(server.address()) +
+                                             " is not a member of the cluster at which the backup "
+                                             "began. To back it up instead, restart the backup"};
   }
   for (const resp::Value& node : nodes->items) {
     members_.insert(field_of(node, "id").text);

@@ -36,6 +36,10 @@ struct Catalog {
   [[nodiscard]] bool is_continued(size_t base) const {
     return base + 1 < bases.size() && bases[base + 1].history == bases[base].history;
   }
+
+  [[nodiscard]] bool ends_in_gap(size_t base) const {
+    return base + 1 < bases.size() && !is_continued(base);
+  }
 };
 
 // Also returns true if the first base is unfinished.

@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "base/units.h"
-#include "persistence/paths.h"
 #include "resp/psync_reply.h"
 #include "tools/backup/source.h"
 #include "tools/continuous/catalog.h"
+#include "tools/continuous/pruner.h"
 #include "tools/export/export.h"
 #include "tools/restore/load.h"
 #include "tools/restore/moment.h"
@@ -29,7 +29,8 @@ class BackupFollower {
       : env_(environment),
         options_(options),
         source_(environment, options),
-        catalog_{.disk = environment.disk, .directory = options.directory} {}
+        catalog_{.disk = environment.disk, .directory = options.directory},
+        pruner_(catalog_, options, [this](std::string_view line) { log(std::string(line)); }) {}
 
   Status run() {
     Status ready = env_.disk.make_directory(options_.directory);
@@ -60,9 +61,9 @@ class BackupFollower {
   static constexpr uint64_t kPauseMaxUs = 2 * kUsPerSecond;
   // A failed full copy is expensive for the source.
   static constexpr uint64_t kCopyPauseMaxUs = 60 * kUsPerSecond;
+  static constexpr uint64_t kBasePauseMaxUs = 16 * kCopyPauseMaxUs;
   static constexpr uint64_t kPruneIntervalUs = 60 * kUsPerSecond;
-  // Kept free besides the space for the next base.
-  static constexpr uint64_t kFreeBytesMin = uint64_t{64} << 20;
+  static constexpr uint64_t kPruneIntervalBytes = Pruner::kFreeBytesMin / 4;
 
   void log(const std::string& line) const {
     env_.print(restore::format_time(env_.edge.wall_ms()) + " " + line);
@@ -163,7 +164,7 @@ class BackupFollower {
     const Result<std::string_view> bytes = stream_->read_some(UINT64_MAX);
     if (!bytes) return bytes.error();
     pause_us_ = kFirstPauseUs;
-    journal_->size_files_for(size_limit());
+    journal_->size_files_for(pruner_.size_limit());
     check_disk(journal_->append(*bytes, env_.edge.wall_ms()));
     unpruned_bytes_ += bytes->size();
     return disk_;
@@ -186,10 +187,13 @@ class BackupFollower {
     const std::string path = catalog_.path_of(base);
     Status received = ok();
     Status done = write_whole_file(env_.disk, path, [&](const ByteSink& sink) {
-      ArchiveWriter writer(sink);
+      ArchiveWriter writer([&](std::string_view bytes) {
+        unpruned_bytes_ += bytes.size();
+        return sink(bytes);
+      });
       const auto store = [&](std::string_view bytes) {
         check_disk(writer.add(bytes));
-        return disk_;
+        return disk_ ? make_room_for(base) : disk_;
       };
       const Download download = receive_dump(client, connection, store, env_.print);
       received = add_to_manifest(download, manifest_);
@@ -218,13 +222,19 @@ class BackupFollower {
       return read.error();
     Client client(env_.edge, source_.client.at(address), keep_following);
     return client.retry([&](Connection& connection) -> Status {
+      const uint64_t offset_min = std::min(journal_->end(), catalog_.bases.back().offset + 1);
       const Result<PsyncReply> reply = request_sync(connection, nullptr);
       if (!reply) return reply.error();
       if (reply->id != journal_->id()) return connection.close("the replication id has changed");
+      if (reply->offset < offset_min)
+        return connection.close("it offers an old snapshot, which another follower still reads");
       const Base base{.history = catalog_.bases.back().history,
                       .offset = reply->offset,
                       .time_ms = env_.edge.wall_ms()};
       return write_base(client, connection, base, [&] {
+        // Otherwise Quoris counts the copy as failed, and delays the next ones.
+        connection.send({"REPLCONF", "ACK", std::to_string(base.offset)});
+        connection.flush();
         connection.close("the base has arrived");
         Status done = ok();
         while (done && journal_->end() < base.offset) done = receive();
@@ -233,103 +243,59 @@ class BackupFollower {
     });
   }
 
-  [[nodiscard]] uint64_t size_limit() const {
-    constexpr uint64_t kDefaultBytes = uint64_t{10} << 30;
-    constexpr uint64_t kDefaultBases = 10;
-    if (options_.bytes_max > 0) return options_.bytes_max;
-    return std::max(kDefaultBytes, kDefaultBases * largest_base_bytes_);
-  }
-
   void maintain(const HostPort& address) {
     const uint64_t now_us = env_.edge.monotonic_us();
-    const bool has_grown = unpruned_bytes_ > std::min(size_limit() / 16, kFreeBytesMin / 2);
+    const bool has_grown =
+        unpruned_bytes_ > std::min(pruner_.size_limit() / 16, kPruneIntervalBytes);
     if ((has_grown || now_us >= prune_at_us_) && !check_disk(prune())) return;
     const Base& newest = catalog_.bases.back();
     // Only a base lets older journal files go, but it saves nothing if it is larger than they are.
-    const bool is_due =
-        env_.edge.wall_ms() >= newest.time_ms + options_.base_interval_ms ||
-        journal_->disk_bytes_from(newest.offset) > std::max(size_limit() / 4, base_bytes_);
+    const bool is_due = env_.edge.wall_ms() >= newest.time_ms + options_.base_interval_ms ||
+                        journal_->disk_bytes_from(newest.offset) >
+                            std::max(pruner_.size_limit() / 4, pruner_.newest_base_bytes());
     if (!is_due || now_us < retry_base_at_us_) return;
     const Status added = add_base(address);
+    base_pause_us_ = added ? 0 : std::clamp(2 * base_pause_us_, kCopyPauseMaxUs, kBasePauseMaxUs);
+    retry_base_at_us_ = env_.edge.monotonic_us() + base_pause_us_;
     if (added) return;
-    log("WARNING: no new base, trying again in a minute: " + added.error().message);
-    retry_base_at_us_ = env_.edge.monotonic_us() + kCopyPauseMaxUs;
+    log(fmt::format("WARNING: no new base, trying again in {} s: {}", base_pause_us_ / kUsPerSecond,
+                    added.error().message));
   }
 
   // --- old files --------------------------------------------------------------------------------
 
-  Status prune() {
+  Status prune(std::string unfinished_base = {}) {
     unpruned_bytes_ = 0;
     prune_at_us_ = env_.edge.monotonic_us() + kPruneIntervalUs;
-    for (;;) {
-      Status done = catalog_.load();
-      if (done) done = remove_unneeded();
-      if (!done) return done;
-      const std::vector<Base>& bases = catalog_.bases;
-      if (bases.empty() && journal_)
-        return Error{Errc::not_found, "the bases were removed from " + options_.directory};
-      if (bases.empty()) return ok();
-      base_bytes_ = size_of(bases.back().name());
-      for (const Base& base : bases)
-        largest_base_bytes_ = std::max(largest_base_bytes_, size_of(base.name()));
-      const std::string_view reason = reason_to_prune();
-      if (reason.empty()) return ok();
-      done = env_.disk.remove(catalog_.path_of(bases.front()));
-      if (done) done = env_.disk.sync_directory(options_.directory);
-      if (!done) return done;
-      log(fmt::format("removing the files before {}: {}", restore::format_time(bases[1].time_ms),
-                      reason));
-    }
+    Status done = pruner_.prune(env_.edge.wall_ms(),
+                                {.journal = stream_ != nullptr ? journal_.get() : nullptr,
+                                 .base = std::move(unfinished_base)});
+    if (done && catalog_.bases.empty() && journal_)
+      return Error{Errc::not_found, "the bases were removed from " + options_.directory};
+    return done;
   }
 
-  Status remove_unneeded() {
-    for (const std::string& name : catalog_.leftovers) {
-      Status removed = env_.disk.remove(persistence::join(options_.directory, name));
-      if (!removed) return removed;
-    }
-    if (catalog_.bases.empty()) return ok();
-    const Base& oldest = catalog_.bases.front();
-    if (stream_ != nullptr && oldest.history == catalog_.bases.back().history)
-      return journal_->remove_before(oldest.offset);
-    JournalFiles journal = catalog_.journal_of(oldest.history);
-    static_cast<void>(journal.open());  // damaged files are listed too
-    return journal.remove_before(oldest.offset);
-  }
-
-  // Returns an empty string if the oldest base stays.
-  [[nodiscard]] std::string_view reason_to_prune() const {
-    if (catalog_.bases.size() < 2) return {};
-    if (catalog_.bases[1].time_ms + options_.retention_ms <= env_.edge.wall_ms())
-      return "they are older than --retention";
-    uint64_t bytes = 0;
-    if (const auto names = env_.disk.list(options_.directory)) {
-      for (const std::string& name : *names) bytes += size_of(name);
-    }
-    if (bytes > size_limit()) return "the backup exceeds --max-size-mb";
-    const Result<uint64_t> free = env_.disk.free_bytes(options_.directory);
-    return free && *free < base_bytes_ + kFreeBytesMin ? "the disk is almost full" : "";
-  }
-
-  [[nodiscard]] uint64_t size_of(const std::string& name) const {
-    const auto file = env_.disk.open(persistence::join(options_.directory, name), Disk::Open::read);
-    if (!file) return 0;
-    const Result<uint64_t> size = (*file)->size();
-    return size ? *size : 0;
+  // A base may be much larger than the last. If it doesn't fit, the journal goes on without it.
+  Status make_room_for(const Base& base) {
+    if (unpruned_bytes_ < kPruneIntervalBytes) return ok();
+    if (!check_disk(prune(base.name() + ".part"))) return disk_;
+    if (stream_ == nullptr || pruner_.has_free(2 * kPruneIntervalBytes)) return ok();
+    return Error{Errc::no_space, "the disk has no room for a second base"};
   }
 
   const BackupEnvironment& env_;
   const BackupOptions& options_;
   BackupSource source_;
   Catalog catalog_;
+  Pruner pruner_;
   Manifest manifest_;
   std::unique_ptr<JournalFiles> journal_;  // of the newest base; null: a full copy is needed
   Connection* stream_ = nullptr;
   Status disk_ = ok();
   std::string problem_;
-  uint64_t base_bytes_ = 0;
-  uint64_t largest_base_bytes_ = 0;  // so that a flush doesn't lower the default limit
   uint64_t unpruned_bytes_ = 0;
   uint64_t pause_us_ = kFirstPauseUs;
+  uint64_t base_pause_us_ = 0;
   uint64_t acknowledge_at_us_ = 0;
   uint64_t prune_at_us_ = 0;
   uint64_t retry_base_at_us_ = 0;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/units.h"
 #include "command/args.h"
 #include "tools/restore/moment.h"
 
@@ -45,6 +46,11 @@ class JournalSurvey {
       take(transaction);
       return true;
     });
+    // No PING will follow the last writes before a gap.
+    if (status && reader.catalog.ends_in_gap(index) && by_ping_.last.offset > last_ping_end_) {
+      by_ping_.last.time_ms = std::max(by_ping_.last.time_ms + 1, by_arrival_.last.time_ms);
+      note_mark(by_ping_);
+    }
     Findings& found = has_timed_ping_ && !has_plain_ping_ ? by_ping_ : by_arrival_;
     found.status = std::move(status);
     return found;
@@ -65,6 +71,7 @@ class JournalSurvey {
       (time_ms ? has_timed_ping_ : has_plain_ping_) = true;
       if (!time_ms) continue;
       by_ping_.last.time_ms = *time_ms;
+      last_ping_end_ = transaction.end;
       note_mark(by_ping_);
     }
     for (Findings* found : {&by_ping_, &by_arrival_}) {
@@ -93,6 +100,7 @@ class JournalSurvey {
   uint64_t database_;
   Findings by_ping_;
   Findings by_arrival_;
+  uint64_t last_ping_end_ = 0;
   bool has_timed_ping_ = false;
   bool has_plain_ping_ = false;
 };
@@ -103,6 +111,7 @@ class PointChooser {
       : reader_(reader), bases_(reader.catalog.bases), options_(options), until_ms_(until_ms) {}
 
   [[nodiscard]] Result<RecoveryPoint> newest() const {
+    warn_of_last_gap();
     const Findings found = survey(bases_.size() - 1);
     return found.status ? accept(found.last) : incomplete(found, found.status.error().message);
   }
@@ -110,9 +119,7 @@ class PointChooser {
   [[nodiscard]] Result<RecoveryPoint> at_time() const {
     for (size_t base = bases_.size(); base-- > 0;) {
       Findings found = survey(base);
-      // The backup's own clock dates a base, so the marks before it are preferred.
-      const bool is_first = base == 0 || !reader_.catalog.is_continued(base - 1);
-      if (!found.until && (is_first || !found.has_passed) && bases_[base].time_ms <= until_ms_)
+      if (!found.until && is_base_in_time(found))
         found.until = {base, bases_[base].offset, bases_[base].time_ms};
       if (!found.until) continue;
       if (found.has_passed || found.until->time_ms == until_ms_) return accept(*found.until);
@@ -152,10 +159,27 @@ class PointChooser {
     return JournalSurvey(until_ms_, options_.filler.selection, database).run(reader_, base);
   }
 
-  [[nodiscard]] Status check_no_flush_is_hidden(const Findings& found) const {
+  // The backup's own clock dates a base, so the marks before it are preferred.
+  [[nodiscard]] bool is_base_in_time(const Findings& found) const {
     const size_t base = found.last.base;
-    const bool has_gap = base + 1 < bases_.size() && !reader_.catalog.is_continued(base);
-    if (found.status && !has_gap) return ok();
+    if (bases_[base].time_ms > until_ms_) return false;
+    if (base == 0) return true;
+    if (reader_.catalog.is_continued(base - 1)) return !found.has_passed;
+    return survey(base - 1).last.time_ms < until_ms_;
+  }
+
+  // A source that has lost its disk comes back empty, and the backup follows it.
+  void warn_of_last_gap() const {
+    for (size_t base = bases_.size(); base-- > 0;) {
+      if (!reader_.catalog.ends_in_gap(base)) continue;
+      return reader_.print(
+          "WARNING: the backup has a gap. If the source lost data then, restore with --until " +
+          format_time(survey(base).last.time_ms));
+    }
+  }
+
+  [[nodiscard]] Status check_no_flush_is_hidden(const Findings& found) const {
+    if (found.status && !reader_.catalog.ends_in_gap(found.last.base)) return ok();
     const std::string what =
         fmt::format("{}, so a flush after {} may be missing",
                     found.status ? "the backup has a gap" : found.status.error().message,
@@ -171,6 +195,12 @@ class PointChooser {
 
   [[nodiscard]] Result<RecoveryPoint> accept(const RecoveryPoint& point) const {
     reader_.print("the moment is " + format_time(point.time_ms));
+    constexpr int64_t kUsualDistanceMs = 15 * kMsPerSecond;  // Redis sends a PING every 10 s
+    if (options_.until && until_ms_ - point.time_ms > kUsualDistanceMs) {
+      reader_.print(fmt::format(
+          "WARNING: that is {} s earlier than --until, because of an outage or a clock jump",
+          (until_ms_ - point.time_ms) / kMsPerSecond));
+    }
     return point;
   }
 
