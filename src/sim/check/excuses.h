@@ -69,6 +69,7 @@ namespace quoris::sim {
   X(replicaof_full_sync, "replicaof: a full sync after an allowed loss") \
   X(replicaof_torn, "replicaof: half a transaction after an allowed loss") \
   X(replication_loss, "replication: an epoch begins with an allowed loss") \
+  X(replication_ping, "replication: the final power cut loses a journal's PINGs") \
   X(replication_deposed, "replication: an old primary's write after a loss (skipped)") \
   X(replication_stale_read, "replication: a stale local read after a loss") \
   X(replication_left, "replication: a node has left the replica set") \

@@ -90,6 +90,9 @@ class Losses final : public Checker {
   // Announcements that were explained and allowed a loss.
   [[nodiscard]] uint64_t allowed() const { return allowed_; }
 
+  // Returns true after a power cut that can lose no client's write.
+  [[nodiscard]] bool is_cut_at_rest() const { return is_at_rest_ && !power_cuts_.empty(); }
+
  private:
   void on_turn(Machine& machine) override;
   void on_process(Machine& machine, ProcessEvent event) override;

@@ -244,6 +244,11 @@ void ReplicationChecker::check_lineage(PartitionIndex index) {
   if (losses_.of(index).size() > state.losses_seen) {
     return losses_.count_excuse(Excuse::replication_loss);
   }
+  // A journal is written each second, so it is never at rest.
+  const data::Position needed = std::max(state.last_data_write, {.synced = lost.synced});
+  if (losses_.is_cut_at_rest() && needed < lost && includes(state.lineage, needed)) {
+    return excuse(Excuse::replication_ping);
+  }
   complain_of(index, fmt::format("{} was acknowledged, but epoch {} goes on without it",
                                  position_text(lost), raw(state.epoch)));
 }

@@ -112,6 +112,7 @@ class ReplicationChecker final : public Checker, private data::Watcher {
 
   struct State {
     std::deque<KeyWrite> recent_writes;
+    data::Position last_data_write;  // of anything but the journal and the spools
     std::map<std::pair<NodeNumber, BootNumber>, Requests> requests;
     std::map<NodeNumber, Replica> replicas;
     // The highest position that a reply at QUORUM or above has relied on.

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "cluster/data/coordinator/lanes.h"
+#include "cluster/data/transactions/records.h"
 #include "server/routing/remote_request.h"
 #include "sim/check/replication_checker.h"
 #include "sim/cluster_looks.h"
@@ -174,6 +175,10 @@ void ReplicationChecker::note_writes(Machine& machine, std::span<const store::Mu
     if (!partition.is_led_here()) continue;
     data::Position position = partition.replica().state().position;
     ++position.count;
+    if (!layout.is_records(mutation.db) || !data::is_journal_record(mutation.key)) {
+      data::Position& last = states_[raw(index)].last_data_write;
+      last = std::max(last, position);
+    }
     std::deque<KeyWrite>& writes = states_[raw(index)].recent_writes;
     writes.push_back({.position = position,
                       .key_hash = hash_of_key(layout.number_of(mutation.db), mutation.key)});
