@@ -15,6 +15,7 @@
 #include "base/table_sizes.h"
 #include "base/weak_self.h"
 #include "cluster/member/contract/executor.h"
+#include "cluster/member/contract/stats.h"
 #include "server/storage/journal_protocol.h"
 #include "server/storage/journal_trimming.h"
 #include "store/journal/stored_journal.h"
@@ -49,6 +50,10 @@ class LocalJournal final : private store::TextListener {
   // Returns true if the owner may add commands of its own now.
   [[nodiscard]] bool may_insert();
 
+  // Returns this replica's bytes for a read, and describes them in the request. They may be a
+  // deposed primary's, so they count only if the answer confirms them.
+  [[nodiscard]] std::string read_unconfirmed(JournalRequest& request);
+
   // --- at the owner. All REQUIRE: is_owner() -----------------------------------------------------
   [[nodiscard]] JournalAnswer serve(const JournalRequest& request);
 
@@ -77,8 +82,8 @@ class LocalJournal final : private store::TextListener {
 
   void on_text(const store::TextUnit& unit) override;
 
-  [[nodiscard]] JournalOutcome run(const JournalRequest& request, std::string& bytes);
-  [[nodiscard]] JournalOutcome read(const JournalRequest& request, std::string& bytes);
+  [[nodiscard]] JournalOutcome run(const JournalRequest& request, JournalAnswer& answer);
+  [[nodiscard]] JournalOutcome read(const JournalRequest& request, JournalAnswer& answer);
   [[nodiscard]] JournalOutcome follow(const JournalRequest& request);
   [[nodiscard]] JournalOutcome store_received(const JournalRequest& request);
   void append_bytes(std::string_view bytes, bool outlives_batch);
@@ -90,6 +95,7 @@ class LocalJournal final : private store::TextListener {
   void replace_id(store::JournalHeader& header, std::string id);
   void begin_generation(store::JournalHeader& header);
   void read_map();
+  [[nodiscard]] bool is_stop_committed();
   void update_map();
   void update_rendering();
   [[nodiscard]] store::JournalHeader new_header();
@@ -110,6 +116,7 @@ class LocalJournal final : private store::TextListener {
   uint64_t map_generation_ = 0;
   bool is_on_in_map_ = false;
   bool is_proposing_ = false;
+  member::Position stopped_at_;  // of partition 0, at or after the end of the last generation
   WeakSelf<LocalJournal> self_{*this};
 };
 
