@@ -16,7 +16,10 @@ namespace quoris::server {
 
 namespace {
 
-constexpr uint64_t kBacklogCopyBytes = uint64_t{512} << 10;
+// A read takes several turns, and a turn may write megabytes. So reads grow with the memory budget.
+constexpr uint64_t kBacklogCopyBytesMin = uint64_t{512} << 10;
+constexpr uint64_t kBacklogServedBytesMax = uint64_t{4} << 20;
+constexpr uint64_t kBacklogRemoteBytesMax = uint64_t{1} << 20;
 // Between reads that find little, so that the files get few and large writes.
 constexpr uint64_t kBacklogGatherUs = 50 * kUsPerMs;
 constexpr uint64_t kBacklogFullPauseUs = 10 * kUsPerSecond;
@@ -45,20 +48,24 @@ void update_extent(persistence::JournalFiles& files, DiskBacklog::Extent& extent
 struct DiskBacklog::Query {
   store::JournalStatus journal{};
   uint64_t offset = 0;
+  uint64_t bytes_max = 0;
 
-  static constexpr FieldList<&Query::journal, &Query::offset> kFields{};
+  static constexpr FieldList<&Query::journal, &Query::offset, &Query::bytes_max> kFields{};
 };
 
 DiskBacklog::DiskBacklog(Runtime& runtime, Storage& storage, JournalClient& journal)
     : runtime_(runtime), storage_(storage), journal_(journal) {
   storage.durability().retention().set_expendable(this);
-  journal.set_fallback([this](const store::JournalStatus& status, uint64_t offset, Served served) {
-    const Query query{.journal = status, .offset = offset};
-    read_here(query, [this, query, served = std::move(served)](std::string bytes) {
-      if (bytes.empty()) return read_elsewhere(query, other_replicas(), served);
-      served(std::move(bytes));
-    });
-  });
+  journal.set_fallback(
+      [this](const store::JournalStatus& status, const JournalRequest& read, Served served) {
+        const Query query{.journal = status,
+                          .offset = read.offset,
+                          .bytes_max = std::min(read.bytes_max, kBacklogServedBytesMax)};
+        read_here(query, [this, query, served = std::move(served)](std::string bytes) {
+          if (bytes.empty()) return read_elsewhere(query, other_replicas(), served);
+          served(std::move(bytes));
+        });
+      });
 }
 
 DiskBacklog::~DiskBacklog() {
@@ -185,7 +192,7 @@ void DiskBacklog::copy_from(const std::string& id, uint64_t offset) {
   journal_.await({.action = JournalRequest::Action::read,
                   .id = id,
                   .offset = offset,
-                  .bytes_max = kBacklogCopyBytes},
+                  .bytes_max = std::max(kBacklogCopyBytesMin, storage_.budget().journal_lag / 2)},
                  [this, self = self_.ref(), offset, continues](JournalAnswer&& answer) {
                    if (self.get() == nullptr) return;
                    const store::JournalStatus& journal = answer.status;
@@ -198,7 +205,7 @@ void DiskBacklog::copy_from(const std::string& id, uint64_t offset) {
 
 void DiskBacklog::store(uint64_t offset, bool continues, JournalAnswer answer) {
   if (!is_wanted() || now_us() < paused_until_us_) return copy_after(kBacklogGatherUs);
-  const bool is_behind = offset + answer.bytes.size() < answer.status.end;
+  const bool is_behind = answer.status.end >= offset + kBacklogCopyBytesMin;
   auto make_room = room_for(answer.bytes.size());
   submit({.work =
               [make_room = std::move(make_room), answer = std::move(answer), offset, continues,
@@ -226,7 +233,7 @@ void DiskBacklog::read_here(const Query& query, Served served) {
     return served({});
   const auto bytes = std::make_shared<std::string>();
   // used_memory counts this thread's allocations, so the job must not allocate what is freed here.
-  bytes->reserve(kServedBytes);
+  bytes->reserve(query.bytes_max);
   const auto read = [query, bytes](Files& files) {
     const uint64_t end = std::min(files.end(), query.journal.end);
     if (query.offset < files.begin() || query.offset >= end) return ok();
@@ -234,16 +241,14 @@ void DiskBacklog::read_here(const Query& query, Served served) {
         !QUORIS_PLANTED("server: the disk backlog serves files of another history")) {
       return ok();
     }
-    const uint64_t wanted =
-        std::min<uint64_t>(end - query.offset, kServedBytes - Files::kReadBytes);
+    const uint64_t wanted = std::min<uint64_t>(end - query.offset, query.bytes_max);
     Status done = ok();
     while (done && bytes->size() < wanted) {
-      done = files.read(query.offset + bytes->size(),
-                        [&bytes](std::string_view part, int64_t /*time_ms*/) {
-                          *bytes += part.substr(0, kServedBytes - bytes->size());
-                        });
+      done =
+          files.read(query.offset + bytes->size(), [&](std::string_view part, int64_t /*time_ms*/) {
+            *bytes += part.substr(0, wanted - bytes->size());
+          });
     }
-    bytes->resize(std::min<uint64_t>(bytes->size(), end - query.offset));
     return done;
   };
   submit({.work = read, .done = [bytes, served = std::move(served)](const Status& /*status*/) {
@@ -285,6 +290,7 @@ void DiskBacklog::read_elsewhere(const Query& query, std::vector<NodeNumber> nod
 void DiskBacklog::answer(const member::Notification& query) {
   Query wanted;
   if (queries_ == nullptr || !FieldReader(query.subject).get(wanted)) return;
+  wanted.bytes_max = std::min(wanted.bytes_max, kBacklogRemoteBytesMax);
   read_here(wanted, [this, query](std::string bytes) {
     queries_->answer(query, encode_fields(BacklogAnswer{.from = runtime_.cluster()->number(),
                                                         .bytes = std::move(bytes)}));

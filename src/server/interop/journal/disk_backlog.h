@@ -5,7 +5,7 @@
 // serves the reads that memory can't: from its own files, or else from another replica's.
 //
 // The files are a cache. They are removed if they are damaged, can't be continued, or take space
-// that is needed. Memory: one read of the journal, and kServedBytes per follower.
+// that is needed. Memory: one read of the journal, and one per follower.
 #pragma once
 
 #include <cstdint>
@@ -62,7 +62,6 @@ class DiskBacklog final : private ExpendableFiles {
     std::function<void(const Status&)> done;
   };
 
-  static constexpr size_t kServedBytes = size_t{384} << 10;
   // Above this, reads go to other nodes.
   static constexpr size_t kJobsMax = 64;
 

@@ -112,14 +112,11 @@ void JournalClient::serve_here(const JournalRequest& request, Done done) {
 
 void JournalClient::read_fallback(const JournalRequest& read, JournalAnswer answer, Done done) {
   if (answer.outcome != JournalOutcome::trimmed || !fallback_) return done(std::move(answer));
-  fallback_(answer.status, read.offset,
-            [this, answer, bytes_max = read.bytes_max,
-             done = std::move(done)](std::string bytes) mutable {
-              if (!bytes.empty()) answer.outcome = JournalOutcome::done;
-              bytes.resize(std::min<uint64_t>(bytes.size(), bytes_max));
-              answer.bytes = std::move(bytes);
-              finish(std::move(answer), std::move(done));
-            });
+  fallback_(answer.status, read, [this, answer, done = std::move(done)](std::string bytes) mutable {
+    if (!bytes.empty()) answer.outcome = JournalOutcome::done;
+    answer.bytes = std::move(bytes);
+    finish(std::move(answer), std::move(done));
+  });
 }
 
 void JournalClient::await_map(JournalAnswer answer, Done done, uint64_t until_us) {

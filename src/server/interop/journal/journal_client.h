@@ -38,9 +38,10 @@ class JournalClient {
   // Returns the newest status that this node knows, for INFO. It may be uncommitted or a tick old.
   [[nodiscard]] store::JournalStatus last_status() const;
 
-  // Gets the reads that would end as `trimmed`. It passes on bytes from `offset`, or none.
-  using Fallback = std::function<void(const store::JournalStatus& status, uint64_t offset,
-                                      std::function<void(std::string)> done)>;
+  // Gets the reads that would end as `trimmed`. It passes on the bytes, or none.
+  using Fallback =
+      std::function<void(const store::JournalStatus& status, const JournalRequest& read,
+                         std::function<void(std::string)> done)>;
 
   void set_fallback(Fallback fallback) { fallback_ = std::move(fallback); }
 
