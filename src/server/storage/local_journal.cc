@@ -144,21 +144,21 @@ JournalAnswer LocalJournal::serve(const JournalRequest& request) {
     answer.outcome = JournalOutcome::fenced;
   } else {
     const Change change(*this);
-    answer.outcome = run(request, answer.bytes);
+    answer.outcome = run(request, answer);
   }
   if (!request.is_read()) refresh();
-  answer.status = status();
+  if (answer.outcome != JournalOutcome::unavailable) answer.status = status();
   return answer;
 }
 
-JournalOutcome LocalJournal::run(const JournalRequest& request, std::string& bytes) {
+JournalOutcome LocalJournal::run(const JournalRequest& request, JournalAnswer& answer) {
   using Action = JournalRequest::Action;
   const store::JournalStatus& now = status();
   switch (request.action) {
     case Action::status:
       return JournalOutcome::done;
     case Action::read:
-      return read(request, bytes);
+      return read(request, answer);
     case Action::start:
       if (now.is_on()) return JournalOutcome::done;
       if (runtime_.upstream().is_active()) break;
@@ -183,22 +183,38 @@ JournalOutcome LocalJournal::run(const JournalRequest& request, std::string& byt
     case Action::append:
       return store_received(request);
     case Action::promote:
-      if (now.header.is_following) promote(true);
-      return JournalOutcome::done;
-    case Action::insert:
-      if (now.header.generation == 0) break;
-      append_bytes(request.bytes, false);
+      if (!now.header.is_following) return JournalOutcome::done;
+      // update_map() would take the pending proposal for a deposed owner's, and drop the former ids.
+      if (is_proposing_ && !QUORIS_PLANTED("journal: a promotion overtakes a change of the map"))
+        return JournalOutcome::unavailable;
+      promote(true);
       return JournalOutcome::done;
   }
   return JournalOutcome::mismatch;
 }
 
-JournalOutcome LocalJournal::read(const JournalRequest& request, std::string& bytes) {
+JournalOutcome LocalJournal::read(const JournalRequest& request, JournalAnswer& answer) {
   if (!status().continues(request.id, request.offset)) return JournalOutcome::mismatch;
   if (request.offset < status().first) return JournalOutcome::trimmed;
   trimming_.note_read(request.offset);
-  bytes = stored_->read(request.offset, std::min(request.bytes_max, kJournalReadBytesMax));
+  const uint64_t length =
+      std::min({request.bytes_max, kJournalReadBytesMax, status().end - request.offset});
+  // A replica that lags far behind must not set the reader's pace.
+  answer.confirms_local =
+      request.local_bytes > length / 2 &&
+      (stored_->checksum(request.offset, request.local_bytes) == request.local_checksum ||
+       QUORIS_PLANTED("journal: a replica's bytes are served unchecked"));
+  if (!answer.confirms_local) answer.bytes = stored_->read(request.offset, length);
   return JournalOutcome::done;
+}
+
+std::string LocalJournal::read_unconfirmed(JournalRequest& request) {
+  if (request.action != JournalRequest::Action::read || !status().is_on()) return {};
+  std::string bytes =
+      stored_->read(request.offset, std::min(request.bytes_max, kJournalReadBytesMax));
+  request.local_bytes = bytes.size();
+  request.local_checksum = stored_->checksum(request.offset, bytes.size());
+  return bytes;
 }
 
 JournalOutcome LocalJournal::follow(const JournalRequest& request) {
@@ -257,6 +273,7 @@ void LocalJournal::begin_generation(store::JournalHeader& header) {
   header.cluster = cluster_id();
   header.generation = runtime_.env().rng.next() | 1;
   header.replaced_setting = map_setting_;
+  stopped_at_ = {};
   idle_seconds_ = 0;
 }
 
@@ -391,10 +408,20 @@ void LocalJournal::read_map() {
                         : 0;
 }
 
+// Returns true once a failover can no longer undo the change that ended the header's generation.
+bool LocalJournal::is_stop_committed() {
+  const member::Replication& replication = *runtime_.replication();
+  const member::Position now = replication.position(PartitionIndex{0});
+  if (now.synced != stopped_at_.synced) stopped_at_ = now;
+  return replication.is_committed(PartitionIndex{0}, stopped_at_) ||
+         QUORIS_PLANTED("journal: the map shows an uncommitted stop");
+}
+
 void LocalJournal::update_map() {
   const bool agrees =
       status().header.generation == map_generation_ && status().is_on() == is_on_in_map_;
   if (agrees || is_proposing_ || !storage_.may_change_data()) return;
+  if (status().header.generation == 0 && !is_stop_committed()) return;
   if (status().header.generation != 0 && status().header.replaced_setting != map_setting_) {
     // A deposed owner has changed the map, so other partitions may have stopped rendering.
     const Change change(*this);

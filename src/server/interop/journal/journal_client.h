@@ -38,9 +38,10 @@ class JournalClient {
   // Returns the newest status that this node knows, for INFO. It may be uncommitted or a tick old.
   [[nodiscard]] store::JournalStatus last_status() const;
 
-  // Gets the reads that would end as `trimmed`. It passes on bytes from `offset`, or none.
-  using Fallback = std::function<void(const store::JournalStatus& status, uint64_t offset,
-                                      std::function<void(std::string)> done)>;
+  // Gets the reads that would end as `trimmed`. It passes on the bytes, or none.
+  using Fallback =
+      std::function<void(const store::JournalStatus& status, const JournalRequest& read,
+                         std::function<void(std::string)> done)>;
 
   void set_fallback(Fallback fallback) { fallback_ = std::move(fallback); }
 
@@ -70,7 +71,7 @@ class JournalClient {
     Done done;
   };
 
-  void send(const JournalRequest& request, Done done);
+  void send(JournalRequest request, Done done);
   void serve_here(const JournalRequest& request, Done done);
   void finish(JournalAnswer answer, Done done);
   void read_fallback(const JournalRequest& read, JournalAnswer answer, Done done);
