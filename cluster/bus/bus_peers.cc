@@ -353,17 +353,21 @@ void Bus::report_refusal(const Connection& connection) {
       fmt::format("{} {} {}", report.by_peer, report.node.identity, report.notice.text);
   if (may_log(what)) {
     const std::string who = describe(report.node, connection.claimed_number(), report.address);
-    // What is not ready is tried again, and passes by itself. Of a removal the owner tells.
-    // A node may be among its own seeds.
-    const bool is_own_seed = report.notice.reason == Refusal::itself && !connection.peer();
-    const bool is_told = report.notice.reason == Refusal::not_ready || is_own_seed ||
-                         (report.notice.reason == Refusal::removed && report.by_peer);
-    const LogLevel level = is_told ? LogLevel::verbose : LogLevel::warning;
-    env_.log.write(level,
-                   "{} {} in the cluster handshake: {}: {}. If both nodes should be members, "
-                   "check their cluster settings, versions and clocks",
-                   report.by_peer ? "Refused by" : "Refusing", who, name_of(report.notice.reason),
-                   quote_for_display(report.notice.text));
+    const Refusal reason = report.notice.reason;
+    // Both are part of a healthy start: a node is called before it has learned the members, and it
+    // may be among its own seeds.
+    if (reason == Refusal::not_ready || (reason == Refusal::itself && !connection.peer())) {
+      env_.log.write(LogLevel::verbose, "No link with {} for now: {}", who,
+                     quote_for_display(report.notice.text));
+    } else {
+      // The owner logs its own removal.
+      env_.log.write(
+          reason == Refusal::removed && report.by_peer ? LogLevel::verbose : LogLevel::warning,
+          "{} {} in the cluster handshake: {}: {}. If both nodes should be members, "
+          "check their cluster settings, versions and clocks",
+          report.by_peer ? "Refused by" : "Refusing", who, name_of(reason),
+          quote_for_display(report.notice.text));
+    }
   }
   owner_.on_refused(report);
 }

@@ -324,6 +324,7 @@ TEST_CASE("bus: guests are bounded, may be dropped, and are forgotten", "[bus]")
   World world;
   world.options.guests_max = 2;
   TestNode& host = world.add(1);
+  host.log.set_level(LogLevel::verbose);
   for (uint16_t number = 2; number <= 5; ++number) {
     world.add(number).bus.set_seeds({address_of(1)});
   }
@@ -331,6 +332,8 @@ TEST_CASE("bus: guests are bounded, may be dropped, and are forgotten", "[bus]")
   CHECK(host.bus.peers().size() == 2);
   CHECK(world[4].refusals.size() + world[5].refusals.size() >= 2);
   CHECK(world[5].refusals[0].notice.reason == Refusal::not_ready);
+  CHECK(host.sink.count("No link with") == 2);
+  CHECK(host.sink.count("Refusing") == 0);
   host.bus.drop(host.bus.peers()[0].peer);
   host.turn();
   CHECK(host.bus.peers().size() == 1);
