@@ -1,7 +1,9 @@
 """The README and the pages under docs/: their commands work as typed, their links lead somewhere.
 
-A page's blocks marked `sh` run in order, in one shell and a directory of their own. Its ports
-(7001, 8001, 6380 ...) are replaced by free ones. `text` marks what isn't run: builds, examples.
+A page's blocks marked `sh` or `console` run in order, in one shell and a directory of their own.
+Its ports (7001, 8001, 6380 ...) are replaced by free ones. In a `console` block, commands follow a
+prompt of the shell or of redis-cli; they must succeed, but their output is not compared. `text`
+marks what isn't run: builds, examples of failures.
 """
 
 import glob
@@ -44,13 +46,23 @@ quoris --node-id node3 --port 7003 --cluster-port 8003 --data-dir data/node3 --s
 """
 
 
+def commands_of(transcript):
+    """Yields a `console` block's commands. Those at redis-cli's prompt share a connection."""
+    yield from re.findall(r"^\$ ((?:.*\\\n)*.*\n)", transcript, re.MULTILINE)
+    if typed := re.findall(r"^127\.0\.0\.1:(\d+)> (.*\n)", transcript, re.MULTILINE):
+        lines = "".join(line for _, line in typed)
+        yield f"redis-cli -p {typed[0][0]} --pipe <<'END'\n{lines}END\n"
+
+
 def script_of(page):
     """The shell script that a page's blocks are; empty if it has none."""
-    commands = "".join(re.findall(r"^```sh\n(.*?)^```", read(page), re.MULTILINE | re.DOTALL))
+    blocks = re.findall(r"^```(sh|console)\n(.*?)^```", read(page), re.MULTILINE | re.DOTALL)
+    commands = "".join(block if kind == "sh" else "".join(commands_of(block))
+                       for kind, block in blocks)
     if re.search(r"^redis-cli (?!.*-p )", commands, re.MULTILINE):
         commands = "quoris &\n" + commands  # as scripts/run has started it
     if "-p 7001" in commands and "--port 7001" not in commands:
-        commands = CLUSTER + commands
+        commands = CLUSTER + "settle 7001\n" + commands
     ports = {}
     commands = re.sub(r"\b(?:[78]00\d|6380)\b",
                       lambda port: ports.setdefault(port[0], str(harness.free_port())), commands)
@@ -64,7 +76,7 @@ def script_of(page):
                     sorted(set(re.findall(r"-p (\d+) CONSISTENCY ANY", commands))))
     commands = re.sub(r"^(redis-cli .* FAULT PARTITION .*)$", waits + r"\1", commands,
                       flags=re.MULTILINE)
-    commands = re.sub(r"^redis-cli -p (\d+) SHUTDOWN(?=\nquoris check)",
+    commands = re.sub(r"^redis-cli -p (\d+) SHUTDOWN(?=\nquoris )",
                       r'pid=$(pid_of \1)\n\g<0>\nwait "$pid"', commands, flags=re.MULTILINE)
     # Nodes with the same seeds wait for each other.
     started = r"^(quoris (?!\$cluster )(?:.*--port (\d+))?.*&)$"
@@ -99,6 +111,16 @@ class DocsTest(unittest.TestCase):
                 env=environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output).returncode
             output.seek(0)
             self.assertEqual(status, 0, output.read()[-3000:])
+
+    def test_each_guarantee_names_a_test_that_exists(self):
+        page = read(os.path.join(harness.ROOT, "docs/guarantees.md"))
+        rows = re.findall(r"^\| (?!Guarantee|---)(.*) \| (.*) \|$", page, re.MULTILINE)
+        self.assertTrue(rows)
+        for guarantee, cell in rows:
+            tests = re.findall(r"\[([^]]+)\]\(\.\./([^)]+)\)", cell)
+            self.assertTrue(tests, guarantee)
+            for name, path in tests:
+                self.assertTrue(name in read(os.path.join(harness.ROOT, path)), f"{path}: {name}")
 
     def test_links_lead_somewhere(self):
         readmes = subprocess.run(["git", "ls-files", "*.md"], cwd=harness.ROOT, text=True,

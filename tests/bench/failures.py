@@ -1,4 +1,4 @@
-"""BullMQ on six nodes in three zones, through partial failures: the table in docs/failures.md.
+"""BullMQ on six nodes in three zones, through partial failures.
 
 Run by `scripts/bench failures`; not a test. Needs root, for network namespaces. Each fault gets a
 new cluster. The rate is measured from 10 s after the fault began (15 s for flapping), and again
