@@ -1,6 +1,7 @@
 """Statements of README.md and docs/consistency.md; docs/guarantees.md lists the other tests."""
 
 from support.cluster import DOWN_S, RETURN_S, ClusterTest
+from support.harness import start_quoris
 
 OK = "+OK\r\n"
 NO_MAJORITY = "^-(UNCERTAIN|UNAVAILABLE|NOPRIMARY)"
@@ -41,6 +42,17 @@ class Healthy(ClusterTest):
         node.call("WAITAOF", 1, 2, 0)
         self.assertEqual(node.call("EXEC"), [[0, 0]])
 
+    def test_wait_does_not_count_a_follower(self):
+        cluster = self.cluster(3)
+        node, follower = cluster.nodes[0], start_quoris()
+        self.addCleanup(follower.stop)
+        with follower.client() as client:
+            client.call("REPLICAOF", node.host, node.port)
+            node.call("SET", "key", "value")
+            cluster.wait(lambda: client.call("GET", "key"), "the follower has it", 2 * RETURN_S)
+        self.assertEqual(node.call("WAIT", 2, 0), 2)
+        self.assertLess(node.call("WAIT", 3, 1100), 3)  # followers acknowledge once a second
+
     def test_there_are_16_databases_and_no_modules(self):
         node = self.cluster(3, "--databases", "32").nodes[0]
         self.assertEqual(node.reply("SELECT", 15), OK)
@@ -61,6 +73,11 @@ class NodesDown(ClusterTest):
             self.assertEqual(second.call("CONSISTENCY", level, "INCR", "count"), count)
             self.assertEqual(second.ask("CONSISTENCY", level, "GET", "count"), str(count))
         self.assertIn("-UNAVAILABLE", second.reply("CONSISTENCY", "ALL", "INCR", "count"))
+        with second.client() as client:
+            client.call("CONSISTENCY", "ALL")
+            client.call("MULTI")
+            client.call("INCR", "count")
+            self.assertIn(b"-UNAVAILABLE", client.ask("EXEC").raw)
         self.assertEqual(second.ask("GET", "count"), "4")
         # The dead replica has this key, but not the partition's latest write.
         self.assertIn("-NOPRIMARY", second.reply("CONSISTENCY", "ALL", "GET", "old"))

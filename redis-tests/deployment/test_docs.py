@@ -19,7 +19,7 @@ from support.links import broken_links, read
 
 PAGES = [os.path.join(harness.ROOT, "README.md"),
          *sorted(glob.glob(os.path.join(harness.ROOT, "docs/*.md")))]
-DEADLINE_S = 60
+DEADLINE_S = 180  # the simulator's page takes over a minute on a busy machine
 
 # A node that was started is waited for until it serves data, and a cluster until its partitions are
 # spread: people type more slowly. redis-cli fails where a reply is an error, and speaks to the

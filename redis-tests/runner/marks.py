@@ -61,6 +61,7 @@ MARKS = {
         "test_export_transactions.FiveNodes.*",
         "test_cluster_segments.Handover.*",
         "test_failover.Soak.*",
+        "test_guarantees.*a_follower",
         "test_guarantees.*two_nodes*",
         "test_history.Bank.*",
         "test_history.ShardedFaults.*",
