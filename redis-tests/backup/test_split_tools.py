@@ -215,7 +215,7 @@ class Running(SplitTest):
         self.node.call("CLUSTER", "REBALANCE", "PAUSE")
         self.nodes.begin(1)
         self.nodes.wait_agreed(4, LEAVE_S)
-        self.quoris("status", self.node.address, status=1, says="the split is due: ")
+        self.quoris("status", self.node.address, status=1, says="a split is due (rebalancing")
         self.node.call("CLUSTER", "REBALANCE", "RESUME")
         self.nodes.wait_settled(2 * LEAVE_S)
         self.quoris("status", self.node.address, says="partitions: 512,")
