@@ -1,5 +1,6 @@
 """The journal is hidden from clients, bounded, and never gives an offset two meanings."""
 
+import re
 import shutil
 import subprocess
 
@@ -55,6 +56,9 @@ class Standalone(JournalTest):
         for node in nodes:
             self.assertEqual(int(info_of(node, "stats")["evicted_keys"]), 0)
             self.assertIn(int(info_of(node)["repl_backlog_histlen"]) // MB, (16, 17, 18))
+            used, limit = re.findall(r"\d+", info_of(node, "memory")["mem_budget_journal"])
+            self.assertEqual(int(limit), 18 * MB)
+            self.assertIn(int(used) // MB, (16, 17, 18))
 
     def test_writes_larger_than_the_backlog_reach_a_follower(self):
         nodes = self.site("--repl-backlog-size", "16kb", "--repl-backlog-disk-size", "0",
@@ -67,6 +71,14 @@ class Standalone(JournalTest):
 
 class OnePartition(Standalone):
     NODES = 3
+
+
+class FullMemory(JournalTest):
+    def test_a_write_is_not_refused_for_its_text(self):
+        node, = self.site("--memory-limit", "160mb")
+        call(node, "SETRANGE", "bits", 20 * MB, "1")
+        self.attach(node).close()
+        self.assertEqual(call(node, "BITOP", "NOT", "bits", "bits"), 20 * MB + 1)
 
 
 class NewHistories(JournalTest):

@@ -12,6 +12,7 @@
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/watcher.h"
+#include "cluster/member/contract/keyless_read.h"
 #include "cluster/member/contract/timing.h"
 
 namespace quoris::data {
@@ -504,8 +505,11 @@ bool Coordinator::is_blocked(const OpenRequest& request) const {
 }
 
 bool Coordinator::is_delayed_batch(const OpenRequest& request) const {
-  return is_batched(request) &&
-         (!request.is_sent() || delegate_.is_silent(request.command.partition));
+  if (!is_batched(request)) return false;
+  // No replica can answer a keyless read, so one request per partition would be no faster.
+  const bool needs_primary = request.command.write == member::kKeylessRead &&
+                             !QUORIS_PLANTED("spools: a slow primary is asked for each partition");
+  return !request.is_sent() || (!needs_primary && delegate_.is_silent(request.command.partition));
 }
 
 void Coordinator::set_timeout(Command& command) const {

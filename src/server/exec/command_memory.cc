@@ -22,6 +22,8 @@ constexpr uint64_t kBatchCopies = 2;
 constexpr uint64_t kBatchCopiesAtSequencer = 6;
 // A batch's text is also in its own buffer and in the journal.
 constexpr uint64_t kTextCopies = 2 + kBatchCopies;
+// With many partitions it is also in a spool, and twice on its way to the journal's owner.
+constexpr uint64_t kSpooledTextCopies = kTextCopies + 3;
 
 // The code is not OOM, because that tells a client that nothing has happened.
 constexpr std::string_view kReplyOfWriteDropped =
@@ -46,6 +48,10 @@ uint64_t available_memory(Runtime& runtime, const Storage& storage) {
   return net_growth(heap_limit_of(runtime), storage.used_memory());
 }
 
+uint64_t peak_of_text(Storage& storage, uint64_t bytes) {
+  return bytes * (raw(storage.store().partitions()) > 1 ? kSpooledTextCopies : kTextCopies);
+}
+
 }  // namespace
 
 // The rest is for the copies that library functions, commands and the reply make of Lua's strings.
@@ -58,14 +64,25 @@ uint64_t script_memory_max(Runtime& runtime, Storage& storage) {
 
 bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   store::Outbox& outbox = storage.outbox();
-  return bytes * kTextCopies + outbox.open_bytes() * kBatchCopies <=
+  // An effect is rendered before its mutation is in the batch.
+  const uint64_t batch = std::max<uint64_t>(outbox.open_bytes() * kBatchCopies, bytes);
+  return peak_of_text(storage, bytes) + batch <=
          available_memory(runtime, storage) + outbox.open_text().bytes();
 }
 
 bool CommandMemory::make_room(const MemoryNeed& need) {
   if (!can_keep(need.kept)) return false;
-  const uint64_t peak = peak_of(need);
-  if (!has_room(peak) && !evict_for(need)) return false;
+  const auto fits = [this](const MemoryNeed& one) {
+    return has_room(peak_of(one)) || evict_for(one);
+  };
+  if (const store::CommandText* const text = parts_.storage.outbox().text();
+      text != nullptr && need.logged > 0) {
+    // A text without room is dropped, so followers never cause a refusal.
+    MemoryNeed with_text = need;
+    with_text.allocated += peak_of_text(parts_.storage, text->bytes() + need.logged);
+    static_cast<void>(fits(with_text));
+  }
+  if (!fits(need)) return false;
   // Pages that were freed in the last seconds would stay resident beside the new ones.
   if (need.allocated > heap_limit_of(parts_.runtime) / 16) parts_.runtime.host().purge_allocator();
   return true;
@@ -99,7 +116,6 @@ uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
                               parts_.runtime.layout().is_workspace(parts_.caller.db);
     const uint64_t batch = outbox.open_bytes() + need.logged;
     bytes += need.logged + batch * (is_sequenced ? kBatchCopiesAtSequencer : kBatchCopies);
-    if (outbox.text() != nullptr) bytes += (outbox.open_text().bytes() + need.logged) * kTextCopies;
   }
   return bytes + (need.replied > 0 ? peak_of_reply(need.replied) : 0);
 }

@@ -15,6 +15,8 @@ namespace {
 constexpr size_t kSpoolChunkBytes = 4096;
 // A larger entry might not fit into a string or a message.
 constexpr size_t kSpoolEntryBytesMax = size_t{256} << 20;
+// One large entry awaits trimming and another is being merged while a client writes the third.
+constexpr size_t kSpoolExemptEntries = 3;
 
 std::string spool_chunk_key(uint64_t number) {
   return std::string(kSpoolKey) + std::to_string(number);
@@ -78,7 +80,8 @@ void Spools::append(const TextUnit& unit, int64_t now_ms) {
 void Spools::append(SpoolEntry entry, int64_t now_ms) {
   if (generation_ == 0) return;
   const size_t size = entry.text.size();
-  const size_t exempt = std::max(std::min(exempt_bytes_, bytes_), size);
+  const size_t earlier = std::min(exempt_bytes_, bytes_);
+  const size_t exempt = std::max(earlier, std::min(earlier + size, kSpoolExemptEntries * size));
   if (size > kSpoolEntryBytesMax || bytes_ + size - exempt > bytes_max_) {
     drop(entry.partition, false, now_ms);
     if (entry.cut == 0) return;

@@ -67,7 +67,7 @@ class Spools {
 
   [[nodiscard]] uint64_t generation() const { return generation_; }
 
-  // Limits the bytes in the spools of the partitions that this node leads. One large entry may
+  // Limits the bytes in the spools of the partitions that this node leads. Three large entries may
   // exceed the limit.
   void set_limit(size_t bytes) { bytes_max_ = bytes; }
 
@@ -107,7 +107,7 @@ class Spools {
   uint64_t generation_ = 0;
   size_t bytes_max_ = SIZE_MAX;
   size_t bytes_ = 0;
-  size_t exempt_bytes_ = 0;                      // the size of the largest recent entry
+  size_t exempt_bytes_ = 0;                      // in the largest recent entries
   std::map<PartitionIndex, Version> trimmable_;  // cursors seen since the last thorough sweep
   std::string encoded_;
 };

@@ -58,6 +58,15 @@ struct Followed {
     static_cast<void>(own.storage().store().versions().next(own.runtime().now_ms() + 5'000));
   }
 
+  // Slows the links from the other primaries to the journal's owner.
+  void delay_answers(uint64_t ms) {
+    World& world = cluster.world();
+    for (const Role from : {kPrimaryX, kPrimaryY}) {
+      world.network().set_quality(world.machine(from).host(), world.machine(kSequencer).host(),
+                                  {.latency_us = ms * 1'000});
+    }
+  }
+
   // Stalls the next round at this primary. A round would spread the clocks.
   const Hold& stall_round(Role at) {
     const Hold& query = cluster.hold<data::Request>(kSequencer, {at});
@@ -133,6 +142,51 @@ TEST_CASE("spools: a round asks a new primary again", "[sim][stories]") {
     local.expect("SET y 2", "OK");
     site.cluster.release(round);
     return site.gets("12");
+  });
+}
+
+TEST_CASE("spools: rounds end although epochs keep beginning", "[sim][stories]") {
+  tell("spools: each new epoch prolongs a round", [] {
+    Followed site;
+    site.delay_answers(40);
+    int writes = 0;
+    for (; writes < 12; ++writes) {
+      site.cluster.set_primary("x", kPrimaryX);
+      site.client.expect("SET b 1", "OK");
+      site.cluster.set_primary("y", kPrimaryY);
+      site.cluster.set_primary("z", kPrimaryX);
+    }
+    site.follower.poll();
+    UNSCOPED_INFO(site.values);
+    return std::ssize(site.values) > writes / 2;
+  });
+}
+
+TEST_CASE("spools: a busy partition catches up without batched reads", "[sim][stories]") {
+  tell("spools: a busy partition gets a small share", [] {
+    Followed site({.has_large_items = true});
+    site.delay_answers(30);
+    site.cluster.with_fault_point("data: a batched read is refused", [&] {
+      for (int i = 0; i < 12; ++i) site.client.expect("SET x " + std::string(40'000, '1'), "OK");
+      site.cluster.run(400);
+    });
+    site.follower.poll();
+    return site.values.size() == 12;
+  });
+}
+
+TEST_CASE("spools: a slow primary gets one request for all its partitions", "[sim][stories]") {
+  tell("spools: a slow primary is asked for each partition", [] {
+    Followed site;
+    site.delay_answers(200);
+    uint64_t crowded = 0;
+    for (int i = 0; i < 30; ++i) {
+      site.cluster.run();
+      const auto tables = server::table_sizes(site.node(kSequencer).modules()).all();
+      crowded += tables.at("open_requests").size > 2 ? 1U : 0U;
+    }
+    UNSCOPED_INFO(crowded);
+    return crowded < 3;
   });
 }
 

@@ -124,16 +124,16 @@ TEST_CASE("spools: the journal has a client's writes once and in order", "[store
   }
 }
 
-TEST_CASE("spools: the limit leaves a gap, but one large entry may exceed it", "[store]") {
+TEST_CASE("spools: the limit leaves a gap, but three large entries may exceed it", "[store]") {
   Site site;
   site.x.spools.set_limit(100);
   const std::string large(10'000, 'v');
-  for (const std::string& text : {std::string("a"), large, std::string("b")}) site.x.write(text);
-  CHECK(site.drain() == "a" + large + "b");
+  for (const std::string& text : {std::string("a"), large, large, std::string("b"), large})
+    site.x.write(text);
+  CHECK(site.drain() == "a" + large + large + "b" + large);
   site.x.sweep();
   site.journal.clear();
-  site.x.write(large);
-  site.x.write(large);
+  for (int i = 0; i < 4; ++i) site.x.write(large);
   CHECK(site.x.spools.bytes() == 0);
   site.x.write("c");
   CHECK(site.drain() == "(gap)c");

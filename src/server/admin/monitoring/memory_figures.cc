@@ -22,7 +22,12 @@ std::vector<MemoryPart> memory_parts(Modules& node, const MemoryFigures& figures
   const size_t peers = std::max<size_t>(members, 1) - 1;
   const size_t waits =
       node.shared_data == nullptr ? 0 : node.shared_data->router().waits().registration_memory();
+  const store::Store& store = node.storage.store();
+  const uint64_t journal =
+      store.has_needed(store::DataFormat::journal) ? node.storage.hidden_memory() : 0;
+  const uint64_t spools = raw(store.partitions()) > 1 ? budget.spools : 0;
   return {{"backlog", use.backlog, budget.backlog},
+          {"journal", journal, budget.backlog + budget.journal_lag + spools},
           {"peer_buffers", use.peer_buffers, budget.peer_buffer * peers},
           {"results", use.results, use.results_limit},
           {"tombstones", use.tombstones, budget.tombstones},

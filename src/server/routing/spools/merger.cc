@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -25,12 +26,12 @@ constexpr PartitionIndex kMergingPartition{0};
 constexpr uint64_t kMergePauseMinUs = 20'000;
 constexpr uint64_t kMergePauseMaxUs = 100'000;
 
-// The text in all answers of a round, and in that of a partition that is asked by itself. More
-// raises the throughput on slow links, and lengthens the owner's turn.
+// The text in all answers of a round, and in that of a quiet partition that is asked by itself.
+// More raises the throughput on slow links, and lengthens the owner's turn.
 constexpr size_t kMergeRoundBytes = size_t{4} << 20;
 constexpr size_t kMergePartitionBytes = size_t{64} << 10;
 constexpr size_t kMergeJoinedBytes = size_t{64} << 10;
-constexpr unsigned kMergePassesMax = 4;
+constexpr unsigned kMergePassesMax = 8;
 
 }  // namespace
 
@@ -98,15 +99,39 @@ void SpoolMerger::ask(Round& round, std::vector<PartitionIndex> partitions, size
   if (QUORIS_PLANTED("spools: uncommitted entries are merged")) command.read = Level::one;
   if (round.passes == 0) command.batched = partitions;
   ++round.open;
-  requests.submit(std::move(command), [&round, partitions = std::move(partitions)](
+  requests.submit(std::move(command), [this, &round, partitions = std::move(partitions)](
                                           member::Outcome outcome, const std::string& reply) {
     --round.open;
     auto extract = decode_fields<store::SpoolExtract>(reply);
     if (outcome == member::Outcome::done && extract) {
-      return round.extracts.push_back(*std::move(extract));
+      return on_extract(round, partitions.front(), *std::move(extract));
     }
     round.unanswered.insert(round.unanswered.end(), partitions.begin(), partitions.end());
   });
+}
+
+void SpoolMerger::on_extract(Round& round, PartitionIndex first, store::SpoolExtract extract) {
+  const topology::Partition& entry = runtime_.cluster()->map().partitions[raw(first)];
+  if (entry.epoch == round.epochs[raw(first)] &&
+      std::ranges::find(round.informed, entry.primary) == round.informed.end()) {
+    round.informed.push_back(entry.primary);
+  }
+  if (round.passes > 0 && !QUORIS_PLANTED("spools: a busy partition gets a small share")) {
+    busy_.erase(first);
+    if (extract.until < round.watermark || extract.entries.size() > kMergePartitionBytes / 4)
+      busy_.insert(first);
+  }
+  round.extracts.push_back(std::move(extract));
+}
+
+// Returns true if the partition has begun just one more epoch, at a primary that had seen the
+// watermark by then. Rebalancing begins epochs all the time, so no round would end without this.
+bool SpoolMerger::has_informed_successor(const Round& round, PartitionIndex partition) const {
+  const topology::Partition& entry = runtime_.cluster()->map().partitions[raw(partition)];
+  const auto informed = std::span(round.informed).first(round.informed_earlier);
+  return raw(entry.epoch) == raw(round.epochs[raw(partition)]) + 1 &&
+         std::ranges::find(informed, entry.primary) != informed.end() &&
+         !QUORIS_PLANTED("spools: each new epoch prolongs a round");
 }
 
 bool SpoolMerger::advance(Round& round) {
@@ -122,12 +147,20 @@ bool SpoolMerger::advance(Round& round) {
     const PartitionIndex partition{i};
     if (round.epochs[i] == requests.epoch_of(partition)) continue;
     if (QUORIS_PLANTED("spools: a round ignores a new primary")) break;
-    if (std::ranges::find(again, partition) == again.end()) again.push_back(partition);
+    if (has_informed_successor(round, partition)) {
+      round.epochs[i] = requests.epoch_of(partition);
+    } else if (std::ranges::find(again, partition) == again.end()) {
+      again.push_back(partition);
+    }
   }
   if (again.empty()) merge(round);
   if (again.empty() || ++round.passes == kMergePassesMax) return false;
-  // Unlike a batched read, these requests wait for takeovers, locks and large transfers.
-  for (const PartitionIndex partition : again) ask(round, {partition}, kMergePartitionBytes);
+  round.informed_earlier = round.informed.size();
+  // Unlike a batched read, these requests wait for takeovers and primary transfers.
+  for (const PartitionIndex partition : again) {
+    const size_t share = busy_.contains(partition) ? kMergeRoundBytes / busy_.size() : 0;
+    ask(round, {partition}, std::max(share, kMergePartitionBytes));
+  }
   return true;
 }
 

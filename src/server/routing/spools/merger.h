@@ -6,10 +6,12 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "cluster/member/contract/stats.h"
+#include "cluster/topology/cluster_map.h"
 #include "store/spool/merge_state.h"
 
 namespace quoris::server {
@@ -40,6 +42,8 @@ class SpoolMerger final : private store::MergeTarget {
     std::vector<Epoch> epochs = {};  // in which each partition was asked
     std::vector<PartitionIndex> unanswered = {};
     std::vector<store::SpoolExtract> extracts = {};
+    std::vector<topology::Primary> informed = {};  // have answered, and so have seen the watermark
+    size_t informed_earlier = 0;                   // so many of them before the current pass
     size_t open = 0;
     unsigned passes = 0;
   };
@@ -48,6 +52,8 @@ class SpoolMerger final : private store::MergeTarget {
   [[nodiscard]] bool is_committed();
   void begin_round(uint64_t now_us);
   void ask(Round& round, std::vector<PartitionIndex> partitions, size_t bytes_max);
+  void on_extract(Round& round, PartitionIndex first, store::SpoolExtract extract);
+  [[nodiscard]] bool has_informed_successor(const Round& round, PartitionIndex partition) const;
   // Returns false when the round is over.
   [[nodiscard]] bool advance(Round& round);
   void merge(Round& round);
@@ -65,6 +71,8 @@ class SpoolMerger final : private store::MergeTarget {
   member::Position merged_;  // of partition 0, after the last round
   uint64_t due_us_ = 0;
   uint64_t pause_us_ = 0;
+  // The partitions that had much text when they were last asked by themselves.
+  std::set<PartitionIndex> busy_;
   // Consecutive units are joined, so that they need few mutations.
   store::TextUnit joined_;
   std::string joined_text_;
