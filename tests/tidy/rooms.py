@@ -54,7 +54,7 @@ ROOMS = {
     "settings": server_room("settings", "base store command access topology"),
     "stats": server_room("stats", "base resp store"),
     "runtime": server_room("runtime", "base resp persistence command topology contract member"),
-    "storage": server_room("storage", "base store persistence command member"),
+    "storage": server_room("storage", "base store persistence command contract member"),
     "connection": server_room("connection", "base resp store persistence command contract member"),
     "exec": server_room(
         "exec", "base resp store persistence rdb command script access contract member"

@@ -11,6 +11,7 @@
 #include "cluster/data/partition.h"
 #include "cluster/data/request_faults.h"
 #include "cluster/data/transactions/sequencer.h"
+#include "cluster/member/contract/keyless_read.h"
 
 namespace quoris::data {
 
@@ -37,8 +38,13 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   if (is_late_write(request.id, request.is_read) && holds_late_writes(context_.now_us())) {
     return false;
   }
-  const size_t bytes = request.is_abridged ? SIZE_MAX : request.content.size();
-  if (!request.is_read && !context_.has_room_for_write(request.where.partition, bytes))
+  // A round over the spools ends with a change of partition 0, so it waits like a large write.
+  const bool is_merge = request.write == member::kKeylessRead &&
+                        request.where.partition == PartitionIndex{0} &&
+                        !QUORIS_PLANTED("spools: the merge ignores a lagging replica");
+  const size_t bytes = request.is_abridged || is_merge ? SIZE_MAX : request.content.size();
+  if ((!request.is_read || is_merge) &&
+      !context_.has_room_for_write(request.where.partition, bytes))
     return false;
   return has_room_for_reply(context_, partition.leadership().gate(), from);
 }

@@ -2,13 +2,15 @@
 //
 // A primary makes no change while too many of its replicas have been down and owing for longer than
 // that lag. A refused write takes no effect, and at the end writes succeed again. No key expires
-// here, so every change is a client's write.
+// here, so every change is a client's write, unless it only maintains the journal.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <map>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/text.h"
@@ -61,6 +63,7 @@ class MinReplicas final : public Scenario {
     Epoch epoch{0};
     uint64_t count = 0;
     std::vector<uint64_t> changed_us = {};
+    bool has_written_keys = false;  // since the last turn
   };
 
   struct Outage {
@@ -102,6 +105,14 @@ class MinReplicas final : public Scenario {
     world().queue().schedule(kKeptDownUs, [&machine] { machine.let_start(); });
   }
 
+  void on_batch(Machine& machine, std::span<const store::Mutation> batch) override {
+    const store::PartitionLayout layout(PartitionCapacity{world().options().partitions});
+    for (const store::Mutation& mutation : batch) {
+      if (!layout.holds_keys(mutation.db)) continue;
+      terms_[{machine.index(), raw(layout.partition_of(mutation.db))}].has_written_keys = true;
+    }
+  }
+
   void on_turn(Machine& machine) override {
     const data::Replicator* const replicator = replicator_of(machine);
     if (replicator == nullptr) return;
@@ -116,6 +127,7 @@ class MinReplicas final : public Scenario {
       }
       if (std::exchange(term.count, count) == count) continue;
       term.changed_us.push_back(world().now_us());
+      if (!std::exchange(term.has_written_keys, false) && context().options.has_follower) continue;
       const auto may_count = [&](NodeNumber node) {
         return node != machine.control()->number() && !is_surely_late(machine, term, node);
       };

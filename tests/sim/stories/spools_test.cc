@@ -7,6 +7,7 @@
 #include "server/admin/monitoring/table_report.h"
 #include "server/storage/local_journal.h"
 #include "sim/clients/sim_follower.h"
+#include "sim/cluster_looks.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::spools_test {
@@ -190,6 +191,26 @@ TEST_CASE("spools: a slow primary gets one request for all its partitions", "[si
   });
 }
 
+TEST_CASE("spools: merged text does not pile up for a lagging replica", "[sim][stories]") {
+  tell("spools: the merge ignores a lagging replica", [] {
+    Followed site({.settings = {{"replication-buffer-limit", "1mb"}}, .has_large_items = true});
+    World& world = site.cluster.world();
+    world.network().set_quality(world.machine(kSequencer).host(), world.machine(kReplica2).host(),
+                                {.bytes_per_second = 300'000});
+    for (int i = 0; i < 8; ++i) {
+      site.client.expect(R"lua(EVAL "return redis.call('SET', 'x', ('v'):rep(300000))" 1 x)lua",
+                         "OK");
+      site.cluster.run(100);
+    }
+    size_t queued = 0;
+    for (const auto& [node, peer] : replicator_of(world.machine(kSequencer))->peers().all()) {
+      queued += peer.pipe.change_bytes();
+    }
+    UNSCOPED_INFO(queued);
+    return queued < 1'500'000;
+  });
+}
+
 TEST_CASE("spools: a new owner repeats a round that was not committed", "[sim][stories]") {
   tell("spools: uncommitted cursors allow trimming", [] {
     Followed site;
@@ -224,11 +245,12 @@ TEST_CASE("spools: a follower continues across the split", "[sim][stories]") {
 }
 
 TEST_CASE("spools: a stalled merge costs a full copy, but no write", "[sim][stories]") {
-  Followed site({.settings = {{"replication-buffer-limit", "1mb"}}});
-  const Hold& round = site.stall_round(kPrimaryY);
+  Followed site({.settings = {{"replication-buffer-limit", "1mb"}}, .has_large_items = true});
+  site.delay_answers(300);
+  site.cluster.run(150);
   for (int i = 0; i < 20; ++i) site.client.expect("SET x " + std::string(30'000, 'v'), "OK");
   site.client.expect("SET x last", "OK");
-  site.cluster.release(round);
+  site.delay_answers(1);
   site.await_pings(2);
   CHECK(site.follower.full_copies() == 2);
   CHECK(site.follower.data()->run(std::vector<std::string>{"GET", "x"}).text == "last");

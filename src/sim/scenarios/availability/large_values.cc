@@ -130,7 +130,8 @@ class LargeTransfersScenario final : public FaultFreeScenario {
   }
 
   void run_among_bystanders(SimRng& rng, const std::vector<Words>& commands, size_t queued_max) {
-    queued_max_ = queued_max;
+    // With a journal, a change holds its value twice. The merge of the spools waits like a write.
+    queued_max_ = context().options.has_follower ? 2 * queued_max : queued_max;
     send_for_ok(add_patient_client(world().random_node(rng)), commands);
     for (size_t node = 0; node < world().nodes(); ++node) {
       ScriptedClient& client = add_patient_client(node);
