@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -188,7 +187,6 @@ std::string SwitchoverAttempt::probe(Target& target) {
 // Redis acknowledges once a second, so its INFO usually tells first. Quoris acknowledges at once, and
 // unlike its INFO only what survives a crash.
 bool SwitchoverAttempt::has_caught_up(const Target& target) const {
-  if (QUORIS_PLANTED("roles: the demotion does not wait for the target")) return true;
   if (!target.state) return false;
   if (!target.state->is_quoris && target.state->id == id_ && target.state->applied_offset == end_)
     return true;

@@ -111,7 +111,12 @@ void Functions::start() {
 
 Status Functions::replace(script::LibrarySet next) {
   const std::string payload = dump(next);
-  const bool is_stored = !next.empty() && payload == dump(libraries().all());
+  const auto has_no_file = [this] {
+    const Result<std::string> file = runtime_.edge().read_file(path());
+    return !file && file.error().code == Errc::not_found;
+  };
+  // A source sends FUNCTION FLUSH after each promotion. A flush must still replace a damaged file.
+  const bool is_stored = payload == dump(libraries().all()) && (!next.empty() || has_no_file());
   if (!path().empty() && !is_stored) {
     if (Status kept = runtime_.edge().replace_file(path(), payload); !kept) return kept;
   }

@@ -79,6 +79,16 @@ std::optional<size_t> Sites::source() {
   return std::nullopt;
 }
 
+bool Sites::has_stopped_link() {
+  for (World* world : {&first_, &second_}) {
+    for (size_t i = 0; i < world->nodes(); ++i) {
+      server::Node* const node = world->machine(i).node();
+      if (node != nullptr && node->modules().replicaof.status().needs_operator) return true;
+    }
+  }
+  return false;
+}
+
 Machine& Sites::owner(size_t site) {
   World& world = (*this)[site];
   if (!world.is_cluster()) return world.machine(0);

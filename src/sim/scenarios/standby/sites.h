@@ -29,6 +29,8 @@ class Sites {
   // Returns the source, if both sites are up and all their nodes agree on settled roles.
   [[nodiscard]] std::optional<size_t> source();
 
+  [[nodiscard]] bool has_stopped_link();
+
   // Returns the node that owns the site's journal, or that holds its link. REQUIRES: is_up(site).
   [[nodiscard]] Machine& owner(size_t site);
   [[nodiscard]] Machine& holder(size_t site);

@@ -62,6 +62,7 @@ class StandbyScenario : public Scenario {
     bool is_forced = false;
     bool is_timed = false;
     uint64_t steps_to_fault = 0;  // 0: no fault is due
+    std::string log{};
   };
 
   // --- waiting
@@ -84,6 +85,7 @@ class StandbyScenario : public Scenario {
 
   void await_roles(const Then& then) {
     if (is_overlapping()) return fail("both sites have taken writes");
+    if (sites_.has_stopped_link()) return fail("a link has stopped");
     const std::optional<size_t> source = sites_.source();
     if (!source) return retry("the roles do not settle", [this, then] { await_roles(then); });
     source_ = *source;
@@ -197,6 +199,14 @@ class StandbyScenario : public Scenario {
 
   // --- checks
 
+  // The trace shows only the first site, so a complaint quotes both sites' logs.
+  void on_node_log(Machine& machine, LogLevel level, std::string_view line) override {
+    constexpr size_t kQuotedBytesMax = 8'192;
+    if (level < LogLevel::notice || round_.log.size() > kQuotedBytesMax) return;
+    round_.log += fmt::format("\n    {} us, {}: {}", world().now_us(),
+                              world().network().address(machine.host()), line);
+  }
+
   void on_delivered(HostId /*from*/, HostId /*to*/, std::string_view bytes) override {
     if (bytes.find("+FULLRESYNC ") != std::string_view::npos) ++full_syncs_;
   }
@@ -242,8 +252,8 @@ class StandbyScenario : public Scenario {
   }
 
   void fail(std::string_view text) {
-    complain(fmt::format("{} us, in the round since {} us: {}", world().now_us(), round_.began_us,
-                         text));
+    complain(fmt::format("{} us, in the round since {} us: {}{}", world().now_us(), round_.began_us,
+                         text, round_.log));
     end();
   }
 
