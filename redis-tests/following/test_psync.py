@@ -195,10 +195,32 @@ class Protocol(PsyncTest):
 
     def test_replies_stay_out_of_the_stream(self):
         node, = self.site()
-        follower = self.synced(node)
-        for words in (("PING",), ("PSYNC", "?", -1), ("SYNC",), ("SET", "key", 1)):
-            follower.send(*words)
+        follower = self.raw_follower(node)
+        for line in ("CLIENT REPLY OFF", "HELLO 3", "CLIENT TRACKING ON BCAST"):
+            follower.send(*line.split())
+        follower.psync()
+        follower.snapshot()
+        follower.send("PING")
+        wait_until(lambda: b"cmd=ping" in call(node, "CLIENT", "LIST", "TYPE", "replica"), "PING")
+        call(node, "SET", "key", 1)
         self.assertEqual(follower.next_write(), [b"SET", b"key", b"1"])
+
+    def test_a_follower_can_neither_subscribe_nor_change_its_user(self):
+        node, = self.site()
+        for words in (("SUBSCRIBE", "news"), ("RESET",), ("AUTH", "default", "")):
+            self.synced(node).send(*words)
+            wait_until(lambda: table_size(node, "followers") == 0, f"{words} closes it")
+        with node.client(3) as client:
+            client.send("SUBSCRIBE", "news")
+            client.read_push()
+            self.assertIn(b"subscriber", client.ask("PSYNC", "?", -1).value)
+
+    def test_revoking_psync_closes_a_follower(self):
+        node, = self.site()
+        self.synced(node)
+        for rule, followers in (("-sync", "1"), ("-psync", "0")):
+            call(node, "ACL", "SETUSER", "default", rule)
+            self.assertEqual(info_of(node)["connected_slaves"], followers)
 
     def test_a_copy_has_expired_keys_until_they_are_removed(self):
         node, = self.site("--enable-debug-command", "yes")

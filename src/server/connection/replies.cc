@@ -296,7 +296,7 @@ void Replies::check_limit(Session& session) {
   const size_t pending = session.output_memory();
   if (pending == 0) return;
   // The journal is sent only as fast as a follower reads it.
-  if (session.is_follower && session.muted()) return;
+  if (session.is_follower) return;
   const SettingValues& values = runtime_.values();
   const bool is_subscriber = session.is_subscribed() || session.monitors_cluster;
   const OutputLimit& limit = values.client_output_buffer_limit[is_subscriber ? 2 : 0];

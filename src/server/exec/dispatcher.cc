@@ -13,6 +13,7 @@
 #include "server/connection/backpressure.h"
 #include "server/connection/connections.h"
 #include "server/exec/access_level.h"
+#include "server/exec/closing_gates.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/demotion_fence.h"
 #include "server/exec/exec.h"
@@ -45,11 +46,6 @@ bool is_traced_exec(const command::CommandTable& table, const Session& session,
   if (!command.has(command::traces) || !session.in_multi() || arguments.size() != 2) return false;
   const command::Command* const inner = table.find(arguments[1]);
   return inner != nullptr && is_exec(*inner);
-}
-
-// Web pages make browsers send these to any port; a database must not act on what follows.
-bool is_http(std::string_view name) {
-  return equals_ignoring_case(name, "POST") || equals_ignoring_case(name, "Host:");
 }
 
 // What a command that may wait is run with for the first time.
@@ -199,6 +195,7 @@ bool Dispatcher::execute(const Planned& planned) {
 
 bool Dispatcher::run(const Planned& planned) {
   Session& session = *planned.session;
+  if (session.is_follower && closes_follower(runtime_, session, planned.command)) return true;
   if (session.open_slots() > 0 && exec_.routing() != nullptr &&
       exec_.routing()->holds_back(session, planned.command)) {
     return false;
@@ -285,6 +282,7 @@ Routed Dispatcher::route(Session& session, const command::Command& command,
 
 void Dispatcher::execute_while_busy(const Planned& planned) {
   Session& session = *planned.session;
+  if (session.is_follower && closes_follower(runtime_, session, planned.command)) return;
   read_clock();  // the script's time is not this command's
   HeldStats* const held = reporter_.hold_in(nullptr);
   ByteChain dropped;
@@ -374,14 +372,7 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
   const std::span<const std::string_view> arguments = planned.arguments;
   const command::Command* command = planned.command;
   if (command == nullptr) {
-    if (is_http(arguments[0])) {
-      runtime_.log().write(LogLevel::warning,
-                           "closing client addr={}: it sent an HTTP request to the Redis port, "
-                           "which may be a cross-protocol attack from a web page",
-                           session.stream().peer_address());
-      session.close_now();
-      return true;
-    }
+    if (closes_http_client(runtime_, session, arguments[0])) return true;
     reject(session, nullptr, reply, unknown_command_error(arguments));
     return true;
   }

@@ -103,8 +103,7 @@ void handle_psync(NodeContext& context) {
 
 void handle_sync(NodeContext& context) {
   Session& session = context.session();
-  if (session.wants_to_follow || session.is_follower)
-    return context.reply().error(command::errors::kNoReplicas);
+  if (session.wants_to_follow) return context.reply().error(command::errors::kNoReplicas);
   if (!session.takes_unknown_lengths) return context.reply().error(command::errors::kNeedsEof);
   Modules& node = context.node();
   node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,

@@ -326,6 +326,8 @@ bool Rights::holds_too_much(Session& session, bool loses_channels) const {
   const User* const user = session.bound_by;
   if (user == nullptr) return false;
   if (session.monitor && !may_run(user, std::to_array<std::string_view>({"MONITOR"}))) return true;
+  if (session.is_follower && !may_run(user, std::to_array<std::string_view>({"PSYNC", "?", "-1"})))
+    return true;
   if (session.tracking() != nullptr && session.tracking()->is_on &&
       !may_run(user, std::to_array<std::string_view>({"CLIENT", "TRACKING", "ON"}))) {
     return true;

@@ -23,13 +23,19 @@ FollowerHandshake& Followers::handshake(const Session& session) {
 
 void Followers::add(Session& session, std::string_view id, int64_t next_byte) {
   if (session.is_follower) return;
+  const auto refuse = [&session](std::string_view reply) {
+    session.out().append(reply);
+    session.close_after_reply();
+  };
+  if (session.is_subscribed()) return refuse("-ERR a subscriber can't become a follower\r\n");
   if (followers_.size() == kFollowersMax) {
-    session.out().append("-NOMASTERLINK this node has too many followers\r\n");
-    return session.close_after_reply();
+    return refuse("-NOMASTERLINK this node has too many followers\r\n");
   }
   session.is_follower = true;
   session.no_evict = true;
-  session.reply_mode = ReplyMode::off;  // a reply would become a part of the stream
+  // A reply or a push message would become a part of the stream.
+  session.reply_mode = ReplyMode::off;
+  session.protocol = resp::Protocol::resp2;
   followers_.try_emplace(session.id(), parts_, session, handshake(session))
       .first->second.start(id, next_byte);
 }
