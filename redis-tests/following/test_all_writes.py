@@ -146,6 +146,25 @@ class SpecialCases(AllWritesTest):
         self.verify(source, [follower])
         self.assertEqual(full_syncs([source]), 1)
 
+    def test_a_reused_idempotent_id_adds_its_entry_on_every_follower(self):
+        source, = self.site()
+        followers = self.start_followers(source)
+        for follower in followers:
+            os.kill(follower.pid, signal.SIGSTOP)  # so that it can't expire the ID in between
+            self.addCleanup(follower.kill)
+        call(source, "XADD", "s", 1, "field", "value")
+        call(source, "XIDMPRECORD", "s", "producer", "id", "1-0")
+        add = ("XADD", "s", "IDMP", "producer", "id", "*", "field", "value")
+        wait_until(lambda: call(source, *add) != b"1-0", "the ID expires")
+        call(source, "XADD", "s", "IDMP", "another", "id", "*", "field", "value")
+        for follower, features in followers.items():
+            os.kill(follower.pid, signal.SIGCONT)
+            catch_up(follower, source)
+            self.assertEqual(call(follower, "XLEN", "s"), 3)
+            if features >= Features.REDIS_8:
+                info = call(follower, "XINFO", "STREAM", "s")
+                self.assertGreater(info[info.index(b"iids-tracked") + 1], 0)
+
     def test_hints_reach_the_follower_when_they_are_applied(self):
         cluster, follower = self.cluster(3), self.redis()
         source, _, isolated = cluster.primary_first()

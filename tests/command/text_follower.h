@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "command/source_commands.h"
 #include "resp/reply_parser.h"
 #include "store/render/command_text.h"
 #include "tests/command/data_bench.h"
@@ -44,10 +45,16 @@ class TextFollower {
   size_t command_bytes_max = 0;
 
  private:
+  static std::vector<std::string> unwrapped(const std::vector<std::string_view>& script) {
+    const auto inner = translate_source_command(script).value_or(Translation()).commands.at(0);
+    return {inner.begin(), inner.end()};
+  }
+
   void apply(const store::TextUnit& unit) {
     node.db = unit.first_db;
     uint32_t unportable = 0;
-    for (const std::vector<std::string>& words : commands_in(unit.text)) {
+    for (std::vector<std::string>& words : commands_in(unit.text)) {
+      if (words[0] == "EVAL") words = unwrapped({words.begin(), words.end()});
       if (words[0] == "SELECT") node.db = static_cast<DbIndex>(std::stoi(words[1]));
       if (words[0] == "SELECT" || words[0] == "MULTI" || words[0] == "EXEC") continue;
       const std::string reply = node.run(words);

@@ -7,13 +7,18 @@
 
 #include "base/assert.h"
 #include "command/data_context.h"
+#include "command/source_commands.h"
 #include "command/table.h"
 
 namespace quoris::sim {
 
 resp::Value ReferenceStore::run(std::span<const std::string> command, DbIndex db) {
   static const command::CommandTable table{command::data_command_families()};
-  const std::vector<std::string_view> arguments(command.begin(), command.end());
+  std::vector<std::string_view> arguments(command.begin(), command.end());
+  if (arguments.front() == "EVAL") {
+    if (const auto inner = command::translate_source_command(arguments))
+      arguments = inner->commands.front();
+  }
   const command::Command* const row = table.find_request(arguments);
   QUORIS_ASSERT(row != nullptr);
   QUORIS_ASSERT(row->arity_fits(arguments.size()));

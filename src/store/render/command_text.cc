@@ -33,8 +33,8 @@ bool is_global_command(std::string_view name) {
 
 bool is_unportable_command(std::string_view name) {
   static constexpr auto kNewer =
-      std::to_array<std::string_view>({"HPEXPIREAT", "XCFGSET", "XIDMPRECORD", "XNACK"});
-  // The commands of modules have a dot.
+      std::to_array<std::string_view>({"EVAL", "HPEXPIREAT", "XCFGSET", "XIDMPRECORD", "XNACK"});
+  // The commands of modules have a dot. EVAL only ever wraps a newer command.
   return std::ranges::find(name, '.') != name.end() ||
          std::ranges::find(kNewer, name) != kNewer.end();
 }

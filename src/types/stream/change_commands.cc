@@ -77,9 +77,12 @@ class StreamChangeWriter {
         if (before_.producers() != nullptr && before_.producers()->state.config == record.idmp) {
           return;
         }
-        return write_idmp_config(key_, record.idmp, out_);
+        return write_idmp_config({"EVAL", kOptionalCommandScript, "1", key_, "XCFGSET"},
+                                 record.idmp, out_);
       case Kind::iid:
-        return out_.command({"XIDMPRECORD", key_, record.name, record.iid, text_of(record.id)});
+        // The entry must arrive even if the follower lacks this command, or has not expired the iid.
+        return out_.command({"EVAL", kOptionalCommandScript, "1", key_, "XIDMPRECORD", record.name,
+                             record.iid, text_of(record.id)});
       case Kind::no_idmp:  // XCFGSET follows, and does the same
       case Kind::no_iid:
         return;

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -15,6 +16,11 @@
 #include "types/stream/value/stream_value.h"
 
 namespace quoris::types::stream {
+
+// Runs `ARGV[1] key ARGV[2]...` and ignores an error. translate_stream_command() unwraps it.
+// Stored journals have this text, so it must not change.
+inline constexpr std::string_view kOptionalCommandScript =
+    "redis.pcall(ARGV[1],KEYS[1],unpack(ARGV,2))";
 
 [[nodiscard]] inline std::string text_of(store::StreamId id) {
   return fmt::format("{}-{}", id.ms, id.seq);
@@ -54,10 +60,12 @@ inline void write_state(std::string_view key, const store::StreamState& state, C
                "MAXDELETEDID", text_of(state.erased_id)});
 }
 
-inline void write_idmp_config(std::string_view key, const store::IdmpConfig& config,
-                              CommandSink& out) {
-  out.command({"XCFGSET", key, "IDMP-DURATION", std::to_string(config.duration_s), "IDMP-MAXSIZE",
-               std::to_string(config.max_size)});
+// `head` is the command up to its options.
+inline void write_idmp_config(std::initializer_list<std::string_view> head,
+                              const store::IdmpConfig& config, CommandSink& out) {
+  out.command(head,
+              std::to_array<std::string_view>({"IDMP-DURATION", std::to_string(config.duration_s),
+                                               "IDMP-MAXSIZE", std::to_string(config.max_size)}));
 }
 
 }  // namespace quoris::types::stream

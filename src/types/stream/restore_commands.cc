@@ -98,7 +98,7 @@ class StreamWriter {
 
   // No command sets the counters: they begin anew.
   void write_producers(const store::StreamProducers& producers) {
-    write_idmp_config(key_, producers.state.config, out_);
+    write_idmp_config({"XCFGSET", key_}, producers.state.config, out_);
     for (const store::TrackedIid* tracked : producers.by_age()) {
       out_.command(
           {"XIDMPRECORD", key_, *tracked->producer, tracked->iid, text_of(tracked->entry)});

@@ -4,10 +4,12 @@
 // - XADD with IDMP or IDMPAUTO arrives with the ID that the source generated, or with `*` if the
 //   source recognised a duplicate and added nothing. XADD's handler knows that. The option is
 //   dropped, with XCFGSET and XIDMPRECORD, only for a cluster that can't store producers yet.
+// - Quoris wraps XCFGSET and XIDMPRECORD in a script, which only other followers need.
 #include <utility>
 
 #include "command/args.h"
 #include "rdb/left_out.h"
+#include "types/stream/command_forms.h"
 #include "types/stream/commands/references.h"
 #include "types/stream/commands/stream_commands.h"
 
@@ -81,6 +83,12 @@ std::optional<Translation> translate_stream_command(std::span<const std::string_
                                                     bool keeps_producers) {
   if (is(words[0], "XADD") || is(words[0], "XTRIM")) {
     return translate_stream_write(words, keeps_producers);
+  }
+  if (words.size() > 4 && words[0] == "EVAL" && words[1] == types::stream::kOptionalCommandScript) {
+    if (!keeps_producers) return Translation{.left_out = rdb::kProducerIds};
+    std::vector<std::string_view> inner(words.begin() + 3, words.end());
+    std::swap(inner[0], inner[1]);
+    return Translation{.commands = {std::move(inner)}};
   }
   if (!keeps_producers && (is(words[0], "XCFGSET") || is(words[0], "XIDMPRECORD"))) {
     return Translation{.left_out = rdb::kProducerIds};
