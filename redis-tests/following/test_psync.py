@@ -268,14 +268,24 @@ class Protocol(PsyncTest):
 
 class SlowFollowers(PsyncTest):
     def test_a_frozen_follower_costs_one_buffer_and_is_closed_behind_the_backlog(self):
-        node, = self.site(*SHORT_BACKLOG)
+        node, = self.site(*SHORT_BACKLOG, "--maxmemory", "100mb")  # for a buffer of 2 MiB
         follower = self.synced(node)
         wait_until(lambda: table_size(node, "full_copies") == 0, "the copy is removed")
         write_megabytes(node, 60)
+        call(node, "CONFIG", "SET", "maxmemory-clients", "400kb")  # must close nobody
         fields = call(node, "CLIENT", "LIST", "TYPE", "replica").decode().split()
-        self.assertLess(int(dict(field.split("=") for field in fields)["omem"]), 1_300_000)
+        self.assertLess(int(dict(field.split("=") for field in fields)["omem"]), 2_400_000)
         self.assertLess(len(follower.input.read()), 30 << 20)
         self.assertIn("Raise repl-backlog-size", node.output())
+
+    def test_a_copy_keeps_up_with_megabytes_of_writes_per_turn(self):
+        node, = self.site(*SHORT_BACKLOG, "--enable-debug-command", "yes")
+        self.raw_follower(node).psync()
+        with node.client() as client:
+            client.call("SET", "large", MEGABYTE * 2)
+            # Each sleep ends the client's share of the turn.
+            client.pipeline([("BITOP", "OR", "copy", "large"), ("DEBUG", "SLEEP", 0.002)] * 20)
+        wait_until(lambda: table_size(node, "full_copy_file_bytes") > 42 << 20, "it has all writes")
 
     def test_followers_share_a_copy_that_outlasts_the_backlog(self):
         node, = self.site(*SHORT_BACKLOG)
@@ -299,7 +309,8 @@ class SlowFollowers(PsyncTest):
             follower = self.raw_follower(node)
             follower.psync()
             write_megabytes(node, 30)
-            self.assertIn(table_size(node, "full_copy_file_bytes") >> 20, (limit, limit + 1))
+            line = f"further writes for its followers after {limit << 20} bytes"
+            wait_until(lambda line=line: line in node.output(), "the limit is reached")
             follower.close()
             wait_until(lambda: table_size(node, "full_copies") == 0, "the copy is removed")
 

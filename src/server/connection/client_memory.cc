@@ -35,7 +35,8 @@ void ClientMemory::settings_changed() {
 
 void ClientMemory::count(Session& session) {
   if (session.closes_now()) return;
-  const size_t memory = session.memory();
+  // A follower can't be evicted, so other clients would be closed for its buffer.
+  const size_t memory = session.is_follower ? 0 : session.memory();
   total_ += memory - std::exchange(session.counted_memory, memory);
   if (total_ >= limit_) evict();
 }

@@ -11,7 +11,8 @@
 
 namespace quoris::server {
 
-inline constexpr uint64_t kJournalReadBytesMax = uint64_t{1} << 20;
+// A reader keeps up only if one read can take all that clients write during its round trip.
+inline constexpr uint64_t kJournalReadBytesMax = uint64_t{16} << 20;
 
 struct JournalRequest {
   // Only append new values.

@@ -20,6 +20,8 @@ namespace {
 
 constexpr uint64_t kFollowerPollUs = 1'000;
 constexpr uint64_t kFollowerRetryUs = 50'000;
+// About what a socket takes in one turn. The read blocks the event loop.
+constexpr uint64_t kFollowerFileReadBytes = uint64_t{4} << 20;
 // Longer than a failover. After that the follower should try another node.
 constexpr uint64_t kFollowerOutageNs = 10 * kNsPerSecond;
 
@@ -60,7 +62,7 @@ void Follower::start(std::string_view id, int64_t next_byte) {
   parts_.journal.submit({.action = JournalRequest::Action::read,
                          .id = std::string(id),
                          .offset = offset_,
-                         .bytes_max = kBufferBytes,
+                         .bytes_max = buffer_bytes_,
                          .is_follower = true},
                         journal_callback(self_, &Follower::on_resume));
 }
@@ -130,7 +132,7 @@ void Follower::advance() {
   if (copy_ != nullptr && !copy_->error().empty())
     return close("the full sync failed: " + copy_->error());
   if (phase_ == Phase::awaiting_copy) return await_copy();
-  if (room() < kBufferBytes / 2) {
+  if (room() < kBufferBytesMin / 2) {
     return advance_after(now_ns() < sent_ns_ + kNsPerSecond ? kFollowerPollUs : kFollowerRetryUs);
   }
   if (phase_ == Phase::sending_snapshot) return send_snapshot();
@@ -182,14 +184,15 @@ void Follower::on_journal(const JournalAnswer& answer) {
 }
 
 size_t Follower::room() const {
-  return kBufferBytes - std::min(kBufferBytes, session_.output_memory());
+  return buffer_bytes_ - std::min(buffer_bytes_, session_.output_memory());
 }
 
 size_t Follower::send_file(persistence::SpillFile& file, uint64_t offset) {
   advance_after(0);
   copy_->last_read_ns = now_ns();
   std::string bytes;
-  const Status read = file.read(offset, std::min<uint64_t>(room(), file.size() - offset), bytes);
+  const Status read = file.read(
+      offset, std::min<uint64_t>({room(), file.size() - offset, kFollowerFileReadBytes}), bytes);
   if (!read) copy_->fail(read.error().message);
   send(bytes);
   return bytes.size();
@@ -199,7 +202,11 @@ void Follower::send(std::string_view bytes) {
   if (bytes.empty() || is_closing()) return;
   sent_ns_ = now_ns();
   parts_.stats.output_bytes += bytes.size();
-  session_.out().append(bytes);
+  // A block is freed only as a whole, and a slow link must make room within repl-timeout.
+  constexpr size_t kBlockBytes = kBufferBytesMin / 4;
+  for (size_t at = 0; at < bytes.size(); at += kBlockBytes) {
+    session_.out().append(bytes.substr(at, kBlockBytes));
+  }
   parts_.connections.replies().mark(session_);
 }
 
@@ -216,7 +223,8 @@ void Follower::acknowledge(uint64_t offset) {
   advance_after(0);
 }
 
-void Follower::tick() {
+void Follower::tick(size_t buffer_bytes) {
+  buffer_bytes_ = std::max(buffer_bytes, kBufferBytesMin);
   const bool awaits_reply = phase_ < Phase::sending_snapshot && !is_closing();
   if (awaits_reply && now_ns() >= sent_ns_ + kNsPerSecond) send("\n");
   // Any input counts, because a follower sends only newlines while it loads.

@@ -1,6 +1,6 @@
 // Follower: a connection that has sent PSYNC. It is a cursor into the journal.
 //
-// It reads only as much as fits into kBufferBytes, so a slow follower falls behind instead of using
+// It reads only as much as fits into its buffer, so a slow follower falls behind instead of using
 // memory. All bytes of one connection belong to one replication id.
 #pragma once
 
@@ -46,7 +46,7 @@ struct FollowerStats {
 
 class Follower {
  public:
-  static constexpr size_t kBufferBytes = size_t{1} << 20;
+  static constexpr size_t kBufferBytesMin = size_t{1} << 20;
 
   struct Parts {
     Runtime& runtime;
@@ -66,8 +66,8 @@ class Follower {
   void start(std::string_view id, int64_t next_byte);
   void acknowledge(uint64_t offset);
   void on_copy_progress();
-  // Sends keepalives, and applies repl-timeout.
-  void tick();
+  // Sends keepalives, applies repl-timeout, and resizes the buffer.
+  void tick(size_t buffer_bytes);
 
   [[nodiscard]] bool is_closing() const;
   [[nodiscard]] FollowerStatus status() const;
@@ -98,6 +98,7 @@ class Follower {
   Session& session_;
   FollowerHandshake handshake_;
   Phase phase_ = Phase::negotiating;
+  size_t buffer_bytes_ = kBufferBytesMin;
   std::string id_;
   uint64_t offset_ = 0;  // of the next byte of the journal
   std::shared_ptr<FullCopy> copy_;

@@ -2,11 +2,13 @@
 
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
 Followers::Followers(const FullCopies::Parts& parts, Connections& connections)
-    : copies_(parts,
+    : storage_(parts.storage),
+      copies_(parts,
               [this] {
                 for (auto& [id, follower] : followers_) follower.on_copy_progress();
               }),
@@ -54,7 +56,9 @@ void Followers::forget(const Session& session) {
 }
 
 void Followers::tick() {
-  for (auto& [id, follower] : followers_) follower.tick();
+  for (auto& [id, follower] : followers_) {
+    follower.tick(storage_.budget().journal_lag / followers_.size());
+  }
   copies_.tick();
   reports_.publish(own());
 }

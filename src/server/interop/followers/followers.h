@@ -43,6 +43,7 @@ class Followers {
  private:
   [[nodiscard]] std::vector<FollowerStatus> own() const;
 
+  Storage& storage_;
   FollowerStats stats_;
   FullCopies copies_;
   Follower::Parts parts_;

@@ -55,6 +55,7 @@ std::shared_ptr<FullCopy> FullCopies::acquire(SessionId client, std::string_view
       .snapshot = {.client = client, .cut = make_copy_cut(), .dialect = dialect},
       .directory = directory != nullptr ? directory->path() : runtime.values().data_dir,
       .tail_factor = tail_factor_,
+      .read_bytes_max = parts_.storage.budget().journal_lag,
       .on_progress = on_progress_};
   return copies_.emplace_back(
       std::make_shared<FullCopy>(runtime, parts_.exports, parts_.journal, std::move(options)));

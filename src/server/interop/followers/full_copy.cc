@@ -75,7 +75,7 @@ void FullCopy::read_tail() {
   JournalRequest read{.action = JournalRequest::Action::read,
                       .id = point_.id,
                       .offset = point_.offset + tail_.size(),
-                      .bytes_max = kJournalReadBytesMax,
+                      .bytes_max = options_.read_bytes_max,
                       .is_follower = true};
   JournalClient::Done done = journal_callback(self_, &FullCopy::on_tail);
   if (is_committed_) return journal_.await(std::move(read), std::move(done));
@@ -102,7 +102,8 @@ void FullCopy::on_tail(const JournalAnswer& answer) {
     has_tail_overflowed_ = true;
     return end_tail("they exceed client-output-buffer-limit for replicas");
   }
-  const Status written = append(tail_, answer.bytes);
+  const Status written =
+      append(tail_, std::string_view(answer.bytes).substr(0, tail_limit() - tail_.size()));
   if (!written) return end_tail(written.error().message);
   read_tail();
   options_.on_progress();

@@ -28,6 +28,7 @@ class FullCopy final : private SnapshotExport::Sink {
     // The tail may reach this multiple of client-output-buffer-limit for replicas, or of the
     // snapshot's size if that is larger.
     uint64_t tail_factor = 1;
+    uint64_t read_bytes_max = 0;        // of one read of the journal
     std::function<void()> on_progress;  // must not destroy the copy
   };
 
