@@ -18,6 +18,7 @@ from support.peers import newest
 
 LIBRARY = "#!lua name=library\nredis.register_function('one', function() return 1 end)"
 SHORT_BACKLOG = ("--repl-backlog-size", "1mb", "--repl-backlog-disk-size", "0")
+SMALL_BUFFER = ("--maxmemory", "100mb")  # leaves 2 MiB for followers
 MEGABYTE = b"x" * (1 << 20)
 
 
@@ -268,7 +269,7 @@ class Protocol(PsyncTest):
 
 class SlowFollowers(PsyncTest):
     def test_a_frozen_follower_costs_one_buffer_and_is_closed_behind_the_backlog(self):
-        node, = self.site(*SHORT_BACKLOG, "--maxmemory", "100mb")  # for a buffer of 2 MiB
+        node, = self.site(*SHORT_BACKLOG, *SMALL_BUFFER)
         follower = self.synced(node)
         wait_until(lambda: table_size(node, "full_copies") == 0, "the copy is removed")
         write_megabytes(node, 60)
@@ -301,7 +302,7 @@ class SlowFollowers(PsyncTest):
         self.assertTrue(glob.glob(files))
         call(node, "CONFIG", "SET", "repl-timeout", 1)
         wait_until(lambda: not glob.glob(files), "silent followers lose their files")
-        self.assertEqual(table_size(node, "followers"), 0)
+        wait_until(lambda: table_size(node, "followers") == 0, "they are closed")
 
     def test_the_limit_on_kept_writes_doubles_after_it_was_reached(self):
         node, = self.site(*SHORT_BACKLOG, "--client-output-buffer-limit", "replica 12mb 0 0")
@@ -315,7 +316,7 @@ class SlowFollowers(PsyncTest):
             wait_until(lambda: table_size(node, "full_copies") == 0, "the copy is removed")
 
     def test_stalled_copies_give_way_to_a_new_follower(self):
-        node, = self.site("--client-output-buffer-limit", "replica 16mb 0 0")
+        node, = self.site(*SMALL_BUFFER, "--client-output-buffer-limit", "replica 16mb 0 0")
         *stalled, new = (self.raw_follower(node) for _ in range(3))
         for follower in stalled:
             follower.psync()

@@ -44,6 +44,8 @@ MARKS = {
         "test_scripts.*",
     ),
     "slow": (
+        "test_all_writes.OnePartition.*beyond_the_memory*",
+        "test_all_writes.Sharded.*",
         "test_command_memory.CommandTable.*",
         "test_cases_cluster.*AtSequencer.*",
         "test_client_failover.Sharded.test_the_master_*",
@@ -82,6 +84,7 @@ MARKS = {
         "test_outages.*",
         "test_package.*",
         "test_peers.Replicaof.*",
+        "test_psync.OnePartition.*standby*",
         "test_psync.Resuming.*split*",
         "test_psync.Sharded.*committed*",
         "test_random_cluster.Soak.*",
