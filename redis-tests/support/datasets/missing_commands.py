@@ -2,5 +2,5 @@
 
 # Redis has these, Quoris does not yet: the list is exact, so whoever adds a command takes it off.
 NOT_YET = set("""
-    failover module|load module|loadex module|unload
+    module|load module|loadex module|unload
 """.split())
