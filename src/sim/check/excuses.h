@@ -35,6 +35,7 @@ namespace quoris::sim {
   X(health_flapping, "health: a member is degraded for flapping") \
   X(health_repeated, "health: a member is degraded again (skipped)") \
   X(hints_later_epoch, "hints: the write's epoch has ended (skipped)") \
+  X(liveness_split, "liveness: the split put a majority on sick nodes (skipped)") \
   X(liveness_relay, "liveness: a slow reply may have been relayed (skipped)") \
   X(long_script_failure, "long-scripts: a write is uncertain after a failure") \
   X(loss_discarded, "losses: the operator has discarded replicas") \
@@ -69,6 +70,7 @@ namespace quoris::sim {
   X(replicaof_full_sync, "replicaof: a full sync after an allowed loss") \
   X(replicaof_torn, "replicaof: half a transaction after an allowed loss") \
   X(replication_loss, "replication: an epoch begins with an allowed loss") \
+  X(replication_ping, "replication: the final power cut loses a journal's PINGs") \
   X(replication_deposed, "replication: an old primary's write after a loss (skipped)") \
   X(replication_stale_read, "replication: a stale local read after a loss") \
   X(replication_left, "replication: a node has left the replica set") \
