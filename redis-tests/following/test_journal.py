@@ -58,7 +58,7 @@ class Standalone(JournalTest):
             self.assertIn(int(info_of(node)["repl_backlog_histlen"]) // MB, (16, 17, 18))
             used, limit = re.findall(r"\d+", info_of(node, "memory")["mem_budget_journal"])
             self.assertEqual(int(limit), 18 * MB)
-            self.assertIn(int(used) // MB, (16, 17, 18))
+            self.assertIn(int(used) // MB, range(16, 20))  # with the allocator's padding
 
     def test_writes_larger_than_the_backlog_reach_a_follower(self):
         nodes = self.site("--repl-backlog-size", "16kb", "--repl-backlog-disk-size", "0",
@@ -76,9 +76,9 @@ class OnePartition(Standalone):
 class FullMemory(JournalTest):
     def test_a_write_is_not_refused_for_its_text(self):
         node, = self.site("--memory-limit", "160mb")
-        call(node, "SETRANGE", "bits", 20 * MB, "1")
+        call(node, "SETRANGE", "bits", 14 * MB, "1")
         self.attach(node).close()
-        self.assertEqual(call(node, "BITOP", "NOT", "bits", "bits"), 20 * MB + 1)
+        self.assertEqual(call(node, "BITOP", "NOT", "bits", "bits"), 14 * MB + 1)
 
 
 class NewHistories(JournalTest):

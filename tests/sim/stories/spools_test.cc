@@ -248,7 +248,7 @@ TEST_CASE("spools: a stalled merge costs a full copy, but no write", "[sim][stor
   Followed site({.settings = {{"replication-buffer-limit", "1mb"}}, .has_large_items = true});
   site.delay_answers(300);
   site.cluster.run(150);
-  for (int i = 0; i < 20; ++i) site.client.expect("SET x " + std::string(30'000, 'v'), "OK");
+  for (int i = 0; i < 42; ++i) site.client.expect("SET x " + std::string(30'000, 'v'), "OK");
   site.client.expect("SET x last", "OK");
   site.delay_answers(1);
   site.await_pings(2);
