@@ -74,10 +74,10 @@ class Matrix(ToolTest):
         listener.settimeout(DEADLINE_S)
         call(self.target, "REPLICAOF", *listener.getsockname())
         link, dump = self.enterContext(listener.accept()[0]), self.dump.read_bytes()
-        while (request := link.recv(4096)) and b"PSYNC" not in request:
-            link.sendall(b"+PONG\r\n" if b"PING" in request
-                         else b"+OK\r\n" if b"REPLCONF" in request
-                         else b"-ERR unknown command\r\n")
+        replies = {b"PING": b"+PONG\r\n", b"REPLCONF": b"+OK\r\n", b"CLUSTER": b"-ERR unknown\r\n"}
+        with link.makefile("rb") as handshake:
+            while (word := handshake.readline().strip()) not in (b"PSYNC", b""):
+                link.sendall(replies.get(word, b""))
         link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(dump), dump[:100_000]))
         with self.target.client() as client:
             wait_until(lambda: client.ask("DBSIZE").is_error, "it loads", DEADLINE_S)
