@@ -1,5 +1,7 @@
 """Quoris as the standby of Quoris."""
 
+from pathlib import Path
+
 from support.cluster import LEAVE_S, SHARDED
 from support.fixtures.replicaof import info_of
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs
@@ -40,7 +42,21 @@ class StandaloneStandby(FollowingTest):
         self.assertEqual(full_syncs(standby), 1)
 
 
-class Handshake(FollowingTest):
+class LinkOfOneNode(FollowingTest):
+    def test_a_library_that_cannot_be_stored_pauses_the_link(self):
+        (source,), (standby,) = self.site(), self.site()
+        follow(standby, source)
+        catch_up(standby, source)
+        file = Path(standby.folder, "quoris.functions")
+        file.unlink()
+        file.mkdir()
+        call(source, "FUNCTION", "LOAD", LIBRARY)
+        wait_until(lambda: info_of(standby)["master_link_problem"], "a problem", PATIENCE_S)
+        self.assertEqual(info_of(standby)["master_link_needs_operator"], "0")
+        file.rmdir()
+        catch_up(standby, source)
+        self.assertIn(b"lib", call(standby, "FUNCTION", "LIST")[0])
+
     def test_the_source_lists_the_announced_address(self):
         source = self.redis()
         standby, = self.site("--announce-host", "localhost", "--cluster-announce-port", "7")

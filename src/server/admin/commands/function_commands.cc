@@ -100,7 +100,10 @@ void change_libraries(NodeContext& context, LibrarySet next,
     return node.map_watch->functions.change(context, next, std::move(reply));
   }
   if (const Status kept = node.exec.functions().replace(std::move(next)); !kept) {
-    return context.reply().error("ERR nothing was changed: " + kept.error().message);
+    // The REPLICAOF link retries MISCONF, but would skip the command after ERR.
+    const char* const code = context.session().policy.is_replayed ? "MISCONF" : "ERR";
+    return context.reply().error(
+        fmt::format("{} nothing was changed: {}", code, kept.error().message));
   }
   if (reply) return reply(context.reply());
   context.reply().ok();
