@@ -7,6 +7,7 @@
 #include "server/admin/monitoring/table_report.h"
 #include "server/storage/local_journal.h"
 #include "sim/clients/sim_follower.h"
+#include "sim/cluster_looks.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::spools_test {
@@ -56,6 +57,15 @@ struct Followed {
   void advance_clock(Role role) {
     server::Node& own = node(role);
     static_cast<void>(own.storage().store().versions().next(own.runtime().now_ms() + 5'000));
+  }
+
+  // Slows the links from the other primaries to the journal's owner.
+  void delay_answers(uint64_t ms) {
+    World& world = cluster.world();
+    for (const Role from : {kPrimaryX, kPrimaryY}) {
+      world.network().set_quality(world.machine(from).host(), world.machine(kSequencer).host(),
+                                  {.latency_us = ms * 1'000});
+    }
   }
 
   // Stalls the next round at this primary. A round would spread the clocks.
@@ -136,6 +146,71 @@ TEST_CASE("spools: a round asks a new primary again", "[sim][stories]") {
   });
 }
 
+TEST_CASE("spools: rounds end although epochs keep beginning", "[sim][stories]") {
+  tell("spools: each new epoch prolongs a round", [] {
+    Followed site;
+    site.delay_answers(40);
+    int writes = 0;
+    for (; writes < 12; ++writes) {
+      site.cluster.set_primary("x", kPrimaryX);
+      site.client.expect("SET b 1", "OK");
+      site.cluster.set_primary("y", kPrimaryY);
+      site.cluster.set_primary("z", kPrimaryX);
+    }
+    site.follower.poll();
+    UNSCOPED_INFO(site.values);
+    return std::ssize(site.values) > writes / 2;
+  });
+}
+
+TEST_CASE("spools: a busy partition catches up without batched reads", "[sim][stories]") {
+  tell("spools: a busy partition gets a small share", [] {
+    Followed site({.has_large_items = true});
+    site.delay_answers(30);
+    site.cluster.with_fault_point("data: a batched read is refused", [&] {
+      for (int i = 0; i < 12; ++i) site.client.expect("SET x " + std::string(40'000, '1'), "OK");
+      site.cluster.run(400);
+    });
+    site.follower.poll();
+    return site.values.size() == 12;
+  });
+}
+
+TEST_CASE("spools: a slow primary gets one request for all its partitions", "[sim][stories]") {
+  tell("spools: a slow primary is asked for each partition", [] {
+    Followed site;
+    site.delay_answers(200);
+    uint64_t crowded = 0;
+    for (int i = 0; i < 30; ++i) {
+      site.cluster.run();
+      const auto tables = server::table_sizes(site.node(kSequencer).modules()).all();
+      crowded += tables.at("open_requests").size > 2 ? 1U : 0U;
+    }
+    UNSCOPED_INFO(crowded);
+    return crowded < 3;
+  });
+}
+
+TEST_CASE("spools: merged text does not pile up for a lagging replica", "[sim][stories]") {
+  tell("spools: the merge ignores a lagging replica", [] {
+    Followed site({.settings = {{"replication-buffer-limit", "1mb"}}, .has_large_items = true});
+    World& world = site.cluster.world();
+    world.network().set_quality(world.machine(kSequencer).host(), world.machine(kReplica2).host(),
+                                {.bytes_per_second = 300'000});
+    for (int i = 0; i < 8; ++i) {
+      site.client.expect(R"lua(EVAL "return redis.call('SET', 'x', ('v'):rep(300000))" 1 x)lua",
+                         "OK");
+      site.cluster.run(100);
+    }
+    size_t queued = 0;
+    for (const auto& [node, peer] : replicator_of(world.machine(kSequencer))->peers().all()) {
+      queued += peer.pipe.change_bytes();
+    }
+    UNSCOPED_INFO(queued);
+    return queued < 1'500'000;
+  });
+}
+
 TEST_CASE("spools: a new owner repeats a round that was not committed", "[sim][stories]") {
   tell("spools: uncommitted cursors allow trimming", [] {
     Followed site;
@@ -170,11 +245,12 @@ TEST_CASE("spools: a follower continues across the split", "[sim][stories]") {
 }
 
 TEST_CASE("spools: a stalled merge costs a full copy, but no write", "[sim][stories]") {
-  Followed site({.settings = {{"replication-buffer-limit", "1mb"}}});
-  const Hold& round = site.stall_round(kPrimaryY);
+  Followed site({.settings = {{"replication-buffer-limit", "1mb"}}, .has_large_items = true});
+  site.delay_answers(300);
+  site.cluster.run(150);
   for (int i = 0; i < 20; ++i) site.client.expect("SET x " + std::string(30'000, 'v'), "OK");
   site.client.expect("SET x last", "OK");
-  site.cluster.release(round);
+  site.delay_answers(1);
   site.await_pings(2);
   CHECK(site.follower.full_copies() == 2);
   CHECK(site.follower.data()->run(std::vector<std::string>{"GET", "x"}).text == "last");
