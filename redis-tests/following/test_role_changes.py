@@ -215,10 +215,12 @@ class Safeguards(TwoSites):
         self.assertEqual(info_of(first)["role"], "slave", "a new configuration wins")
 
     def test_a_follower_of_redis_goes_by_its_configuration(self):
-        node = self.node("--appendonly", "yes", "--replicaof", "127.0.0.1", str(self.redis().port))
-        wait_for_link(node)
+        redis = self.redis()
+        node = self.node("--appendonly", "yes", "--replicaof", "127.0.0.1", str(redis.port))
+        catch_up(node, redis)
         restart(node)
         wait_for_link(node)
+        self.assertEqual(full_syncs([redis]), 1)
         del node.arguments[-3:]
         restart(node)
         self.assertEqual(info_of(node)["role"], "master")

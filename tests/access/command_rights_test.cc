@@ -54,7 +54,7 @@ TEST_CASE("command rights: containers, subcommands and first arguments", "[acces
 }
 
 TEST_CASE("command rights: commands that only Redis has are passed over", "[access]") {
-  CHECK(rules_of({"+get", "+vsim", "-FAILOVER", "+module|load", "-vadd"}) == "-@all +get");
+  CHECK(rules_of({"+get", "+vsim", "-TRIMSLOTS", "+module|load", "-vadd"}) == "-@all +get");
   User user = user_with({});
   CHECK(apply(user, {"+psyncs"}).ends_with("Unknown command or category name in ACL"));
 }

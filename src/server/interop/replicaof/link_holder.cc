@@ -274,6 +274,7 @@ void LinkHolder::begin_stream(const StreamPlace& place, const rdb::FileStream* s
                          format_host_port(address_));
   }
   peer_ = link_->peer();
+  if (runtime_.cluster() == nullptr) source_.is_guarded = peer_.is_quoris;
   std::erase(peer_.addresses, source_.address);
   pause_ns_ = failures_ = 0;
   was_up_ = true;
