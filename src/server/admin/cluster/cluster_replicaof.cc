@@ -131,7 +131,7 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
     }
     // Propose a no-op, which the Raft leader refuses if this node's map is stale.
     if (*was_followed) return while_source_unchanged(map, name, *map.find_setting(name));
-    // With the same origin, the link offers the history that it has. Otherwise it takes a full sync.
+    // With the same origin, the link offers its history. Otherwise it takes a full sync.
     // A full cluster could never finish that history, and so never get to another source's data.
     const bool keeps_history =
         present && !present->is_stopped &&

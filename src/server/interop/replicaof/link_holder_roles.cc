@@ -82,7 +82,7 @@ void LinkHolder::open_own_journal() {
   stage_ = Stage::adopting;
 }
 
-// Each new partition has the old one's marker. The connection stays, so the source needs no backlog.
+// Each new partition has the old marker. The connection stays, so the source needs no backlog.
 void LinkHolder::on_map() {
   if (replayer_->fits_map()) return;
   const bool keeps_connection =

@@ -23,7 +23,8 @@
 
 namespace quoris::server {
 
-// Returns false while a member's release lacks the journal, for an unfenced link, and without a data directory.
+// Returns false while a member's release lacks the journal, for an unfenced link, and without a
+// data directory.
 [[nodiscard]] bool can_store_stream(const LinkParts& parts);
 
 // A database that no node has stays one.
