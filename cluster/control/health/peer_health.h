@@ -67,7 +67,7 @@ class PeerHealth {
   void set_relaying(NodeNumber node, Relaying next, Relay relay);
   // Returns `traffic` to the direct link. Any other traffic stays on its path.
   void stop_relaying(NodeNumber node, Relaying traffic);
-  // Forgets the nodes that `map` lacks. The activity of such a node lasts until it is set to normal.
+  // Forgets the nodes that `map` lacks. Their activity lasts until it is set to normal.
   void keep_members(const topology::ClusterMap& map);
 
  private:
