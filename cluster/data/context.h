@@ -208,7 +208,8 @@ class Context {
     mailbox_.requests.emplace_back(std::forward<Message>(message));
   }
 
-  // While writes are journalled, makes the node stamp its next writes above all that are known here.
+  // While writes are journalled, makes the node stamp its next writes above all that are known
+  // here.
   void pass_clock(NodeNumber to) {
     if (parts_.outbox.text() != nullptr && count_ > 1 && to != parts_.self) peers_.tell_newest(to);
   }

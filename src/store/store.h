@@ -28,8 +28,8 @@ namespace quoris::store {
 class KeyObserver;
 class UndoLog;
 
-// The hidden keyspace of a standalone node's journal. Every store accepts this index, which is above
-// all databases.
+// The hidden keyspace of a standalone node's journal. Every store accepts this index, which is
+// above all databases.
 inline constexpr DbIndex kStandaloneJournalDb{65'535};
 
 class Store {

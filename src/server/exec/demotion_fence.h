@@ -1,7 +1,7 @@
 // The fence at the primaries of a cluster that stops being a source.
 //
-// A forwarded write may arrive after its sender has given up, or from a node with a stale map. Behind
-// the journal's final offset it would exist only at this site.
+// A forwarded write may arrive after its sender has given up, or from a node with a stale map.
+// Behind the journal's final offset it would exist only at this site.
 #pragma once
 
 #include <optional>

@@ -184,7 +184,8 @@ JournalOutcome LocalJournal::run(const JournalRequest& request, JournalAnswer& a
       return store_received(request);
     case Action::promote:
       if (!now.header.is_following) return JournalOutcome::done;
-      // update_map() would take the pending proposal for a deposed owner's, and drop the former ids.
+      // update_map() would take the pending proposal for a deposed owner's, and drop the former
+      // ids.
       if (is_proposing_ && !QUORIS_PLANTED("journal: a promotion overtakes a change of the map"))
         return JournalOutcome::unavailable;
       promote(true);

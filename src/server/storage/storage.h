@@ -122,7 +122,8 @@ class Storage {
   // Bytes allocated: all of the heap, including client buffers and the allocator's padding.
   [[nodiscard]] uint64_t used_memory() const;
 
-  // The part of the store's memory that holds no client's data: journal, spools and prepare records.
+  // The part of the store's memory that holds no client's data: journal, spools and prepare
+  // records.
   [[nodiscard]] uint64_t hidden_memory() const;
 
   // The part of used_memory() that `maxmemory` doesn't count.

@@ -24,7 +24,8 @@ class SimFollower {
   explicit SimFollower(World& world, const std::string& host = "10.9.7.1")
       : world_(world), asker_(world, host) {}
 
-  // The listener gets each command or transaction before it runs, and no commands after a full copy.
+  // The listener gets each command or transaction before it runs, and no commands after a full
+  // copy.
   void set_listener(std::function<void(const Commands&)> listener) {
     listener_ = std::move(listener);
   }

@@ -41,7 +41,8 @@ class SpoolRun {
 };
 
 // Pops the entries up to `until` in the order of their stamps. It stops early rather than exceed
-// `bytes_max` of text, but takes at least one entry. Returns the stamp up to which it has taken all.
+// `bytes_max` of text, but takes at least one entry. Returns the stamp up to which it has taken
+// all.
 Version merge_runs(std::span<SpoolRun> runs, Version until, size_t bytes_max,
                    const std::function<void(const SpoolEntry&)>& take);
 

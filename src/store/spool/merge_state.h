@@ -1,5 +1,5 @@
-// MergeState: how far the journal has merged each spool. It is stored in partition 0, and changes in
-// the same batch as the journal.
+// MergeState: how far the journal has merged each spool. It is stored in partition 0, and changes
+// in the same batch as the journal.
 #pragma once
 
 #include <cstddef>

@@ -1,11 +1,11 @@
 // Spools: with many partitions, the text of each partition's writes until the journal has it.
 //
 // A spool is replicated data, so it commits with the writes and follows failovers and moves. This
-// class caches nothing of it. All calls REQUIRE that this node is the partition's primary; they make
-// a change of the partition, or join the open batch.
+// class caches nothing of it. All calls REQUIRE that this node is the partition's primary; they
+// make a change of the partition, or join the open batch.
 //
-// Invariant: a cursor is the spool's base or the stamp of one of its entries. Any other cursor proves
-// that entries were dropped or lost, and is answered with a gap.
+// Invariant: a cursor is the spool's base or the stamp of one of its entries. Any other cursor
+// proves that entries were dropped or lost, and is answered with a gap.
 #pragma once
 
 #include <cstddef>

@@ -33,7 +33,8 @@ class TextListener {
  public:
   virtual ~TextListener() = default;
   // Called for each unit at the end of a batch, which is still open: what the listener emits
-  // becomes part of it, and may borrow the text. The listener must not use a Writer on clients' keys.
+  // becomes part of it, and may borrow the text. The listener must not use a Writer on clients'
+  // keys.
   virtual void on_text(const TextUnit& unit) = 0;
 };
 

@@ -80,7 +80,8 @@ class StreamChangeWriter {
         return write_idmp_config({"EVAL", kOptionalCommandScript, "1", key_, "XCFGSET"},
                                  record.idmp, out_);
       case Kind::iid:
-        // The entry must arrive even if the follower lacks this command, or has not expired the iid.
+        // The entry must arrive even if the follower lacks this command, or has not expired the
+        // iid.
         return out_.command({"EVAL", kOptionalCommandScript, "1", key_, "XIDMPRECORD", record.name,
                              record.iid, text_of(record.id)});
       case Kind::no_idmp:  // XCFGSET follows, and does the same

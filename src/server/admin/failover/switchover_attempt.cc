@@ -184,8 +184,8 @@ std::string SwitchoverAttempt::probe(Target& target) {
   return {};
 }
 
-// Redis acknowledges once a second, so its INFO usually tells first. Quoris acknowledges at once, and
-// unlike its INFO only what survives a crash.
+// Redis acknowledges once a second, so its INFO usually tells first. Quoris acknowledges at once,
+// and unlike its INFO only what survives a crash.
 bool SwitchoverAttempt::has_caught_up(const Target& target) const {
   if (!target.state) return false;
   if (!target.state->is_quoris && target.state->id == id_ && target.state->applied_offset == end_)

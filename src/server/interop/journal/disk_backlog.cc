@@ -198,7 +198,8 @@ void DiskBacklog::copy_from(const std::string& id, uint64_t offset) {
                    const store::JournalStatus& journal = answer.status;
                    if (answer.is_done()) return store(offset, continues, std::move(answer));
                    if (!journal.is_on()) return copy_after(kBacklogGatherUs);
-                   // The files start over. Under load, the oldest bytes may be gone before they are read.
+                   // The files start over. Under load, the oldest bytes may be gone before they are
+                   // read.
                    copy_from(journal.header.id, continues ? journal.first : journal.end);
                  });
 }

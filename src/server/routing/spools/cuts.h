@@ -25,8 +25,9 @@ struct Cut {
   std::vector<ExportAnswer> partitions = {};  // the answers to `begin`, none of them an error
 };
 
-// Takes a cut, from any node. If `begin` is set, each primary serves it at the cut. `done` is called
-// from a timer. An error's message is a RESP error with its code; the call may then be repeated.
+// Takes a cut, from any node. If `begin` is set, each primary serves it at the cut. `done` is
+// called from a timer. An error's message is a RESP error with its code; the call may then be
+// repeated.
 // REQUIRES: runtime.partitions() > 1, and the map has a journal.
 void take_cut(Runtime& runtime, const std::optional<ExportRequest>& begin,
               std::function<void(Result<Cut>)> done);
