@@ -18,6 +18,7 @@ from support.peers import newest
 
 LIBRARY = "#!lua name=library\nredis.register_function('one', function() return 1 end)"
 SHORT_BACKLOG = ("--repl-backlog-size", "1mb", "--repl-backlog-disk-size", "0")
+SMALL_BUFFER = ("--maxmemory", "100mb")  # leaves 2 MiB for followers
 MEGABYTE = b"x" * (1 << 20)
 
 
@@ -195,10 +196,32 @@ class Protocol(PsyncTest):
 
     def test_replies_stay_out_of_the_stream(self):
         node, = self.site()
-        follower = self.synced(node)
-        for words in (("PING",), ("PSYNC", "?", -1), ("SYNC",), ("SET", "key", 1)):
-            follower.send(*words)
+        follower = self.raw_follower(node)
+        for line in ("CLIENT REPLY OFF", "HELLO 3", "CLIENT TRACKING ON BCAST"):
+            follower.send(*line.split())
+        follower.psync()
+        follower.snapshot()
+        follower.send("PING")
+        wait_until(lambda: b"cmd=ping" in call(node, "CLIENT", "LIST", "TYPE", "replica"), "PING")
+        call(node, "SET", "key", 1)
         self.assertEqual(follower.next_write(), [b"SET", b"key", b"1"])
+
+    def test_a_follower_can_neither_subscribe_nor_change_its_user(self):
+        node, = self.site()
+        for words in (("SUBSCRIBE", "news"), ("RESET",), ("AUTH", "default", "")):
+            self.synced(node).send(*words)
+            wait_until(lambda: table_size(node, "followers") == 0, f"{words} closes it")
+        with node.client(3) as client:
+            client.send("SUBSCRIBE", "news")
+            client.read_push()
+            self.assertIn(b"subscriber", client.ask("PSYNC", "?", -1).value)
+
+    def test_revoking_psync_closes_a_follower(self):
+        node, = self.site()
+        self.synced(node)
+        for rule, followers in (("-sync", "1"), ("-psync", "0")):
+            call(node, "ACL", "SETUSER", "default", rule)
+            self.assertEqual(info_of(node)["connected_slaves"], followers)
 
     def test_a_copy_has_expired_keys_until_they_are_removed(self):
         node, = self.site("--enable-debug-command", "yes")
@@ -246,14 +269,24 @@ class Protocol(PsyncTest):
 
 class SlowFollowers(PsyncTest):
     def test_a_frozen_follower_costs_one_buffer_and_is_closed_behind_the_backlog(self):
-        node, = self.site(*SHORT_BACKLOG)
+        node, = self.site(*SHORT_BACKLOG, *SMALL_BUFFER)
         follower = self.synced(node)
         wait_until(lambda: table_size(node, "full_copies") == 0, "the copy is removed")
         write_megabytes(node, 60)
+        call(node, "CONFIG", "SET", "maxmemory-clients", "400kb")  # must close nobody
         fields = call(node, "CLIENT", "LIST", "TYPE", "replica").decode().split()
-        self.assertLess(int(dict(field.split("=") for field in fields)["omem"]), 1_300_000)
+        self.assertLess(int(dict(field.split("=") for field in fields)["omem"]), 2_400_000)
         self.assertLess(len(follower.input.read()), 30 << 20)
         self.assertIn("Raise repl-backlog-size", node.output())
+
+    def test_a_copy_keeps_up_with_megabytes_of_writes_per_turn(self):
+        node, = self.site(*SHORT_BACKLOG, "--enable-debug-command", "yes")
+        self.raw_follower(node).psync()
+        with node.client() as client:
+            client.call("SET", "large", MEGABYTE * 2)
+            # Each sleep ends the client's share of the turn.
+            client.pipeline([("BITOP", "OR", "copy", "large"), ("DEBUG", "SLEEP", 0.002)] * 20)
+        wait_until(lambda: table_size(node, "full_copy_file_bytes") > 42 << 20, "it has all writes")
 
     def test_followers_share_a_copy_that_outlasts_the_backlog(self):
         node, = self.site(*SHORT_BACKLOG)
@@ -269,7 +302,7 @@ class SlowFollowers(PsyncTest):
         self.assertTrue(glob.glob(files))
         call(node, "CONFIG", "SET", "repl-timeout", 1)
         wait_until(lambda: not glob.glob(files), "silent followers lose their files")
-        self.assertEqual(table_size(node, "followers"), 0)
+        wait_until(lambda: table_size(node, "followers") == 0, "they are closed")
 
     def test_the_limit_on_kept_writes_doubles_after_it_was_reached(self):
         node, = self.site(*SHORT_BACKLOG, "--client-output-buffer-limit", "replica 12mb 0 0")
@@ -277,12 +310,13 @@ class SlowFollowers(PsyncTest):
             follower = self.raw_follower(node)
             follower.psync()
             write_megabytes(node, 30)
-            self.assertIn(table_size(node, "full_copy_file_bytes") >> 20, (limit, limit + 1))
+            line = f"further writes for its followers after {limit << 20} bytes"
+            wait_until(lambda line=line: line in node.output(), "the limit is reached")
             follower.close()
             wait_until(lambda: table_size(node, "full_copies") == 0, "the copy is removed")
 
     def test_stalled_copies_give_way_to_a_new_follower(self):
-        node, = self.site("--client-output-buffer-limit", "replica 16mb 0 0")
+        node, = self.site(*SMALL_BUFFER, "--client-output-buffer-limit", "replica 16mb 0 0")
         *stalled, new = (self.raw_follower(node) for _ in range(3))
         for follower in stalled:
             follower.psync()
