@@ -147,6 +147,15 @@ class Standalone(ContinuousTest):
         self.follow(self.target)
         self.quoris(*command, "--follow", self.backup, status=1, says="in use")
 
+    def test_a_closed_stream_is_logged_as_a_reconnection(self):
+        self.follow(self.target)
+
+        def is_logged():  # an unread acknowledgement turns a close into a reset
+            if "following" in self.said().splitlines()[-1]:
+                call(self.target, "CLIENT", "KILL", "TYPE", "replica")
+            return "the connection was closed, as at a switchover" in self.said()
+        self.wait(is_logged)
+
     def test_a_backup_in_format_10_is_restored(self):
         with tarfile.open(os.path.join(FOLDER, "format10-backup.tar.xz")) as archive:
             archive.extractall(self.folder)

@@ -4,8 +4,9 @@ import json
 import subprocess
 import unittest
 
+from support.fixtures.replicaof import info_of
 from support.fixtures.tools import ToolTest, url
-from support.following import PATIENCE_S, FollowingTest, call, follow
+from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow
 from support.harness import QUORIS, clean_environment, wait_until
 from support.metrics import read_metrics
 
@@ -17,15 +18,15 @@ def samples(server, name):
 class Monitoring(ToolTest, FollowingTest):
     NODES = 3
 
-    def healthy_status(self, node, says):
+    def await_status(self, node, says, status=0):
         """A change of the cluster map, such as a new user, unsettles it for a moment."""
         def output():
             done = subprocess.run([QUORIS, "status", url(node)], capture_output=True,
                                   env=clean_environment(), timeout=PATIENCE_S, check=False)
             said.append(done.stdout)
-            return done.returncode == 0 and says.encode() in done.stdout
+            return done.returncode == status and says.encode() in done.stdout
         said = []
-        wait_until(output, f"a healthy status with {says!r}", PATIENCE_S)
+        wait_until(output, f"status {status} with {says!r}", PATIENCE_S)
         return said[-1]
 
     def test_every_node_of_a_standby_shows_its_lag_and_differing_users(self):
@@ -37,16 +38,36 @@ class Monitoring(ToolTest, FollowingTest):
             link = json.loads(call(node, "STATUS"))["source"]
             self.assertEqual(link["address"], f"127.0.0.1:{source.port}")
             self.assertGreaterEqual(link["lag_ms"], 0)
-        self.assertNotIn(b"users", self.healthy_status(nodes[1], " s behind"))
+        self.assertNotIn(b"users", self.await_status(nodes[1], " s behind"))
         call(source, "ACL", "SETUSER", "app", "on", ">new")
         call(source, "ACL", "SETUSER", "worker", "on")
         call(nodes[1], "ACL", "SETUSER", "app", "on", ">old")
-        self.healthy_status(nodes[1], "users differ from the source's: app, worker\n")
+        self.await_status(nodes[1], "users differ from the source's: app, worker\n")
         source.kill()
         wait_until(lambda: samples(nodes[1], "quoris_standby_lag_seconds") > [1.5]
                    and samples(nodes[1], "redis_master_link_up") == [0], "the lag grows",
                    PATIENCE_S)
         self.quoris("status", url(nodes[1]), status=1, says="source is down")
+
+    def test_sites_that_follow_each_other_are_degraded(self):
+        nodes = self.site()
+        follow(self.target, nodes[0])
+        catch_up(self.target, nodes[0])
+        follow(nodes[0], self.target)
+        for node in self.target, nodes[1]:
+            self.await_status(node, "no site takes writes (this site", status=1)
+
+    def test_a_cluster_does_not_follow_itself(self):
+        node, other, _ = self.site()
+        with node.client() as client:
+            self.assertIn(b"can't follow itself", client.raw("REPLICAOF", other.host, other.port))
+        call(node, "SET", "key", "kept")
+        call(node, "REPLCONF", "cluster-id", "another")
+        call(node, "REPLICAOF", "localhost", other.port)
+        wait_until(lambda: "can't follow itself" in info_of(node).get("master_link_problem", ""),
+                   "the link is refused", PATIENCE_S)
+        self.assertEqual(info_of(node)["master_link_status"], "down")
+        self.assertEqual(call(node, "GET", "key"), b"kept")
 
     def test_a_source_shows_how_far_its_followers_are_behind(self):
         source = self.target

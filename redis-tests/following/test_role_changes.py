@@ -98,7 +98,9 @@ class TwoSites(FollowingTest):
 
 class Standalone(TwoSites):
     def test_there_and_back_with_quoris(self):
-        self.there_and_back([self.node()], self.site())
+        first = self.node()
+        self.there_and_back([first], self.site())
+        self.assertNotIn("replaces all existing data", first.output())
 
     def test_there_and_back_with_redis(self):
         self.there_and_back(self.site(), [self.redis()])

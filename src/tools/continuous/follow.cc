@@ -48,8 +48,7 @@ class BackupFollower {
       if (journal_) check_disk(journal_->sync());
       if (!disk_) return disk_;
       if (!has_answered || (!has_streamed_ && ended.code != Errc::io)) return ended;
-      if (std::exchange(problem_, ended.message) != ended.message)
-        log("trying again: " + ended.message);
+      if (std::exchange(problem_, ended.message) != ended.message) log_retry(ended.message);
       source_.try_last(address ? *address : source_.client.addresses.front());
       env_.edge.pause(pause_us_);
       pause_us_ = std::min(2 * pause_us_, is_copying_ ? kCopyPauseMaxUs : kPauseMaxUs);
@@ -67,6 +66,16 @@ class BackupFollower {
 
   void log(const std::string& line) const {
     env_.print(restore::format_time(env_.edge.wall_ms()) + " " + line);
+  }
+
+  // A source closes the stream at every role change, and a stream has no end to miss.
+  void log_retry(std::string_view why) const {
+    constexpr std::string_view kCutShort = " before the end";
+    if (!is_copying_ && why.ends_with(kCutShort)) {
+      why.remove_suffix(kCutShort.size());
+      return log(fmt::format("reconnecting: {}, as at a switchover or restart", why));
+    }
+    log(fmt::format("trying again: {}", why));
   }
 
   // The first failure of the local disk ends the program.

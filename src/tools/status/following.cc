@@ -65,9 +65,37 @@ Result<std::vector<std::string>> differing_users(Client& standby, const HostPort
   return names;
 }
 
+HostPort followed_address(const resp::Value& info) {
+  return {.host = info_field(info, "master_host"),
+          .port = static_cast<uint16_t>(info_number(info, "master_port"))};
+}
+
+bool is_address_of_site(Client& server, const HostPort& address) {
+  if (address == server.address()) return true;
+  const Result<resp::Value> nodes = server.call({"NODES", "FULL"});
+  return nodes && std::ranges::any_of(nodes->items, [&address](const resp::Value& node) {
+           return field_of(node, "client-address").text == format_host_port(address);
+         });
+}
+
+// Both links are up when two sites follow each other, so only the source's role reveals it.
+void judge_role_of_source(Client& server, const HostPort& address, StatusFindings& report) {
+  Client source(server.edge(), server.options().at(address), [] {});
+  const Result<resp::Value> info = source.query({"INFO", "replication"});
+  if (!info || info_field(*info, "role") != "slave") return;
+  const HostPort next = followed_address(*info);
+  if (is_address_of_site(server, next)) {
+    return report.add(Health::degraded,
+                      "no site takes writes (this site and its source follow each other; send "
+                      "REPLICAOF NO ONE to one of them)");
+  }
+  report.details.push_back(
+      fmt::format("the source follows {}; if that leads back here, no site takes writes",
+                  format_host_port(next)));
+}
+
 void judge_source(Client& server, const resp::Value& info, StatusFindings& report) {
-  const HostPort source{.host = info_field(info, "master_host"),
-                        .port = static_cast<uint16_t>(info_number(info, "master_port"))};
+  const HostPort source = followed_address(info);
   const bool is_up = info_field(info, "master_link_status") == "up";
   const std::string problem = info_field(info, "master_link_problem");
   // Until all nodes run 0.4.0, only the one that holds the link knows its state.
@@ -101,6 +129,8 @@ void judge_source(Client& server, const resp::Value& info, StatusFindings& repor
 
 void judge_following(Client& server, const resp::Value& info, StatusFindings& report) {
   if (info_field(info, "role") == "slave") judge_source(server, info, report);
+  if (info_field(info, "master_link_status") == "up" && !info_field(info, "slave0").empty())
+    judge_role_of_source(server, followed_address(info), report);
   describe_followers(info, report);
 }
 

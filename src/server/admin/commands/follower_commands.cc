@@ -13,6 +13,7 @@
 #include "server/exec/node_context.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/snapshot_sender.h"
+#include "server/interop/replicaof/source_link.h"
 #include "server/routing/client_address.h"
 
 namespace quoris::server {
@@ -80,6 +81,12 @@ void handle_replconf(NodeContext& context) {
     if (command::is(name, "ack"))
       return followers.acknowledge(session, parse_uint64(value).value_or(0));
     if (command::is(name, "getack")) return;
+    if (command::is(name, "cluster-id")) {
+      const member::Member* const cluster = context.node().runtime.cluster();
+      if (cluster != nullptr && cluster->map().id == value)
+        return context.reply().error(kFollowsItself);
+      continue;
+    }
     FollowerHandshake& handshake = followers.handshake(session);
     if (command::is(name, "quoris")) {
       handshake.is_quoris = true;

@@ -18,6 +18,7 @@
 #include "server/interop/jobs/job.h"
 #include "server/interop/jobs/migration.h"
 #include "server/interop/replicaof/replicaof.h"
+#include "server/interop/replicaof/source_link.h"
 
 namespace quoris::server {
 
@@ -46,6 +47,9 @@ void handle_replicaof(NodeContext& context) {
                                        std::string(context.argument(2))};
   const auto parsed = parse_setting(row, wanted, words, false);
   if (!parsed) return context.reply().error("ERR " + parsed.error());
+  if (!ends && is_own_cluster_address(node.runtime, wanted.replicaof)) {
+    return context.reply().error(kFollowsItself);
+  }
   Replicaof& replica = node.replicaof;
   const bool is_followed = !ends && replica.is_active() && replica.source() == wanted.replicaof;
   if (is_followed && node.runtime.cluster() == nullptr && !replica.repeat()) {

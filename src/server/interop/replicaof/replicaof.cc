@@ -152,9 +152,14 @@ void Replicaof::log_start() {
         "the node that did so before. No action is needed",
         address);
   }
-  runtime_.log().write(LogLevel::notice,
-                       "now replicating from {} (REPLICAOF): its data replaces all existing data",
-                       address);
+  if (!source_->handover_id.empty()) {
+    return runtime_.log().write(LogLevel::notice, "now replicating from {}, the target of FAILOVER",
+                                address);
+  }
+  runtime_.log().write(
+      LogLevel::notice,
+      "now replicating from {} (REPLICAOF): a full sync, if needed, replaces all existing data",
+      address);
 }
 
 bool Replicaof::has_commands() const { return holder_->replayer().wants_turn(); }

@@ -9,6 +9,10 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/client_directory.h"
+#include "cluster/topology/cluster_views.h"
+#include "cluster/topology/tls_ports.h"
 #include "resp/psync_reply.h"
 #include "resp/reply_writer.h"
 #include "server/interop/replicaof/staged_snapshot.h"
@@ -216,11 +220,33 @@ std::vector<HostPort> source_addresses(std::string_view line, const HostPort& di
   return addresses;
 }
 
+bool is_own_cluster_address(Runtime& runtime, const HostPort& address) {
+  if (runtime.cluster() == nullptr || address.port == 0) return false;
+  const topology::ClusterMap& map = runtime.cluster()->map();
+  return std::ranges::any_of(map.members, [&](const topology::Member& member) {
+    const topology::SlotsPorts slots = topology::slots_ports_of(map, member);
+    const std::array ports{topology::client_port(map, member, false),
+                           topology::client_port(map, member, true), slots.master,
+                           slots.tls_master};
+    return topology::client_host(member) == address.host &&
+           std::ranges::count(ports, address.port) > 0;
+  });
+}
+
+void SourceLink::take_identity(std::string_view line) {
+  peer_ = {.is_quoris = true,
+           .addresses = source_addresses(line, options_.source, stream_->peer_address())};
+  const std::string_view announced = line.substr(line.find(' ') + 1);
+  const Result<HostPort> address = parse_host_port(announced.substr(0, announced.find(' ')));
+  if (!address || !is_own_cluster_address(runtime_, *address)) return;
+  // Sites in separate networks may announce the same addresses, so the cluster's id decides.
+  greetings_.push_back({"REPLCONF", "cluster-id", runtime_.cluster()->map().id});
+  say(std::vector<std::string_view>(greetings_.back().begin(), greetings_.back().end()));
+}
+
 void SourceLink::take_answer(std::string_view line) {
-  if (line.starts_with("+QUORIS")) {
-    peer_ = {.is_quoris = true,
-             .addresses = source_addresses(line, options_.source, stream_->peer_address())};
-  }
+  if (line.starts_with("+QUORIS") && !peer_.is_quoris) take_identity(line);
+  if (line.substr(1) == kFollowsItself) return fail(std::string(line.substr(line.find(' ') + 1)));
   const bool asks_for_cluster = greetings_.front().front() == "CLUSTER";
   if (asks_for_cluster && peer_.is_quoris) return end_greeting();
   if (asks_for_cluster && line.front() == ':') {

@@ -45,6 +45,12 @@ struct StreamPlace {
 [[nodiscard]] std::vector<HostPort> source_addresses(std::string_view line, const HostPort& dialled,
                                                      std::string_view resolved = {});
 
+inline constexpr std::string_view kFollowsItself =
+    "ERR a cluster can't follow itself: that address belongs to one of its members";
+
+// Returns true if a member of this node's cluster announces this address to clients.
+[[nodiscard]] bool is_own_cluster_address(Runtime& runtime, const HostPort& address);
+
 class SourceLink final : private ConnectHandler {
  public:
   class Taker {
@@ -145,6 +151,7 @@ class SourceLink final : private ConnectHandler {
   void disconnect(const std::string& why);
 
   void take_line(std::string_view line);
+  void take_identity(std::string_view line);
   void take_answer(std::string_view line);
   void take_hello(std::string_view line);
   void take_psync_answer(std::string_view line);
