@@ -142,6 +142,7 @@ TEST_CASE_METHOD(Directory, "continuous backup: --before-flush can name each flu
   add_base(2, 'B');
   add({ping(3)});
   CHECK(restored() == "c");
+  CHECK(printed.find("the backup ends at 2023-11-14T22:13:23.000Z") != std::string::npos);
   CHECK(printed.find("add --until 2023-11-14T22:13:21.000Z") != std::string::npos);
   CHECK(restored(at(1)) == "Aa");
   options.filler.selection.databases = {DbIndex{0}};

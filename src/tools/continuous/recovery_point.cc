@@ -139,6 +139,10 @@ class PointChooser {
       const Result<Archive> archive = reader_.open_base(base);
       if (!archive) return archive.error();
       const Findings found = survey(base, archive->manifest().stream_database);
+      if (base + 1 == bases_.size() && !options_.until) {
+        reader_.print(fmt::format("the backup ends at {}, and knows of no later flush",
+                                  format_time(found.last.time_ms)));
+      }
       if (!found.has_passed && bases_[base].time_ms <= until_ms_) {
         if (const Status whole = check_no_flush_is_hidden(found); !whole) return whole.error();
       }
