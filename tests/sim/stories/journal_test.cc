@@ -114,15 +114,22 @@ TEST_CASE("journal: a power cut of all nodes makes a new id", "[sim][stories]") 
   const auto story = [](size_t nodes) {
     Site site(nodes);
     site.run(1'000);
-    for (size_t i = 0; i < nodes; ++i) site.ask("SAVE", i);
-    for (int i = 0; i < 20; ++i) site.ask("SET x " + std::string(1'000, 'o'));
-    site.ask("SET x lost");
-    REQUIRE(site.reader.sees("x", "lost"));
-    site.reader.close();
-    for (size_t i = 0; i < nodes; ++i) site.world.machine(i).cut_power();
-    site.run(1);
-    for (size_t i = 0; i < nodes; ++i) site.world.machine(i).heal();
-    site.run(6'000);
+    // A power cut may by chance keep all that was not fsynced.
+    for (int cuts = 0; cuts == 0 || site.client.received == ":4\r\n"; ++cuts) {
+      REQUIRE(cuts < 20);
+      site.ask("DEL x");
+      REQUIRE(site.reader.sees("x", ""));
+      for (size_t i = 0; i < nodes; ++i) site.ask("SAVE", i);
+      for (int i = 0; i < 20; ++i) site.ask("SET x " + std::string(1'000, 'o'));
+      site.ask("SET x lost");
+      REQUIRE(site.reader.sees("x", "lost"));
+      site.reader.close();
+      for (size_t i = 0; i < nodes; ++i) site.world.machine(i).cut_power();
+      site.run(1);
+      for (size_t i = 0; i < nodes; ++i) site.world.machine(i).heal();
+      site.run(6'000);
+      site.ask("STRLEN x");
+    }
     // The journal grows past the follower's offset again.
     for (int i = 0; i < 22; ++i) site.ask("SET y " + std::string(1'000, 'n'));
     site.ask("SET z end");
