@@ -111,6 +111,7 @@ class Standalone(TwoSites):
         self.assertEqual(call(site[0], "INCR", "n"), 1)
         self.assertIn("timeout", info_of(site[0])["master_failover_problem"])
 
+        await_field(site[0], "master_failover_state", "no-failover")
         call(site[0], "FAILOVER")
         await_field(site[-1], "master_failover_state", "waiting-for-sync")
         self.assertIn("already in progress", ask(site[0], "FAILOVER"))
@@ -217,7 +218,8 @@ class Safeguards(TwoSites):
     def test_a_follower_of_redis_goes_by_its_configuration(self):
         redis = self.redis()
         node = self.node("--appendonly", "yes", "--replicaof", "127.0.0.1", str(redis.port))
-        catch_up(node, redis)
+        wait_for_link(node)
+        catch_up(node, redis)  # a streamed write is stored with its offset
         restart(node)
         wait_for_link(node)
         self.assertEqual(full_syncs([redis]), 1)

@@ -184,7 +184,7 @@ std::string SwitchoverAttempt::probe(Target& target) {
   return {};
 }
 
-// Redis acknowledges once a second, so its INFO usually tells first. Quoris acknowledges at once,
+// Redis acknowledges once a second, so its INFO tells first. Quoris acknowledges at once,
 // and unlike its INFO only what survives a crash.
 bool SwitchoverAttempt::has_caught_up(const Target& target) const {
   if (!target.state) return false;

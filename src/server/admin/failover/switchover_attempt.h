@@ -1,6 +1,6 @@
 // SwitchoverAttempt: FAILOVER on the node that received it, up to the demotion.
 //
-// It pauses and drains the writes, seals the journal, and demotes the site when a target has
+// It pauses and drains writes, seals the journal, and demotes the site when a target has
 // applied all of it. Meanwhile it probes the targets, because after the demotion there is no safe
 // way back.
 // It never undoes anything: once it is over, Failover aborts whatever phase it has left behind.
