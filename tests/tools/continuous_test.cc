@@ -149,18 +149,6 @@ TEST_CASE_METHOD(Directory, "continuous backup: --before-flush can name each flu
   CHECK(restored() == "Aa");
 }
 
-TEST_CASE_METHOD(Directory, "continuous backup: --before-flush says where the journal ends",
-                 "[tools]") {
-  add({ping(1), "FLUSHALL", "SET a 1", ping(2)});
-  add_base(3, 'B');
-  add({"SET b 1", ping(9)});
-  options.is_before_flush = true;
-  CHECK(restored() == "A");
-  CHECK(printed.find("use only --until 2023-11-14T22:13:29.000Z") != std::string::npos);
-  options.is_before_flush = false;
-  CHECK(restored("2023-11-14T22:13:29.000Z") == "Bb");
-}
-
 TEST_CASE_METHOD(Directory, "continuous backup: a gap is not passed over in silence", "[tools]") {
   add({"FLUSHALL", "SET a 1", ping(1)});
   add_base(10, 'B', true);

@@ -134,8 +134,7 @@ class PointChooser {
     return too_early("the backup doesn't reach back to " + format_time(until_ms_));
   }
 
-  [[nodiscard]] Result<RecoveryPoint> before_flush(int64_t now_ms) const {
-    int64_t end_ms = 0;
+  [[nodiscard]] Result<RecoveryPoint> before_flush() const {
     for (size_t base = bases_.size(); base-- > 0;) {
       const Result<Archive> archive = reader_.open_base(base);
       if (!archive) return archive.error();
@@ -147,21 +146,12 @@ class PointChooser {
       if (!found.has_passed && bases_[base].time_ms <= until_ms_) {
         if (const Status whole = check_no_flush_is_hidden(found); !whole) return whole.error();
       }
-      if (base + 1 == bases_.size()) end_ms = found.last.time_ms;
       if (!found.flush) continue;
       reader_.print(fmt::format("the moment is just before the flush of {} at about {}",
                                 found.flush->what, format_time(found.flush->before.time_ms)));
       if (found.previous_flush) {
         reader_.print("to undo the flush before that one, add --until " +
                       format_time(found.previous_flush->before.time_ms));
-      }
-      // A gap is recorded only with the next base, so the journal may end before the real loss.
-      if (!options_.until) {
-        reader_.print(
-            fmt::format("that was {} s ago. If you mean a later flush or full sync, the backup "
-                        "hasn't recorded it: use only --until {}, where the journal ends",
-                        std::max<int64_t>(now_ms - found.flush->before.time_ms, 0) / kMsPerSecond,
-                        format_time(end_ms)));
       }
       return found.flush->before;
     }
@@ -252,7 +242,7 @@ Result<RecoveryPoint> choose_point(const Reader& reader, const restore::Options&
   const PointChooser chooser(
       reader, options,
       options.until ? restore::parse_time(*options.until, now_ms).value_or(0) : INT64_MAX);
-  if (options.is_before_flush) return chooser.before_flush(now_ms);
+  if (options.is_before_flush) return chooser.before_flush();
   return options.until ? chooser.at_time() : chooser.newest();
 }
 
