@@ -356,7 +356,8 @@ class TransactionLists final : public TransactionScenario {
   // Only a script's first redirect may be overtaken: afterwards its node expects it.
   [[nodiscard]] static Route route_after_redirect(const Round& round,
                                                   const std::pair<uint64_t, bool>& redirect) {
-    return round.redirects.contains(redirect) ? Route::sequencer : Route::redirected;
+    const bool is_remembered = QUORIS_LIMIT("age: one redirected script is known", true, false);
+    return is_remembered && round.redirects.contains(redirect) ? Route::sequencer : Route::redirected;
   }
 
   static Transaction& end(Round& round, size_t id, const Reply& reply) {
