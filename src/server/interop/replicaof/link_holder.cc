@@ -92,8 +92,9 @@ void LinkHolder::advance() {
   if (is_flagged()) update_loading_flag();
 }
 
+// A follower's copy waits for this site's own full sync, so it must not delay that.
 void LinkHolder::hold_stream() {
-  if (!source_.is_promoting) stream_.hold(kNsPerSecond);
+  if (!source_.is_promoting && !is_flagged()) stream_.hold(kNsPerSecond);
 }
 
 // --- the connection ------------------------------------------------------------------------------
