@@ -21,7 +21,10 @@ function* followingFindings({ source, followers }) {
   }
 }
 
-/** @param {Status} status */
+/** @type {Record<string, string>} */
+const LINK_STATES = { connected: "link up", sync: "full sync" };
+
+/** @param {{source?: Status, followers?: Status[]}} status */
 function showFollowing({ source, followers }) {
   /** @type {[string, string][]} */
   const pairs = (followers ?? []).map(({ address, state, lag_bytes }) => [
@@ -29,7 +32,7 @@ function showFollowing({ source, followers }) {
     state === "online" ? `${bytes(lag_bytes)} behind` : "full sync",
   ]);
   if (source) {
-    const state = { connected: "link up", sync: "full sync" }[source.state] ?? "link down";
+    const state = LINK_STATES[source.state] ?? "link down";
     const lag = Number.isFinite(source.lag_ms) ? `, ${time(source.lag_ms * 1000)} behind` : "";
     pairs.unshift([`Source ${visible(source.address)}`, state + lag]);
   }

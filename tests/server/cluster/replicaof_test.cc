@@ -327,6 +327,20 @@ TEST_CASE("cluster replicaof: a received snapshot is loaded without its source",
   CHECK(members.ask(0, {"DBSIZE"}) == ":1500\r\n");
 }
 
+TEST_CASE("cluster replicaof: a full sync goes on while a follower awaits its copy", "[replica]") {
+  fails_with("server: a follower's copy holds up the standby's full sync");
+  FollowingMembers members;
+  members.copy(dump({{"old", "1"}}));
+  const std::string file = dump({{"new", "2"}});
+  members.offer_snapshot(file.size());
+  DurableMachine::Client follower = members.machine(kHome).connect();
+  members.machine(kHome).send(follower, {"PSYNC", "?", "-1"});
+  members.run(20);
+  members.say(file);
+  CHECK(members.run_until([&] { return members.ask(0, {"GET", "new"}) == "$1\r\n2\r\n"; }, 5'000));
+  follower.handler->on_closed();
+}
+
 TEST_CASE("cluster replicaof: a promotion beside a full sync has all old or all new keys",
           "[replica]") {
   FollowingMembers members;

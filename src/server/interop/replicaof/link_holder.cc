@@ -94,7 +94,9 @@ void LinkHolder::advance() {
 
 // A follower's copy waits for this site's own full sync, so it must not delay that.
 void LinkHolder::hold_stream() {
-  if (!source_.is_promoting && !is_flagged()) stream_.hold(kNsPerSecond);
+  if (is_flagged() && !QUORIS_PLANTED("server: a follower's copy holds up the standby's full sync"))
+    return;
+  if (!source_.is_promoting) stream_.hold(kNsPerSecond);
 }
 
 // --- the connection ------------------------------------------------------------------------------
