@@ -30,6 +30,11 @@ bool is_passed(const OpenRequest& request) {
   return request.attempt > 0 && request.id < request.lane->executed;
 }
 
+// Returns true if the request's own write, or a later request of its lane, may have run.
+bool has_history(const OpenRequest& request) {
+  return request.id <= request.lane->written || is_passed(request);
+}
+
 bool is_batched(const OpenRequest& request) { return !request.command.batched.empty(); }
 
 // Returns true if the request was refused while its predecessor still waits at the primary. Sending
@@ -157,8 +162,7 @@ void Coordinator::pump(Lane& lane, uint64_t now_us) {
 bool Coordinator::needs_lookup(const OpenRequest& request) const {
   if (request.attempt == 0 || QUORIS_PLANTED("data: a write is sent twice")) return false;
   // A commit record also has the replies of reads that shared a batch with another client's write.
-  if (request.command.partition == sequencer_) return true;
-  return request.id <= request.lane->written || is_passed(request);
+  return request.command.partition == sequencer_ || has_history(request);
 }
 
 bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry,
@@ -183,6 +187,11 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, u
   // Without a lookup this attempt runs anew, so forget the first, local run: its reply is obsolete.
   if (!needs_lookup(request) && !QUORIS_PLANTED("data: a reply in place outlives a second run")) {
     request.in_place.reset();
+  }
+  // Refused attempts leave no result, so the result table need not cover their epochs.
+  if (request.command.partition == sequencer_ && request.effect() == Effect::none &&
+      !has_history(request)) {
+    request.first_epoch = entry.epoch;
   }
   // Lend the command's buffers to the message, to avoid copying them.
   Command& command = request.command;

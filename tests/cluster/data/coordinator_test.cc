@@ -346,6 +346,17 @@ struct Failover : Desk {
   }
 };
 
+TEST_CASE("coordinator: a refused transaction needs no results of the old epoch", "[data]") {
+  Failover desk;
+  Coordinator coordinator(desk, PartitionIndex{0});
+  coordinator.submit({.connection = 1, .content = "EXEC"}, [](Outcome, std::string&&) {});
+  const Outcome outcome = GENERATE(Outcome::refused, Outcome::uncertain);
+  desk.entry_.epoch = Epoch{2};
+  coordinator.on_answer({.id = desk.sent.at(0).id, .attempt = 1, .outcome = outcome, .reply = {}});
+  CHECK(desk.lookup_of(1).value_or(Lookup()).first_epoch ==
+        (outcome == Outcome::refused ? Epoch{2} : Epoch{1}));
+}
+
 TEST_CASE("coordinator: lost requests are retried in order, under their ids", "[data]") {
   Failover desk;
   desk.ask("GET a", true);
