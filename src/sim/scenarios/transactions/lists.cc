@@ -357,7 +357,8 @@ class TransactionLists final : public TransactionScenario {
   [[nodiscard]] static Route route_after_redirect(const Round& round,
                                                   const std::pair<uint64_t, bool>& redirect) {
     const bool is_remembered = QUORIS_LIMIT("age: one redirected script is known", true, false);
-    return is_remembered && round.redirects.contains(redirect) ? Route::sequencer : Route::redirected;
+    return is_remembered && round.redirects.contains(redirect) ? Route::sequencer
+                                                               : Route::redirected;
   }
 
   static Transaction& end(Round& round, size_t id, const Reply& reply) {
