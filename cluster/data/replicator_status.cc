@@ -95,7 +95,8 @@ void Replicator::report_tables(TableSizes& tables) const {
              has_journal ? kJournalResultBytes * context_.map().members.size() : 0);
   // The journal's reads, its status requests and the merge of the spools each use one.
   if (has_journal) tables.add("ordered_connections", 0, 3);
-  tables.add("peer_queue_bytes", peers().longest_queue_bytes());
+  tables.add("peer_queue_bytes", peers().longest_queue_bytes(),
+             has_journal ? kJournalResultBytes : 0);
   const ResyncCounts resyncs = resync_counts();
   tables.add("resyncs", resyncs.outgoing + resyncs.waiting + resyncs.incoming);
   const member::TransactionStats transactions = transaction_stats();

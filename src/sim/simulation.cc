@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/assert.h"
+#include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "sim/check/availability_checker.h"
@@ -311,7 +312,9 @@ void Run::stop_and_start(const std::function<void(Machine&)>& stop, std::string_
 
 void Run::come_to_rest() {
   if (!options_.is_cluster()) return;
-  const uint64_t until_us = world_.now_us() + ClusterChecker::kRestUs;
+  // A journal doubles the bytes that a move of partition 0 resyncs.
+  const uint64_t factor = journal_ ? QUORIS_LIMIT("data: resyncs go in tiny slices", 1U, 2U) : 1U;
+  const uint64_t until_us = world_.now_us() + factor * ClusterChecker::kRestUs;
   while (world_.now_us() < until_us && !is_over_early() &&
          (!cluster_.unrest().empty() || !copies_in_disorder(world_).empty() ||
           !plan_left(world_).empty() || !debts_left(world_).empty() || health_.awaits_recovery() ||
