@@ -148,7 +148,10 @@ void DiskBacklog::tick() {
   if (!can_shrink() || !jobs_.empty() || now_us() < next_shrink_us_) return;
   next_shrink_us_ = now_us() + kUsPerSecond;
   if (now_us() > wanted_us_ + kBacklogGraceUs) return remove_all();
-  submit({.work = room_for(0), .done = [](const Status& /*status*/) {}});
+  Job shrink;
+  shrink.work = room_for(0);
+  shrink.done = [](const Status& /*status*/) {};
+  submit(std::move(shrink));
 }
 
 void DiskBacklog::remove_all() {
