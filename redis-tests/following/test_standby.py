@@ -48,7 +48,7 @@ class LinkOfOneNode(FollowingTest):
         follow(standby, source)
         catch_up(standby, source)
         file = Path(standby.folder, "quoris.functions")
-        file.unlink()
+        file.unlink(missing_ok=True)
         file.mkdir()
         call(source, "FUNCTION", "LOAD", LIBRARY)
         wait_until(lambda: info_of(standby)["master_link_problem"], "a problem", PATIENCE_S)

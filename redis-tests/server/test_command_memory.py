@@ -292,10 +292,12 @@ class ThreeNodes(ClusterTest):
 
     def test_replicas_follow_the_evictions_of_a_command(self):
         cluster = self.cluster(3, "--memory-limit", "256mb", "--partitions", "1", "--appendonly",
-                               "no", "--maxmemory", "192mb", "--maxmemory-policy", "allkeys-lru")
+                               "no", "--maxmemory", "192mb", "--maxmemory-policy", "volatile-lru")
         client = cluster.others(cluster.sequencer())[0].client()
         self.addCleanup(client.close)
         client.pipeline([("SETRANGE", number, 2 * MIB, "x") for number in range(50)])
+        # Within one second all keys are equally old, so only TTLs protect the large one.
+        client.pipeline([("EXPIRE", number, 1000) for number in range(50)])
         self.assertEqual(client.call("SETRANGE", "k", 100 * MIB, "x"), 100 * MIB + 1)
         cluster.wait(lambda: all(150 * MIB < int(node.info("memory")["used_memory"]) < 200 * MIB
                                  for node in cluster.nodes), "all have evicted", KNOWN_S)

@@ -68,9 +68,13 @@ class Server:
             self.start()
 
     def start(self):
+        # A member of a cluster may need its peers before it stops loading.
+        awaits_data = self.process is not None and "--cluster-port" not in self._command()
         for _ in range(5):
             self.port = free_port()
             if self._start_on_port():
+                if awaits_data:
+                    wait_until(lambda: not self._is_loading(), "it has loaded its files", 60)
                 return
         raise AssertionError(f"{self.binary} does not start:\n{self.output()}")
 
@@ -93,6 +97,12 @@ class Server:
         if not self.running:
             _running.discard(self)
         return self.running
+
+    def _is_loading(self):
+        if "Ready to accept connections" in self.output():
+            return False
+        reply = self._answers()
+        return reply is not None and reply.raw.startswith(b"-LOADING")
 
     def _answers(self):
         try:
