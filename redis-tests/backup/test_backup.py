@@ -8,7 +8,8 @@ import threading
 import unittest
 
 from support.cluster import ClusterTest
-from support.harness import QUORIS, ROOT, ServerTest, quoris_is_oracle, start_quoris
+from support.fixtures.saving import saves_nothing
+from support.harness import QUORIS, ROOT, ServerTest, quoris_is_oracle, start_quoris, wait_until
 
 BACKUP = os.path.join(ROOT, "scripts/backup")
 
@@ -45,9 +46,11 @@ class Backup(ServerTest):
         finally:
             stop.set()
             writer.join()
+        wait_until(lambda: saves_nothing(self.client), "the next test may save", 30)
         restored = start_quoris("--dir", target, "--appendonly", "yes")
         try:
             with restored.client() as client:
+                wait_until(lambda: not client.ask("DBSIZE").is_error, "the copy is loaded", 30)
                 self.assertGreaterEqual(client.call("DBSIZE"), before)
                 keys = ["key:%d" % number for number in range(before)]
                 self.assertEqual(client.call("EXISTS", *keys), before)

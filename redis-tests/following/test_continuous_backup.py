@@ -53,6 +53,12 @@ class ContinuousTest(ToolTest, FollowingTest):
         except FileNotFoundError:  # pruned meanwhile
             return self.journal()
 
+    def size(self):
+        try:
+            return sum(path.stat().st_size for path in self.backup.iterdir())
+        except FileNotFoundError:  # pruned or renamed meanwhile
+            return self.size()
+
     def catch_up(self, source):
         token = os.urandom(8).hex().encode()
         with source.client() as client:
@@ -195,8 +201,10 @@ class FromRedis(ContinuousTest):
         for _ in range(30):
             call(source, "SET", "key", os.urandom(100_000))
             self.catch_up(source)
+        # Nothing is pruned while a base arrives. The margin is for one that begins before the end.
+        self.wait(lambda: self.size() < 1_290_000)
         self.end(process)
-        self.assertLess(sum(path.stat().st_size for path in self.backup.iterdir()), 1_400_000)
+        self.assertLess(self.size(), 1_400_000)
         self.assertEqual(self.quoris("check", self.backup).count(b"restorable from"), 1)
         moment(0.5)
         self.follow(source, "--retention", "1s")

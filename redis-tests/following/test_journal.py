@@ -53,6 +53,7 @@ class Standalone(JournalTest):
         with nodes[0].client() as client:
             for number in range(240):
                 client.call("SET", number % 5, b"v" * 100_000)
+            client.call("WAIT", len(nodes) - 1, 0)  # a quorum may leave one replica behind
         for node in nodes:
             self.assertEqual(int(info_of(node, "stats")["evicted_keys"]), 0)
             self.assertIn(int(info_of(node)["repl_backlog_histlen"]) // MB, (16, 17, 18))

@@ -41,7 +41,8 @@ class FollowedSplit(FollowingTest):
         follow(early, nodes[1])
         with counting(nodes[2]):
             catch_up(early, nodes[0])
-            wait_until(lambda: nodes[0].ask("CLUSTER", "SPLIT"), "the split", PATIENCE_S)
+            wait_until(lambda: nodes[0].reply("CLUSTER", "SPLIT").startswith("+"), "the split",
+                       PATIENCE_S)
             wait_until(lambda: all("divided this node's keys" in node.output() for node in nodes),
                        "all nodes fork", PATIENCE_S)
             catch_up(early, nodes[0])

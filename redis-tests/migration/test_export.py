@@ -11,7 +11,8 @@ from support.cluster import SHARDED, ClusterTest
 from support.compare import PairTest
 from support.datasets.encodings import commands, value_of
 from support.fixtures.moving import check_same
-from support.harness import PEERS, QUORIS, free_port, need_oracle, start_oracle, start_quoris
+from support.harness import (PEERS, QUORIS, free_port, need_oracle, start_oracle, start_quoris,
+                             wait_until)
 
 
 class ExportTest(ClusterTest):
@@ -43,6 +44,8 @@ class ExportTest(ClusterTest):
         """redis-server loads it, and has the same."""
         redis = start_oracle("--dir", self.directory)
         self.addCleanup(redis.stop)
+        with redis.client() as client:
+            wait_until(lambda: not client.ask("DBSIZE").is_error, "the file is loaded", 30)
         check_same(self, source, redis, databases)
 
     def test_a_node(self):

@@ -11,6 +11,7 @@ from support.datasets.json_data import (cbor, change_values, create_values, dump
 from support.fixtures.fake_primary import CBOR, CBOR_PARTS, RDB_FILE, TEXT, serve_replica
 from support.fixtures.replicaof import info_of
 from support.fixtures.tools import ToolTest, call, url
+from support.following import wait_for_link
 from support.harness import quoris_is_oracle, wait_until
 from support.resp import encode
 
@@ -99,6 +100,7 @@ class Moving(ToolTest):
             self.addCleanup(listener.close)
             threading.Thread(target=serve_replica, args=(listener, commands), daemon=True).start()
             call(target, "REPLICAOF", *listener.getsockname())
+            wait_for_link(target)  # a cluster may apply the commands before it stops loading
             offset = str(sum(len(encode(words)) for words in commands))
             wait_until(lambda target=target, offset=offset: info_of(target).get(
                 "slave_repl_offset") == offset, "all commands are applied", 30)
