@@ -26,8 +26,14 @@ class SplitPolicy(ClusterTest):
         self.assertIn("auto-split is off", plan(spare)["split-detail"])
         self.assertGreater(plan(spare, "SPLIT")["to-move"], 300)
         self.assertIn("quoris_cluster_partition_capacity 512", spare.ask("METRICS"))
-        for _ in range(2):
-            self.assertEqual(spare.reply("CLUSTER", "SPLIT"), "+OK\r\n")
+
+        def split():
+            """A node that stalls for a second, as in a slow fsync, ends the attempt."""
+            reply = spare.reply("CLUSTER", "SPLIT")
+            return "the split was abandoned" not in reply and reply
+
+        self.assertEqual(cluster.wait(split, "an attempt is completed", LEAVE_S), "+OK\r\n")
+        self.assertEqual(spare.reply("CLUSTER", "SPLIT"), "+OK\r\n")
         self.wait_state(cluster, "split")
         self.assertEqual(spare.ask("MGET", "a", "b"), ["1", "2"])
         self.assertEqual(spare.ask("CONFIG", "GET", "partitions"), {"partitions": "0"})

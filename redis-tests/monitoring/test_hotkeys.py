@@ -77,7 +77,8 @@ class HotKeysOfACluster(ClusterTest):
         for node in self.shared.nodes:
             self.assertEqual(node.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu"), "OK")
         self.addCleanup(first.ask, "CONFIG", "SET", "maxmemory-policy", "noeviction")
-        with first.client() as client:
+        # OBJECT FREQ runs at the primary, which learns of a replica's reads up to a second later.
+        with self.shared.primary_of("small:7").client() as client:
             use(client, 2000, "GET", "small:7")
         for node in self.shared.nodes:
             self.assertIn("Biggest string found '\"large\"' has 5000 bytes",

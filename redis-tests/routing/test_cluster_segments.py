@@ -59,9 +59,9 @@ class SegmentTest(ClusterTest):
             for client in clients:
                 client.result()
 
-    def wait_replaced(self):
+    def wait_replaced(self, observer):
         def is_replaced():
-            primary = self.others[0].ask("RING", "KEY", "any")["primary"]
+            primary = observer.ask("RING", "KEY", "any")["primary"]
             return primary.split()[0] != self.primary.name
         self.nodes.wait(is_replaced, "another node is the primary", PATIENCE_S)
 
@@ -85,20 +85,30 @@ class Segments(SegmentTest):
         self.assertEqual(replies, list(range(1, 3001)))
         self.assertGreater(counter(self.primary, "request_segment_commands"), 2700)
 
-    def test_the_clients_of_a_frozen_primary_get_exact_replies(self):
+    def freeze_primary(self):
+        """Returns the number of segments that have expanded."""
         self.primary.call("FAULT", "DELAY", 20, "TO", "ALL")
         with self.streaming():
             self.primary.hold()
             try:
-                self.wait_replaced()
+                self.wait_replaced(self.others[0])
             finally:
                 self.primary.release()
-            self.nodes.wait(lambda: counter(self.primary, "request_segments_expanded") > 0,
-                            "segments expand", PATIENCE_S)
+            self.wait_replaced(self.primary)
+        return counter(self.primary, "request_segments_expanded")
+
+    def test_the_clients_of_a_frozen_primary_get_exact_replies(self):
+        # No segment expands if the replicas had received them all before the signal came.
+        for _ in range(3):
+            if self.freeze_primary() > 0:
+                return
+            self.nodes.remove()
+            self.setUp()
+        self.fail("no segment has expanded")
 
 
 class Handover(SegmentTest):
     def test_the_clients_of_a_degraded_primary_get_exact_replies(self):
         with self.streaming():
             self.primary.call("FAULT", "DELAY", 120, "TO", "ALL")
-            self.wait_replaced()
+            self.wait_replaced(self.others[0])
