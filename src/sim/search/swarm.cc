@@ -133,7 +133,14 @@ void Swarm::draw_split() {
 }
 
 void Swarm::draw_follower() {
-  if (is_open("follower")) options_.has_follower = rng("follower").chance(400);
+  if (!is_open("follower")) return;
+  options_.has_follower = rng("follower").chance(400);
+  // Fault points slow a resync to 100 KB a second, and it has to copy the journal too.
+  const auto sets_backlog = [](const auto& one) { return one.first == "repl-backlog-size"; };
+  if (options_.has_follower && options_.has_fault_points &&
+      std::ranges::none_of(options_.settings, sets_backlog)) {
+    options_.settings.emplace_back("repl-backlog-size", "512kb");
+  }
 }
 
 void Swarm::configure_split() {
