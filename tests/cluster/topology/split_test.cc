@@ -88,8 +88,9 @@ TEST_CASE("split: a disturbance ends the attempt, and its late changes are refus
   SECTION("a timeout") { cluster.must(AbortSplit{.since = attempt.since}); }
   SECTION("a new primary") { cluster.must(cluster.transfer_to(node(3))); }
   SECTION("a restart") { cluster.restart(node(2)); }
-  SECTION("REPLICAOF") {
+  SECTION("a full sync") {
     cluster.set(kSourceSetting, "host 6379 1 1 9 9 1");
+    cluster.set(kSourceLoadingSetting, "9 0");
     cluster.set(kSourceSetting, "none 7");
   }
   REQUIRE(cluster.phase() == SplitPhase::none);

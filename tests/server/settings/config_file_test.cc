@@ -201,7 +201,7 @@ TEST_CASE("config file: a user whom an included file has, too, is as the file it
 
 TEST_CASE("config file: what is said of commands that only Redis has is passed over", "[config]") {
   const SettingValues values =
-      load("user alice on +vsim -module|load\nrename-command VSIM \"\"\nrename-command failover x");
+      load("user alice on +vsim -module|load\nrename-command VSIM \"\"\nrename-command vadd x");
   CHECK(values.renamed_commands.empty());
   CHECK(values.user_lines.size() == 1);
 }
