@@ -18,9 +18,10 @@ TEST_CASE("search: it is the default, unless an option fixes the configuration",
   CHECK(options_of({"--scenario", "unique-keys"}).is_search);
   CHECK_FALSE(options_of({"--nodes", "5"}).is_search);
   CHECK_FALSE(options_of({"--shared"}).is_search);
-  CHECK(replay_command(options_of({}), 7) == "quoris sim --seed 7 --search --split no --trace");
+  CHECK(replay_command(options_of({}), 7) ==
+        "quoris sim --seed 7 --search --split no --follower no --trace");
   CHECK(replay_command(options_of({"--search", "--partitions", "2", "--nodes", "5"}), 7) ==
-        "quoris sim --seed 7 --search --nodes 5 --partitions 2 --split no --trace");
+        "quoris sim --seed 7 --search --nodes 5 --partitions 2 --split no --follower no --trace");
 }
 
 TEST_CASE("search: options that cannot work are refused with the reason", "[sim]") {
@@ -58,7 +59,8 @@ TEST_CASE("search: seeds cover every cluster size, partition count, policy and f
 }
 
 TEST_CASE("search: a third of the seeds draw an exclusive scenario, and each is drawn", "[sim]") {
-  const SimOptions asked = options_of({});
+  SimOptions asked = options_of({});
+  asked.given.erase("follower");
   std::set<std::string> names;
   size_t exclusive = 0;
   for (uint64_t seed = 1; seed <= 6'000; ++seed) {
