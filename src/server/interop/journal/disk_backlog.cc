@@ -19,7 +19,7 @@ namespace {
 // A read takes several turns, and a turn may write megabytes. So reads grow with the memory budget.
 constexpr uint64_t kBacklogCopyBytesMin = uint64_t{512} << 10;
 constexpr uint64_t kBacklogServedBytesMax = uint64_t{4} << 20;
-constexpr uint64_t kBacklogRemoteBytesMax = uint64_t{1} << 20;
+constexpr uint64_t kBacklogRemoteBytesMax = uint64_t{384} << 10;  // an answer is one bus frame
 // Between reads that find little, so that the files get few and large writes.
 constexpr uint64_t kBacklogGatherUs = 50 * kUsPerMs;
 constexpr uint64_t kBacklogFullPauseUs = 10 * kUsPerSecond;
