@@ -45,9 +45,12 @@ uint64_t hash_of_databases(Machine& machine, PartitionIndex partition, const Has
 }
 
 // In slices of 256 bytes, a resync of the largest partition (5 MB) alone takes about 12 s.
-uint64_t in_sync_limit_us() {
+// A journal doubles the bytes of each write.
+uint64_t in_sync_limit_us(const topology::ClusterMap* map) {
   constexpr uint64_t kUsualUs = CopiesChecker::kInLineUs;
-  return QUORIS_LIMIT("data: resyncs go in tiny slices", kUsualUs, 2 * kUsualUs);
+  const bool has_journal =
+      map != nullptr && map->find_setting(topology::kJournalSetting) != nullptr;
+  return kUsualUs * QUORIS_LIMIT("data: resyncs go in tiny slices", 1U, has_journal ? 4U : 2U);
 }
 
 }  // namespace
@@ -62,10 +65,11 @@ void CopiesChecker::on_turn(Machine& machine) {
   if (quiet_at_us_ == 0 || settled_after_us_ != 0 || has_complained_) return;
   const std::string missing = copies_in_disorder(world());
   const uint64_t since_us = world().now_us() - quiet_at_us_;
+  const uint64_t limit_us = in_sync_limit_us(newest_map(world()));
   if (missing.empty()) {
     settled_after_us_ = std::max<uint64_t>(since_us, 1);
-    if (since_us > kInLineUs && in_sync_limit_us() > kInLineUs) excuse(Excuse::copies_slow_resync);
-  } else if (since_us > in_sync_limit_us()) {
+    if (since_us > kInLineUs && limit_us > kInLineUs) excuse(Excuse::copies_slow_resync);
+  } else if (since_us > limit_us) {
     has_complained_ = true;
     complain(fmt::format("{} us: faults have been over for {} ms, and {}", world().now_us(),
                          since_us / 1'000, missing));
