@@ -4,7 +4,7 @@ import concurrent.futures
 import pathlib
 import signal
 
-from support.cluster import SHARDED
+from support.cluster import SHARDED, Cluster
 from support.fixtures.replicaof import info_of
 from support.following import (PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs,
                                wait_for_link)
@@ -216,6 +216,28 @@ class Safeguards(TwoSites):
         first.arguments += ["--replicaof", "127.0.0.1", str(second.port)]
         restart(first)
         self.assertEqual(info_of(first)["role"], "slave", "a new configuration wins")
+
+    def test_a_standby_becomes_a_cluster_only_after_its_promotion(self):
+        source, cluster = self.node(), Cluster()
+        self.addCleanup(cluster.remove)
+        member = cluster.add()
+        arguments = ("--data-dir", member.data, "--appendonly", "yes")
+        standby = self.node(*arguments)
+        self.link([source], [standby])
+        wait_until(pathlib.Path(member.data, "quoris.role").exists, "a stored role", PATIENCE_S)
+        standby.stop()
+        status, output = member.run_to_the_end()
+        self.assertNotEqual(status, 0)
+        self.assertIn("belongs to a standby", output)
+
+        standby = self.node(*arguments)
+        call(standby, "REPLICAOF", "NO", "ONE")
+        standby.stop()
+        member.begin()
+        token = ask(source, "GET", "token")
+        wait_until(lambda: ask(member, "GET", "token") == token, "it has the keys", PATIENCE_S)
+        self.link([member], [source])
+        self.assert_same(member, source)
 
     def test_a_follower_of_redis_goes_by_its_configuration(self):
         redis = self.redis()

@@ -17,6 +17,7 @@
 #include "persistence/other_databases.h"
 #include "persistence/paths.h"
 #include "program/slots_listener.h"
+#include "server/admin/failover/role_file.h"
 #include "server/admin/map/map_functions.h"
 #include "server/admin/map/map_settings.h"
 #include "server/settings/client_port.h"
@@ -174,6 +175,7 @@ Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, O
                     directory)};
   }
   if (has_own_data) {
+    if (Status fit = server::check_not_standby(context.disk, directory); !fit) return fit.error();
     if (const Status fit = check_databases(context); !fit) return fit.error();
   }
   if (const Status fit = check_slots_ports(values); !fit) return fit.error();

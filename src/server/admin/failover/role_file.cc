@@ -24,6 +24,21 @@ std::string replicaof_text(const HostPort& address) {
 
 }  // namespace
 
+Status check_not_standby(Disk& disk, const std::string& directory) {
+  const auto record =
+      persistence::read_record(disk, persistence::join(directory, kRoleFileName), kRoleFileKind);
+  if (!record && record.error().code == Errc::not_found) return ok();
+  if (!record) return record.error();
+  const std::string* const role = record->find("role");
+  if (role == nullptr || *role != "replica") return ok();
+  return Error{Errc::invalid_argument,
+               fmt::format("the data directory {} belongs to a standby, which would accept writes "
+                           "as a new cluster. To get a standby cluster, start it with empty "
+                           "directories and send it REPLICAOF. To promote this node, start it "
+                           "without cluster-port and send REPLICAOF NO ONE",
+                           directory)};
+}
+
 Result<std::optional<SourceSetting>> RoleFile::load() {
   std::optional<SourceSetting> source;
   configured_ = replicaof_text(runtime_.values().replicaof);

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "base/disk.h"
 #include "base/result.h"
 #include "server/runtime/source_setting.h"
 
@@ -15,6 +16,9 @@ namespace quoris::server {
 
 class Runtime;
 class Storage;
+
+// Fails if `directory` is a standalone standby's. A cluster formed from it would accept writes.
+[[nodiscard]] Status check_not_standby(Disk& disk, const std::string& directory);
 
 class RoleFile {
  public:
