@@ -7,7 +7,7 @@ KEYS = [f"key-{number}" for number in range(24)]
 
 
 class OnePartition(ClusterTest):
-    def test_primaries_leave_the_rack_only_while_it_is_down_or_draining(self):
+    def test_primaries_leave_the_rack_only_while_it_is_down_drilled_or_draining(self):
         cluster = self.cluster(0, "--appendonly", "yes")
         for rack in ("west", "north", "east"):
             cluster.add("--rack", rack).begin()
@@ -32,6 +32,13 @@ class OnePartition(ClusterTest):
         east.begin("--shutdown-drain-time", "60000")
         wait_for_east()
         self.assertEqual(set(east.call("MGET", *KEYS)), {b"written without east"})
+
+        with east.client() as application:
+            application.call("PING")
+            cluster.wait(lambda: "OK" in west.reply("SENTINEL", "FAILOVER", "mymaster"), "a drill",
+                         PATIENCE_S)
+            self.assertEqual(application.read_to_end(), b"")
+        wait_for_east()
 
         east.process.terminate()
         cluster.wait(lambda: east.port not in leading_ports(), "east leads none", PATIENCE_S)

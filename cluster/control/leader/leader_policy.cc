@@ -32,6 +32,10 @@ using topology::MemberState;
 // Hysteresis: a stale member's clock must return to this share of the limit.
 constexpr int64_t kClockBackPercent = 80;
 
+// A new clients' master keeps its role for this long before the primary rack regains it. By then
+// the former master has seen its drill, or gossip has reported that it is stopping.
+constexpr uint64_t kMasterTenureMinUs = 2'000'000;
+
 class Decider {
  public:
   Decider(const topology::ClusterMap& map, const raft::Configuration& configuration,
@@ -114,9 +118,11 @@ class Decider {
 
   // The record comes first, because another change may bring the former master back. It is a
   // SetSetting, which all releases know.
-  void record_client_master() {
+  void record_client_master(MasterTenure& tenure) {
     if (!map_.is_founded()) return;
-    const auto record = topology::record_client_master(map_, choose_client_master());
+    const NodeNumber master = topology::client_master(map_);
+    if (tenure.node != master) tenure = {.node = master, .since_us = limits_.now_us};
+    const auto record = topology::record_client_master(map_, choose_client_master(tenure));
     if (!record) return;
     orders_.changes.insert(orders_.changes.begin(),
                            topology::SetSetting{.name = record->name, .value = record->value});
@@ -151,7 +157,7 @@ class Decider {
   }
 
   // A member that declines partitions stays up, but it is stopping or its disk takes no writes.
-  [[nodiscard]] NodeNumber choose_client_master() const {
+  [[nodiscard]] NodeNumber choose_client_master(const MasterTenure& tenure) const {
     const auto declines = [this](NodeNumber node) {
       return (view_.look(node).flags & membership::Notes::kDeclinesPartitions) != 0 ||
              (topology::is_degraded(map_, node) &&
@@ -161,9 +167,10 @@ class Decider {
       return member.state == MemberState::up &&
              view_.look(member.number).liveness == Liveness::alive && !declines(member.number);
     };
-    const NodeNumber master = topology::client_master(map_);
+    const NodeNumber master = tenure.node;
+    const bool is_new = limits_.now_us < tenure.since_us + kMasterTenureMinUs;
     const std::vector<NodeNumber> preferred = topology::preferred_primaries(map_);
-    if (topology::contains(preferred, master) && !declines(master)) return master;
+    if ((is_new || topology::contains(preferred, master)) && !declines(master)) return master;
     // Clients return to the primary rack only after partitions have, which shows that it serves.
     for (const topology::Partition& partition : map_.partitions) {
       const NodeNumber node = partition.primary.node;
@@ -409,7 +416,7 @@ Orders LeaderPolicy::decide(const topology::ClusterMap& map,
   decider.look_at_voters();
   decider.look_at_partitions(planning_);
   decider.look_at_split(split_);
-  decider.record_client_master();
+  decider.record_client_master(master_);
   return decider.take();
 }
 

@@ -61,6 +61,12 @@ struct Planning {
   uint64_t next_us = 0;  // when to plan the next moves of partitions with data
 };
 
+// The clients' master, and when this leader first saw it in that role.
+struct MasterTenure {
+  NodeNumber node{0};
+  uint64_t since_us = 0;
+};
+
 struct Orders {
   std::vector<topology::MapChange> changes;
   std::optional<raft::Change> configuration;
@@ -81,6 +87,7 @@ class LeaderPolicy {
 
  private:
   Planning planning_;
+  MasterTenure master_;
   SplitDriver split_;
 };
 
