@@ -160,16 +160,18 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
   const uint64_t limit_us = std::max(floor_us, options_.slow_ratio * comparison.majority_us());
   for (const topology::Member& member : map.members) {
     Record& record = records_[member.number];
-    const bool is_marked = topology::is_degraded(map, member.number);
+    const Degradation mark = topology::degradation_of(map, member.number);
     count_failures(member, record);
-    follow_mark(is_marked, step_us, record);
+    follow_mark(mark != Degradation::none, step_us, record);
     if (floor_us == 0 || !topology::can_be_primary(map, member.number)) {
       record.symptom = Degradation::none;
       record.evidence_us = record.well_us = record.confirmed_us = 0;
       record.stuck = Stuck::no;
       continue;
     }
-    record.symptom = comparison.symptom(member.number, is_marked ? limit_us / 2 : limit_us);
+    // Only `slow` has hysteresis. Otherwise a distant member would keep any mark for ever.
+    const bool was_slow = mark == Degradation::slow;
+    record.symptom = comparison.symptom(member.number, was_slow ? limit_us / 2 : limit_us);
     if (record.symptom == Degradation::slow) {
       record.slowness = Slowness{.latency_us = comparison.round_trip_us(member.number),
                                  .usual_us = comparison.majority_us()};
@@ -181,8 +183,8 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
       record.stuck = record.stuck == Stuck::no ? Stuck::once : Stuck::confirmed;
     }
     if (record.symptom == Degradation::none &&
-        comparison.has_slow_disk(member.number, is_marked ? floor_us / 2 : floor_us,
-                                 is_marked ? options_.slow_ratio / 2 : options_.slow_ratio)) {
+        comparison.has_slow_disk(member.number, was_slow ? floor_us / 2 : floor_us,
+                                 was_slow ? options_.slow_ratio / 2 : options_.slow_ratio)) {
       record.symptom = Degradation::slow;
       record.slowness = Slowness{.is_disk = true,
                                  .latency_us = reports.at(member.number).sync_us,

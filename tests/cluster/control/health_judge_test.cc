@@ -181,6 +181,15 @@ TEST_CASE("health judge: three failures in a minute are flapping", "[health]") {
   CHECK(test.after(5) == "...");
 }
 
+TEST_CASE("health judge: a distant node recovers from flapping", "[health]") {
+  JudgedCluster test(3);
+  test.delay_node(3, 30);
+  test.freeze(3);
+  test.freeze(3);
+  CHECK(test.marks() == "..f");
+  CHECK(test.after(12) == "...");
+}
+
 TEST_CASE("health judge: two freezes in quick succession are flapping", "[health]") {
   JudgedCluster test(3);
   test.freeze(3);
