@@ -234,6 +234,7 @@ class Safeguards(TwoSites):
         call(standby, "REPLICAOF", "NO", "ONE")
         standby.stop()
         member.begin()
+        cluster.wait_agreed(1)
         token = ask(source, "GET", "token")
         wait_until(lambda: ask(member, "GET", "token") == token, "it has the keys", PATIENCE_S)
         self.link([member], [source])
