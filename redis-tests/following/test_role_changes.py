@@ -238,7 +238,7 @@ class Safeguards(TwoSites):
         token = ask(source, "GET", "token")
         wait_until(lambda: ask(member, "GET", "token") == token, "it has the keys", PATIENCE_S)
         self.link([member], [source])
-        self.assert_same(member, source)
+        self.assert_same(source, member)
 
     def test_a_follower_of_redis_goes_by_its_configuration(self):
         redis = self.redis()
