@@ -30,10 +30,11 @@ constexpr std::string_view kReplyOfWriteDropped =
     "ERR the command was executed, but its reply needs more memory than this node has available";
 
 // Leaves out the program's code and stacks, and what the allocator holds beside the heap.
+// With its libraries, the resident code takes 12 MiB on Debian 12, and 14 MiB on Debian 13.
 uint64_t heap_limit_of(Runtime& runtime) {
   const uint64_t limit = runtime.values().memory_limit;
   if (limit == 0) return std::numeric_limits<int64_t>::max();
-  return net_growth(limit, 12 * kMiB + limit / 32);
+  return net_growth(limit, 16 * kMiB + limit / 32);
 }
 
 std::set<std::string_view> keys_named_by(const CommandMemory::Parts& parts) {
