@@ -107,7 +107,7 @@ class Owing(ClusterTest):
                          f"{level} stays deleted", RETURN_S)
 
     def test_two_nodes_without_a_link_serve_all_keys_by_way_of_a_third(self):
-        cluster = self.cluster(3)
+        cluster = self.cluster(3, *SHARDED)
         leader = cluster.leader()
         followers = cluster.others(leader)
         names = [f"key{number}" for number in range(40)]
