@@ -102,7 +102,7 @@ TEST_CASE("rules: one for owed writes that is taken out of whole nodes shows", "
   const auto with_hints = [](const char* bug, const char* checker, const char* faults) {
     return Rule{bug, checker, faults, 1, {"--workload", "any"}, "10s"};
   };
-  check_shows(with_hints("data: removals are not remembered", "stamps", "none"));
+  check_shows(with_hints("data: removals are not remembered", "stamps", "long_cut"));
   check_shows(with_hints("data: a walk brings no memory of removals", "tombstones", "lead_alone"));
   check_shows(with_hints("data: removals are forgotten before all members have spoken",
                          "tombstones", "none"));

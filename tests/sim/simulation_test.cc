@@ -186,15 +186,15 @@ TEST_CASE("simulation: what only one checker looks at is found by it", "[sim]") 
   if (!kHasPlantedBugs) return;
   const LoneCheckersBug bug =
       GENERATE(LoneCheckersBug{"server: who waits for the log is not woken",
-                               "progress: ",
+                               "progress",
                                {"--nodes", "1", "--faults", "none", "--appendfsync", "always"},
                                2},
                LoneCheckersBug{"persistence: the log tells of an earlier version",
-                               "convergence: ",
+                               "convergence",
                                {"--nodes", "1", "--faults", "none", "--workload", "registers"},
                                3},
                LoneCheckersBug{"control: who is back stays down",
-                               "cluster: ",
+                               "cluster",
                                {"--nodes", "3", "--faults", "restart,kill", "--workload", "writes"},
                                1});
   SimOptions options = options_of(bug.arguments);
@@ -207,9 +207,11 @@ TEST_CASE("simulation: what only one checker looks at is found by it", "[sim]") 
       const SimReport report = run_simulation(options, seed);
       INFO(complaints_of(report));
       for (const std::string& complaint : report.complaints) {
+        // A client that waits for ever also stays in a table.
+        if (!plant.empty() && complaint.starts_with("idle: ")) continue;
         CHECK(complaint.starts_with(bug.checker));
       }
-      if (!report.passed()) ++found;
+      if (is_complaint_of(report, bug.checker)) ++found;
     }
     return found;
   };
