@@ -1,5 +1,5 @@
 // Measures the gossip core alone over a simulated network: load per node, how soon changes are
-// known, and that nobody well is taken for down. Prints the table of docs/performance.md.
+// known, and that nobody well is taken for down. Prints the table of tests/bench/README.md.
 //
 //   quoris_gossip_bench [--seed N] [--quick] [nodes]...     3 10 100 1000 by default
 //

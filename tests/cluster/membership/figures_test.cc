@@ -1,4 +1,4 @@
-// A slice of what quoris_gossip_bench measures at full size (docs/performance.md).
+// A slice of what quoris_gossip_bench measures at full size (tests/bench/README.md).
 #include <catch2/catch.hpp>
 
 #include "base/units.h"

@@ -1,4 +1,4 @@
-// The limits that the table keeps (docs/performance.md): largest to mean share at most 1.1 for
+// The limits that the table keeps (tests/bench/README.md): largest to mean share at most 1.1 for
 // copies and 1.2 for primaries; a join or a leave moves at most 1.2 times the node's share to or
 // from it, and at most 3 % between others, but for moves that bring a partition to another rack.
 #include <catch2/catch.hpp>
