@@ -68,7 +68,7 @@ class Comparison {
 
   [[nodiscard]] Degradation symptom(NodeNumber member, uint64_t limit_us) const {
     const auto found = round_trips_us_.find(member);
-    // A probe waits for half a stall on average, but a write waits for the node several times.
+    // Probes understate stalls: a probe waits for half of one, but a write may wait for several.
     if (lags_alone(member) && !QUORIS_PLANTED("health: short stalls are tolerated")) limit_us /= 2;
     if (found == round_trips_us_.end() || found->second < limit_us) return Degradation::none;
     if (is_slowed_by_work(member) && !QUORIS_PLANTED("health: a busy node is degraded")) {
@@ -213,7 +213,7 @@ bool HealthJudge::ignores_as_leader(NodeNumber member) const {
       QUORIS_PLANTED("health: a starved leader is not shunned")) {
     return false;
   }
-  // Evidence fades slowly. After a network partition it may be about a leader that is healthy.
+  // Require a current symptom: after a network partition, old evidence may blame a healthy leader.
   if (found->second.symptom == Degradation::none) return false;
   const uint64_t confirmed_us = found->second.confirmed_us;
   return confirmed_us > options_.step_down_us &&

@@ -309,7 +309,7 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_relayed(
     if (relayed.from == from && peers_.contains(relayed.to)) send(relayed.to, relayed);
     return delivery;
   }
-  // A leader that this node's map lacks gets no data link, and so relays the entries that name it.
+  // The sender may be a leader that this node's map lacks. It has no data link, so it must relay.
   const membership::Member* const sender = gossip.find(relayed.from);
   const bool is_current = peers_.contains(relayed.from)
                               ? sender != nullptr && relayed.from_boot >= sender->standing.boot

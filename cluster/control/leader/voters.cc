@@ -136,7 +136,7 @@ class VoterChooser {
     return best;
   }
 
-  // A departing voter that is down goes first: until then the others may be indispensable.
+  // Prefers a departing voter that is down, because removing a live one could lose the majority.
   [[nodiscard]] const Node* weakest_voter() const {
     return pick_voter(
         [](const Node& voter) { return voter.member->departs || voter.fitness.is_long_away; },

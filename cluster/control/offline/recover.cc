@@ -55,7 +55,7 @@ Error no_member(const std::string& directory) {
                   directory)};
 }
 
-// DataDirectory makes what is missing, here that would be to damage: so look first.
+// Call this before opening the DataDirectory, which would create the missing files.
 Status check_is_there(Disk& disk, const std::string& directory) {
   const Result<std::vector<std::string>> names = disk.list(directory);
   if (!names) return names.error();
