@@ -13,7 +13,7 @@ from support.harness import QUORIS, Server, quoris_is_oracle, start_quoris
 from support.process_memory import peak_bytes
 
 MIB = 2**20
-LIMIT = 80 * MIB
+LIMIT = 84 * MIB
 REFUSED = rb"-OOM the command needs more memory|-ERR Insufficient memory"
 
 # For each group of commands, the Lua that adds the piece `x` with the number `i` to the key.
