@@ -108,6 +108,7 @@ void Losses::on_process(Machine& machine, ProcessEvent event) {
   const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
   if (is_crash && now_us < start.until_us) has_broken_start_ = true;
   if (event != ProcessEvent::power_cut || options_.policy == server::AppendFsync::always) return;
+  is_cut_at_rest_ = is_at_rest_;
   const bool is_everysec = options_.policy == server::AppendFsync::everysec;
   power_cuts_.push_back(
       {.at_us = now_us, .lost_since_us = is_everysec ? machine.served_since_us(kEverysecUs) : 0});

@@ -91,7 +91,7 @@ class Losses final : public Checker {
   [[nodiscard]] uint64_t allowed() const { return allowed_; }
 
   // Returns true after a power cut that can lose no client's write.
-  [[nodiscard]] bool is_cut_at_rest() const { return is_at_rest_ && !power_cuts_.empty(); }
+  [[nodiscard]] bool is_cut_at_rest() const { return is_cut_at_rest_; }
 
  private:
   void on_turn(Machine& machine) override;
@@ -131,6 +131,7 @@ class Losses final : public Checker {
   std::vector<Epoch> recovered_in_;
   bool has_damage_ = false;
   bool is_at_rest_ = false;
+  bool is_cut_at_rest_ = false;
   uint64_t next_look_us_ = 0;
   uint64_t excuses_ = 0;
   uint64_t allowed_ = 0;

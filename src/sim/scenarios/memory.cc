@@ -49,6 +49,9 @@ class MemoryScenario final : public Scenario {
   [[nodiscard]] std::string_view name() const override { return "memory"; }
 
   void start() override {
+    // One large value can fill the memory within a turn, before on_turn() could lift the limit.
+    was_full_ =
+        fill_ == Fill::never && std::ranges::count(context().options.scenarios, "large-values") > 0;
     write();
     reader_.after(kUsPerSecond, [this] { read(); });
   }
