@@ -321,22 +321,38 @@ TEST_CASE("conformance: COPY gives an independent value, and RENAME moves one", 
   for_each_subject(test, {kSmallSize, kLargeSize, 8 * kLargeSize}, 1);
 }
 
+void restore_by_commands(Bench& source, Bench& target) {
+  ByteChain out;
+  const size_t count = tools::testing::write_entry(*entry_of(source), out);
+  std::string bytes;
+  out.copy_to(bytes);
+  const std::vector<CommandLine> commands = command::testing::commands_in(bytes);
+  CHECK(commands.size() == count);
+  target.run({"SET", kKey, "replaced"});
+  for (const CommandLine& words : commands) {
+    if (words.at(0) == "MULTI" || words[0] == "EXEC") continue;
+    const std::string reply = target.run(words);
+    if (reply.starts_with('-')) FAIL(words[0] << ": " << reply);
+  }
+}
+
+TEST_CASE("conformance: a backup keeps a group's read count above the entries added", "[types]") {
+  Bench source;
+  source.run({"XADD", kKey, "1-1", "field", "value"});
+  REQUIRE(source.run({"XSETID", kKey, "1-1", "ENTRIESADDED", "9"}) == "+OK");
+  REQUIRE(source.run({"XGROUP", "CREATE", kKey, "group", "$", "ENTRIESREAD", "7"}) == "+OK");
+  REQUIRE(source.run({"XSETID", kKey, "1-1", "ENTRIESADDED", "2"}) == "+OK");
+  Bench target;
+  restore_by_commands(source, target);
+  const CommandLine describe = {"XINFO", "STREAM", kKey, "FULL"};
+  CHECK(target.run(describe) == source.run(describe));
+}
+
 TEST_CASE("conformance: the commands of a backup rebuild the value", "[types]") {
   for_each_subject([](Subject& subject) {
     age(subject);
-    ByteChain out;
-    const size_t count = tools::testing::write_entry(*entry_of(subject.node), out);
-    std::string bytes;
-    out.copy_to(bytes);
-    const std::vector<CommandLine> commands = command::testing::commands_in(bytes);
-    CHECK(commands.size() == count);
     Bench target;
-    target.run({"SET", kKey, "replaced"});
-    for (const CommandLine& words : commands) {
-      if (words.at(0) == "MULTI" || words[0] == "EXEC") continue;
-      const std::string reply = target.run(words);
-      if (reply.starts_with('-')) FAIL(words[0] << ": " << reply);
-    }
+    restore_by_commands(subject.node, target);
     CHECK(subject.view(target) == subject.view());
   });
 }

@@ -30,17 +30,28 @@ class StreamWriter {
     for (const auto& [name, group] : stream_.groups()) write_group(name, group);
     if (stream_.producers() != nullptr) write_producers(*stream_.producers());
     remove_missing();
+    write_counters();
+  }
+
+ private:
+  // ENTRIESREAD is capped at ENTRIESADDED, but a group's counter can be higher, for example after
+  // XSETID. ENTRIESADDED is then raised while the groups are set.
+  void write_counters() {
     store::StreamState state = stream_.state();
     state.added = std::max(state.added, length_);
-    write_state(key_, state, out_);
-    // ENTRIESREAD is capped at ENTRIESADDED, so it comes last.
+    store::StreamState raised = state;
+    for (const auto& [name, group] : stream_.groups()) {
+      if (group.entries_read <= 0) continue;
+      raised.added = std::max(raised.added, static_cast<uint64_t>(group.entries_read));
+    }
+    write_state(key_, raised, out_);
     for (const auto& [name, group] : stream_.groups()) {
       out_.command({"XGROUP", "SETID", key_, name, text_of(group.last_id), "ENTRIESREAD",
                     std::to_string(group.entries_read)});
     }
+    if (raised != state) write_state(key_, state, out_);
   }
 
- private:
   // An entry that is gone may still be pending or have an iid, but XCLAIM and XIDMPRECORD need it.
   // So these are there for a while; and one is, if the stream is empty, to make it.
   // This collects all such IDs, and write_entries() removes those that exist.
