@@ -70,7 +70,7 @@ class Control final : private raft::StorageOwner {
   // Called after all of the turn's bus events were delivered.
   void end_turn() { pump(); }
 
-  // Returns true if callbacks that a breath has deferred are ready to run.
+  // Returns true if callbacks are queued, and no long task is yielding to the event loop.
   [[nodiscard]] bool wants_turn() const { return !posts_.empty() && !is_breathing_; }
 
   void begin_breath() { is_breathing_ = true; }

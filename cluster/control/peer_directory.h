@@ -106,7 +106,8 @@ class PeerDirectory {
   // A restarted member connects to the seeds in its flags too, because all other members may have
   // moved at once.
   void call_seeds(const std::vector<HostPort>& seeds);
-  // Called when a leader is known. True if that ends the calls to the seeds.
+  // Called when a leader is known. Forgets the seeds unless this node is the only member, and
+  // returns true if it forgot any.
   [[nodiscard]] bool stop_calling_seeds();
 
   // This node was started with seeds, although it is the only member of its own cluster.

@@ -2,7 +2,7 @@
 //
 // All members of a cluster should use the same; nothing breaks when they differ, but figures
 // become those of the slowest. What the defaults give is measured by quoris_gossip_bench, see
-// docs/performance.md. Invariants between settings stand in check().
+// tests/bench/README.md. Invariants between settings stand in check().
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// FormerMembers: the processes that were last dropped from the map.
+// FormerMembers: remembers recently removed nodes, so that the leader refuses their late joins.
 //
 // Several members forward a new node's join request to the leader. One that arrives after the node
 // has joined and left would add a member that never comes up. A node that was removed before it
