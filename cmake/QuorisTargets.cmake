@@ -117,11 +117,14 @@ if(QUORIS_FUZZERS)
   target_compile_options(quoris_options INTERFACE -fsanitize=fuzzer-no-link -Wno-error)
 endif()
 
-# jemalloc in the shipped binary; the sanitizers bring an allocator of their own.
+# jemalloc in the shipped binary; the sanitizers bring an allocator of their own. It is linked
+# statically, because src/net/allocator.cc sets a variable that the shared library hides.
 add_library(quoris_allocator INTERFACE)
 if(NOT QUORIS_SANITIZE)
-  pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
-  target_link_libraries(quoris_allocator INTERFACE PkgConfig::jemalloc)
+  pkg_check_modules(jemalloc REQUIRED jemalloc>=5.3)
+  find_library(JEMALLOC_ARCHIVE libjemalloc_pic.a HINTS ${jemalloc_LIBDIR} REQUIRED)
+  target_include_directories(quoris_allocator SYSTEM INTERFACE ${jemalloc_INCLUDE_DIRS})
+  target_link_libraries(quoris_allocator INTERFACE ${JEMALLOC_ARCHIVE} m pthread dl)
   target_compile_definitions(quoris_allocator INTERFACE QUORIS_JEMALLOC=1)
 endif()
 

@@ -59,7 +59,7 @@ class Standalone(JournalTest):
             self.assertIn(int(info_of(node)["repl_backlog_histlen"]) // MB, (16, 17, 18))
             used, limit = re.findall(r"\d+", info_of(node, "memory")["mem_budget_journal"])
             self.assertEqual(int(limit), 18 * MB)
-            self.assertIn(int(used) // MB, range(16, 20))  # with the allocator's padding
+            self.assertIn(int(used) // MB, range(16, 20))  # rounded up to size classes
 
     def test_writes_larger_than_the_backlog_reach_a_follower(self):
         nodes = self.site("--repl-backlog-size", "16kb", "--repl-backlog-disk-size", "0",

@@ -76,23 +76,23 @@ class MemoryBudget(ClusterTest):
         self.assertIn("replication-buffer-limit 64mb", text)
         self.assertNotRegex(text, "(?m)^(repl-backlog-size|memory-limit)")
 
-    def test_the_allocators_padding_counts_against_maxmemory(self):
+    def test_values_of_16_kb_take_no_extra_page(self):
         server, client = self.start("--maxmemory", "100mb", "--maxmemory-policy", "allkeys-lru",
                                     "--appendonly", "no", "--save", "")
         empty = server.rss_bytes()
         for first in range(0, 8000, 50):
             client.pipeline([("SET", key, b"v" * 16_000) for key in range(first, first + 50)])
         wait_until(lambda: server.rss_bytes() - empty < 108 * MIB, "the keys fit into maxmemory")
-        self.assertGreater(client.call("DBSIZE"), 4500)
+        self.assertGreater(client.call("DBSIZE"), 6000)
 
     def test_a_full_volatile_cache_has_room_for_its_first_large_value(self):
         cluster = self.cluster(3, "--memory-limit", "256mb", "--maxmemory", "75%",
                                "--maxmemory-policy", "volatile-lru", "--partitions", "1")
         client = self.enterContext(cluster.nodes[0].client())
-        for first in range(0, 10_000, 50):
+        for first in range(0, 12_500, 50):
             client.pipeline([("SET", key, b"v" * 16_000, "EX", 999)
                              for key in range(first, first + 50)])
-        self.assertTrue(8000 < client.call("DBSIZE") < 10_000)
+        self.assertTrue(10_000 < client.call("DBSIZE") < 12_500)
         for node in cluster.nodes:
             self.assertGreater(budget_part(node, "reserve")[0], 10 * MIB)
         cluster.nodes[1].call("SET", "large", b"v" * (256 * MIB // 20))

@@ -49,12 +49,11 @@ struct AllocatorStats {
   uint64_t resident = 0;
   uint64_t mapped = 0;
   uint64_t retained = 0;
-  uint64_t padding = 0;     // the part of `active` that is an extra page per large allocation
   uint64_t free_pages = 0;  // the part of `resident` that is kept for reuse
 
   // Returns the unused bytes in the active pages.
   [[nodiscard]] uint64_t fragmentation() const {
-    return active > allocated + padding ? active - allocated - padding : 0;
+    return active > allocated ? active - allocated : 0;
   }
 };
 

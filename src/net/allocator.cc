@@ -17,6 +17,9 @@ extern "C" const char* malloc_conf;
 const char* malloc_conf =
     "background_thread:true,oversize_threshold:0,dirty_decay_ms:2000,"
     "slab_sizes:32-32:4|64-64:8|80-80:10|128-128:8";
+
+// The private variable behind "opt.cache_oblivious", which 5.3.0 doesn't accept in malloc_conf.
+extern "C" bool je_opt_cache_oblivious;
 #endif
 
 namespace quoris::net {
@@ -24,6 +27,13 @@ namespace quoris::net {
 #ifdef QUORIS_JEMALLOC
 
 namespace {
+
+// By default jemalloc adds a page to each allocation of 16 KiB or more, and leaves it out of its
+// statistics. The option is read at the first malloc(), which a shared library's constructor
+// makes. Only .preinit_array runs before that.
+void disable_large_padding() { je_opt_cache_oblivious = false; }
+
+[[gnu::used, gnu::section(".preinit_array")]] void (*preinit_entry)() = disable_large_padding;
 
 template <class Value>
 Value read_control(const char* name, Value otherwise) {
@@ -53,16 +63,12 @@ AllocatorStats read_allocator_stats() {
   mallctl("epoch", &epoch, &size, &epoch, size);
   static_assert(MALLCTL_ARENAS_ALL == 4096);
   static const auto page = read_control<size_t>("arenas.page", 0);
-  static const bool pads = read_control<bool>("opt.cache_oblivious", false);
-  const uint64_t large = read_control<uint64_t>("stats.arenas.4096.large.nmalloc", 0) -
-                         read_control<uint64_t>("stats.arenas.4096.large.ndalloc", 0);
   return {.allocated = read_control<size_t>("stats.allocated", 0),
           .active = read_control<size_t>("stats.active", 0),
           .metadata = read_control<size_t>("stats.metadata", 0),
           .resident = read_control<size_t>("stats.resident", 0),
           .mapped = read_control<size_t>("stats.mapped", 0),
           .retained = read_control<size_t>("stats.retained", 0),
-          .padding = pads ? large * page : 0,
           .free_pages = read_control<size_t>("stats.arenas.4096.pdirty", 0) * page};
 }
 

@@ -132,8 +132,6 @@ size_t Entry::own_memory() const noexcept {
   return size_class(value_offset() + value_length());
 }
 
-size_t Entry::memory() const noexcept {
-  return with_padding(own_memory()) + (is_large() ? large().memory() : 0);
-}
+size_t Entry::memory() const noexcept { return own_memory() + (is_large() ? large().memory() : 0); }
 
 }  // namespace quoris::store

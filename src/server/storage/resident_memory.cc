@@ -68,7 +68,6 @@ void ResidentMemory::check_after(uint64_t turnover) {
     return;
   checked_turnover_ = now;
   const AllocatorStats stats = host.allocator_stats();
-  padding_ = stats.padding;
   const MemoryBudget& budget = storage_.budget();
   if (stats.resident + budget.headroom < budget.resident) return;
   if (stats.free_pages > budget.free_pages) host.purge_allocator();

@@ -28,11 +28,8 @@ class ResidentMemory {
   // Called after each event loop turn and each slice of background work.
   void end_turn();
 
-  // Called by the node's timer, so that padding() is current on a quiet node too.
+  // Called by the node's timer, so that a quiet node is checked too.
   void tick();
-
-  // Returns AllocatorStats::padding at the last check.
-  [[nodiscard]] uint64_t padding() const { return padding_; }
 
   // Returns the part of `maxmemory` that eviction keeps free.
   [[nodiscard]] uint64_t reserve() const { return reserve_; }
@@ -48,7 +45,6 @@ class ResidentMemory {
   Runtime& runtime_;
   Storage& storage_;
   uint64_t checked_turnover_ = 0;
-  uint64_t padding_ = 0;
   uint64_t reserve_ = 0;
   uint64_t counted_before_ = UINT64_MAX;  // Storage::counted_memory() after the last turn
   uint64_t peak_ = 0;                     // the most that a turn has added to that, in this period

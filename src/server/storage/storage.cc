@@ -179,7 +179,7 @@ bool Storage::is_locked(DbIndex db, std::string_view key) const {
 }
 
 uint64_t Storage::used_memory() const {
-  const uint64_t heap = runtime_.host().thread_heap_bytes() + resident_memory_.padding();
+  const uint64_t heap = runtime_.host().thread_heap_bytes();
   // The store also counts what Bloom filters have reserved and not yet allocated.
   return std::max<uint64_t>(heap, store_.memory());
 }
@@ -196,7 +196,7 @@ uint64_t Storage::hidden_memory() const {
 }
 
 uint64_t Storage::counted_memory() const {
-  const uint64_t heap = runtime_.host().thread_heap_bytes() + resident_memory_.padding();
+  const uint64_t heap = runtime_.host().thread_heap_bytes();
   const uint64_t hidden = hidden_memory();
   if (heap == 0) return store_.memory() - hidden;
   // Evicting writes more to the log: it would go on until no key is left.

@@ -119,7 +119,7 @@ class Storage {
 
   [[nodiscard]] ResidentMemory& resident_memory() { return resident_memory_; }
 
-  // Bytes allocated: all of the heap, including client buffers and the allocator's padding.
+  // Bytes allocated: all of the heap, including client buffers.
   [[nodiscard]] uint64_t used_memory() const;
 
   // The part of the store's memory that holds no client's data: journal, spools and prepare

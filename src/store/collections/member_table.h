@@ -276,7 +276,7 @@ class MemberTable final : public LargeValue {
   Item& insert(std::string_view member, uint64_t hash, std::string_view value = {},
                int64_t expire_at_ms = kNoExpiry) {
     Item* item = Item::make(member, value, expire_at_ms);
-    item_memory_ += with_padding(item->memory());
+    item_memory_ += item->memory();
     times_.add(expire_at_ms);
     dictionary_.insert(hash, item, due_unit(expire_at_ms));
     return *item;
@@ -292,7 +292,7 @@ class MemberTable final : public LargeValue {
       item.set_value(value, expire_at_ms);
     } else {
       by = Item::make(item.member(), value, expire_at_ms);
-      item_memory_ += with_padding(by->memory()) - with_padding(item.memory());
+      item_memory_ += by->memory() - item.memory();
       dictionary_.replace(hash, &item, by);
       Item::free(&item);
     }
@@ -300,7 +300,7 @@ class MemberTable final : public LargeValue {
   }
 
   void erase(Item& item, uint64_t hash) {
-    item_memory_ -= with_padding(item.memory());
+    item_memory_ -= item.memory();
     if constexpr (kPayload == Payload::value) times_.remove(item.expire_at_ms());
     dictionary_.erase(hash, &item);
     Item::free(&item);

@@ -51,10 +51,7 @@ constexpr unsigned kRangesRoom = 7;
 constexpr size_t kItemsPerCount = 32;
 
 void* allocate_lines(size_t bytes) {
-  // jemalloc puts what is aligned to less somewhere into one page more.
-  constexpr size_t kPage = 4096;
-  const size_t alignment = bytes >= 4 * kPage && bytes % kPage == 0 ? kPage : kCacheLine;
-  void* memory = std::aligned_alloc(alignment, bytes);
+  void* memory = std::aligned_alloc(kCacheLine, bytes);
   QUORIS_ASSERT(memory != nullptr);
   return memory;
 }

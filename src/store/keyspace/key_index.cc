@@ -9,7 +9,6 @@
 #include "store/collections/hash/hash_value.h"
 #include "store/keyspace/allocation.h"
 #include "store/keyspace/due_time.h"
-#include "store/keyspace/size_class.h"
 #include "store/record_value.h"
 
 namespace quoris::store {
@@ -182,7 +181,7 @@ void KeyIndex::count_memory_in(const Tally::Sum& sum) {
 void KeyIndex::account_new(const Entry& entry) {
   change(entry, [&entry](KeyIndex& index) {
     index.digest_ += mix_bits(raw(entry.version()));
-    index.entry_memory_ += with_padding(entry.own_memory());
+    index.entry_memory_ += entry.own_memory();
     if (entry.is_large()) index.large_memory_ += entry.large().memory();
     if (!entry.has_expiry()) return;
     ++index.expiring_;
@@ -193,7 +192,7 @@ void KeyIndex::account_new(const Entry& entry) {
 void KeyIndex::account_gone(const Entry& entry) {
   change(entry, [&entry](KeyIndex& index) {
     index.digest_ -= mix_bits(raw(entry.version()));
-    index.entry_memory_ -= with_padding(entry.own_memory());
+    index.entry_memory_ -= entry.own_memory();
     if (entry.is_large()) index.large_memory_ -= entry.large().memory();
     if (!entry.has_expiry()) return;
     --index.expiring_;

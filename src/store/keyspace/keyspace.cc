@@ -223,7 +223,7 @@ Entry& Keyspace::reshape(const HashedKey& key, Entry& entry, size_t offset, size
     return entry;
   }
   Entry* changed = rebuild(entry, layout);
-  index_.account_entry_bytes(entry, with_padding(size_class(layout.size)) - with_padding(memory));
+  index_.account_entry_bytes(entry, size_class(layout.size) - memory);
   const char* value = entry.at(entry.value_offset());
   std::memcpy(changed->at(layout.value_offset), value, offset);
   std::memcpy(changed->at(layout.value_offset + offset + inserted), value + offset + erased, tail);
@@ -420,7 +420,7 @@ Entry& Keyspace::truncate_string(const HashedKey& key, Entry& entry, size_t size
   }
   if (size_class(layout.size) != memory) entry.flags_ |= Entry::kSlack;
   entry.set_layout(layout, entry.key_length(), size);
-  index_.account_entry_bytes(entry, with_padding(entry.own_memory()) - with_padding(memory));
+  index_.account_entry_bytes(entry, entry.own_memory() - memory);
   return entry;
 }
 
@@ -466,7 +466,7 @@ bool Keyspace::relocate(Entry& entry, Relocator& relocator, Entry*& moved_to) {
   moved_to = static_cast<Entry*>(place);
   index_.replace(hash, entry, *moved_to);
   // An entry with slack counts what the allocator gave it, which may differ at the new address.
-  index_.account_entry_bytes(entry, with_padding(moved_to->own_memory()) - with_padding(size));
+  index_.account_entry_bytes(entry, moved_to->own_memory() - size);
   relocator.release(&entry, size);
   return true;
 }

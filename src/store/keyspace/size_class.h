@@ -31,13 +31,6 @@ namespace quoris::store {
 #endif
 }
 
-// Returns the memory that an allocation of this size class occupies. From 16 KiB on, jemalloc adds
-// a page, so that it can start the allocation at a random cache line.
-[[nodiscard]] constexpr size_t with_padding(size_t bytes) noexcept {
-  constexpr size_t kPage = 4096;
-  return bytes < 4 * kPage ? bytes : bytes + kPage;
-}
-
 static_assert(allocator_size_class(1) == 16);
 static_assert(allocator_size_class(64) == 64);
 static_assert(allocator_size_class(65) == 80);

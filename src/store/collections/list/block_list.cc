@@ -103,7 +103,7 @@ bool BlockList::is_sound() const {
   size_t bytes = 0;
   for (size_t i = 0; i < blocks(); ++i) {
     Block* block = slot(i).block;
-    bytes += with_padding(block->memory());
+    bytes += block->memory();
     if (block->begin >= block->end || block->end > block->capacity) return false;
     size_t offset = block->begin;
     for (size_t n = 0; n < slot(i).count; ++n) {
@@ -126,7 +126,7 @@ BlockList::Block* BlockList::make_block(size_t bytes, size_t used, Side room) {
   QUORIS_ASSERT(used <= capacity);
   QUORIS_ASSERT(capacity <= std::numeric_limits<uint32_t>::max());
   const size_t begin = room == Side::front ? capacity - used : 0;
-  block_memory_ += with_padding(bytes);
+  block_memory_ += bytes;
   return new (memory) Block{.capacity = static_cast<uint32_t>(capacity),
                             .begin = static_cast<uint32_t>(begin),
                             .end = static_cast<uint32_t>(begin + used),
@@ -134,7 +134,7 @@ BlockList::Block* BlockList::make_block(size_t bytes, size_t used, Side room) {
 }
 
 void BlockList::free_block(Block* block) {
-  block_memory_ -= with_padding(block->memory());
+  block_memory_ -= block->memory();
   if (is_frozen(*block)) return frozen_->adopt(block);
   release(block);
 }

@@ -25,7 +25,6 @@
 #include <string_view>
 
 #include "store/collections/packed_element.h"
-#include "store/keyspace/size_class.h"
 #include "store/large_value.h"
 #include "types/stream/value/stream_id.h"
 
@@ -97,7 +96,7 @@ class StreamBlock {
   // Entries that were ever written into it.
   [[nodiscard]] size_t written() const { return count_ + gone_; }
 
-  [[nodiscard]] size_t memory() const { return with_padding(capacity_); }
+  [[nodiscard]] size_t memory() const { return capacity_; }
 
   // There is room for another entry at the end.
   [[nodiscard]] bool takes(StreamId id, StreamFields fields, const StreamLimits& limits) const;
