@@ -51,14 +51,20 @@ struct Keys {
   }
 };
 
-// When a consumer was last seen, and the counters of producers, are what no command says.
-void forget_sightings(store::Entry& entry) {
+// Removes what no command can set: when a consumer was last seen, the counters of producers, a
+// max-deleted ID of 0-0 after XDEL, and values that XSETID refuses.
+void normalize_stream(store::Entry& entry) {
   if (entry.type() != store::Type::stream) return;
   auto& stream = static_cast<store::StreamValue&>(entry.large());
   for (const auto& [name, group] : stream.groups()) {
     for (const auto& [consumer, about] : group.consumers()) stream.group(name).see(consumer, 0);
   }
-  if (stream.producers() == nullptr) return;
+  store::StreamState ids = stream.state();
+  ids.last_id = std::max(ids.last_id, ids.erased_id);
+  ids.erased_id = std::max(ids.erased_id, store::next_id(store::kNoStreamId));
+  ids.added = std::min<uint64_t>(ids.added, INT64_MAX);
+  stream.set_state(ids);
+  // A stream without producers equals one with the default configuration.
   store::IdmpState& state = stream.mutable_producers().state;
   state = {.config = state.config};
 }
@@ -76,8 +82,8 @@ void check_written(store::Keyspace& keys) {
     store::Keyspace& others = written.store.db(DbIndex{0});
     store::Entry* other = others.find(others.hashed(entry.key()));
     QUORIS_ASSERT(other != nullptr);
-    forget_sightings(entry);
-    forget_sightings(*other);
+    normalize_stream(entry);
+    normalize_stream(*other);
     QUORIS_ASSERT(command::testing::describe_value(*other) ==
                   command::testing::describe_value(entry));
     QUORIS_ASSERT(other->expire_at_ms() == entry.expire_at_ms());

@@ -348,6 +348,21 @@ TEST_CASE("conformance: a backup keeps a group's read count above the entries ad
   CHECK(target.run(describe) == source.run(describe));
 }
 
+TEST_CASE("conformance: a backup keeps a pending entry above the stream's last ID", "[types]") {
+  Bench source;
+  source.run({"XADD", kKey, "5-0", "field", "value"});
+  source.run({"XGROUP", "CREATE", kKey, "group", "0"});
+  source.run({"XREADGROUP", "GROUP", "group", "consumer", "STREAMS", kKey, ">"});
+  source.run({"XTRIM", kKey, "MAXLEN", "0"});
+  REQUIRE(source.run({"XSETID", kKey, "1-0"}) == "+OK");
+  source.run({"XADD", kKey, "2-0", "field", "value"});
+  Bench target;
+  restore_by_commands(source, target);
+  CHECK(target.run({"XACK", kKey, "group", "5-0"}) == ":1");
+  const CommandLine add = {"XADD", kKey, "2-*", "field", "value"};
+  CHECK(target.run(add) == source.run(add));
+}
+
 TEST_CASE("conformance: the commands of a backup rebuild the value", "[types]") {
   for_each_subject([](Subject& subject) {
     age(subject);

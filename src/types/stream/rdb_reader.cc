@@ -211,7 +211,7 @@ class StreamReader {
     for (uint64_t i = 0; i < count && reader_.is_good(); ++i) {
       Delivery delivery{.id = id(reader_)};
       delivery.at_ms = time();
-      delivery.deliveries = read_length(reader_);
+      delivery.deliveries = std::min<uint64_t>(read_length(reader_), INT64_MAX);  // as XCLAIM
       breath_.work();
       const StreamId before = deliveries_.empty() ? store::kNoStreamId : deliveries_.back().id;
       if (delivery.id <= before) return reader_.fail();

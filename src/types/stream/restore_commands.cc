@@ -19,6 +19,8 @@ using store::StreamId;
 using store::StreamPending;
 using store::StreamValue;
 
+constexpr StreamId kLowestId{.ms = 0, .seq = 1};
+
 class StreamWriter {
  public:
   StreamWriter(std::string_view key, const StreamValue& stream, CommandSink& out)
@@ -34,12 +36,14 @@ class StreamWriter {
   }
 
  private:
-  // ENTRIESREAD is capped at ENTRIESADDED, but a group's counter can be higher, for example after
-  // XSETID. ENTRIESADDED is then raised while the groups are set.
+  // ENTRIESREAD is capped at ENTRIESADDED, and XSETID refuses an ID below one that XDEL removed.
+  // So a first XSETID raises both as far as needed, and a second one lowers them.
   void write_counters() {
     store::StreamState state = stream_.state();
     state.added = std::max(state.added, length_);
+    if (deleted_id_ != store::kNoStreamId) state.erased_id = std::max(state.erased_id, kLowestId);
     store::StreamState raised = state;
+    raised.last_id = std::max(raised.last_id, deleted_id_);
     for (const auto& [name, group] : stream_.groups()) {
       if (group.entries_read <= 0) continue;
       raised.added = std::max(raised.added, static_cast<uint64_t>(group.entries_read));
@@ -81,8 +85,7 @@ class StreamWriter {
       write_entry(entry);
       return true;
     });
-    if (length_ == 0 && missing_.empty())
-      missing = missing_.insert(StreamId{.ms = 0, .seq = 1}).first;
+    if (length_ == 0 && missing_.empty()) missing = missing_.insert(kLowestId).first;
     while (missing != missing_.end()) write_missing();
   }
 
@@ -105,6 +108,7 @@ class StreamWriter {
     if (*missing_.begin() < first) out_.command({"XTRIM", key_, "MINID", text_of(first)});
     const std::vector<StreamId> between(missing_.upper_bound(first), missing_.end());
     write_with_ids({"XDEL", key_}, between, out_);
+    if (!between.empty()) deleted_id_ = between.back();
   }
 
   // No command sets the counters: they begin anew.
@@ -152,6 +156,7 @@ class StreamWriter {
   const StreamValue& stream_;
   CommandSink& out_;
   uint64_t length_ = 0;
+  StreamId deleted_id_;  // the highest placeholder that XDEL removed
   StreamId first_id_ = {};
   std::set<StreamId> missing_;  // pending or tracked, but not there
 };
