@@ -137,7 +137,7 @@ target_link_libraries(quoris_null_server PRIVATE quoris_net quoris_options quori
 add_executable(quoris_rounds EXCLUDE_FROM_ALL tests/bench/rounds.cc)
 # The keyspace by itself: bytes per key, inserts, lookups, expiry.
 add_executable(quoris_dictionary_bench EXCLUDE_FROM_ALL tests/bench/dictionary_bench.cc)
-target_link_libraries(quoris_dictionary_bench PRIVATE quoris_store quoris_options quoris_allocator)
+target_link_libraries(quoris_dictionary_bench PRIVATE quoris_store quoris_net quoris_options)
 # The split of a store by itself.
 add_executable(quoris_split_bench EXCLUDE_FROM_ALL tests/bench/split_bench.cc)
 target_link_libraries(quoris_split_bench PRIVATE quoris_store quoris_options quoris_allocator)

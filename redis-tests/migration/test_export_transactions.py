@@ -119,7 +119,7 @@ class OneNode(Exporting):
         self.check_file([], LARGE_VALUES)
 
     def test_a_full_node_keeps_old_values_on_disk(self):
-        count, limit = 3000, 60 * 2**20
+        count, limit = 3750, 60 * 2**20
         for flushes in (False, True):
             with self.subTest(flushes=flushes):
                 node = self.server(start_quoris, "--maxmemory", str(limit))

@@ -15,11 +15,8 @@
 #include <string>
 #include <vector>
 
-#ifdef QUORIS_JEMALLOC
-#include <jemalloc/jemalloc.h>
-#endif
-
 #include "base/histogram.h"
+#include "net/allocator.h"
 #include "store/write/writer.h"
 
 namespace quoris::store {
@@ -52,24 +49,6 @@ class BenchRng : public Rng {
   uint64_t state_ = 7;
 };
 
-struct AllocatorFigures {
-  size_t allocated = 0;
-  size_t resident = 0;
-};
-
-AllocatorFigures allocator_figures() {
-  AllocatorFigures figures;
-#ifdef QUORIS_JEMALLOC
-  uint64_t epoch = 1;
-  size_t size = sizeof epoch;
-  mallctl("epoch", &epoch, &size, &epoch, size);
-  size = sizeof(size_t);
-  mallctl("stats.allocated", &figures.allocated, &size, nullptr, 0);
-  mallctl("stats.resident", &figures.resident, &size, nullptr, 0);
-#endif
-  return figures;
-}
-
 struct Key {
   std::array<char, 16> text{};
 
@@ -90,8 +69,8 @@ double per(uint64_t ns, size_t count) {
   return static_cast<double>(ns) / static_cast<double>(std::max<size_t>(count, 1));
 }
 
-void print_bytes(const Keyspace& keyspace, const AllocatorFigures& before) {
-  const AllocatorFigures now = allocator_figures();
+void print_bytes(const Keyspace& keyspace, const AllocatorStats& before) {
+  const AllocatorStats now = net::read_allocator_stats();
   const auto keys = static_cast<double>(keyspace.size());
   const double allocated = static_cast<double>(now.allocated - before.allocated);
   const double ours = static_cast<double>(keyspace.memory());
@@ -108,7 +87,7 @@ void bench_inserts(size_t keys, bool with_ttl) {
   constexpr double kMillion = 1e6;
   const std::vector<double> marks = {0.1, 0.5, 0.6, 0.7, 0.75, 0.8, 0.85, 0.9,  0.95, 1.0, 1.2,
                                      1.4, 1.7, 2.0, 3.0, 4.0,  5.0, 7.0,  10.0, 14.0, 20.0};
-  const AllocatorFigures before = allocator_figures();
+  const AllocatorStats before = net::read_allocator_stats();
   Keyspace keyspace(HashSecret{.seed = 99});
   Histogram histogram;  // CPU time of kBatch inserts: an upper bound for each of them
   uint64_t spent = 0;
