@@ -69,9 +69,17 @@ void normalize_stream(store::Entry& entry) {
   state = {.config = state.config};
 }
 
+// Commands delete a key or field whose expiry time is not in the future.
+bool is_due(const store::Entry& entry) {
+  constexpr int64_t kNextMs = kStandingStillMs + 1;
+  return entry.is_expired(kNextMs) ||
+         (entry.has_field_times() &&
+          store::HashView(entry, kNextMs).size() < store::HashView(entry).size());
+}
+
 void check_written(store::Keyspace& keys) {
   keys.for_each([](store::Entry& entry) {
-    if (entry.is_expired(kStandingStillMs)) return true;  // is left out
+    if (is_due(entry)) return true;
     ByteChain commands;
     tools::testing::write_entry(entry, commands);
     std::string log;
