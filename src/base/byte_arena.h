@@ -20,7 +20,7 @@ class ByteArena {
   static constexpr size_t kChunkBytes = size_t{64} * 1024;
 
   [[nodiscard]] std::string_view copy(std::string_view bytes) {
-    if (bytes.empty()) return {};
+    if (bytes.empty()) return "";  // memcpy() takes no null pointer, even for 0 bytes
     if (bytes.size() > left_) add_chunk(bytes.size());
     char* const copied = next_;
     copy_bytes(copied, bytes);

@@ -9,6 +9,7 @@ namespace {
 
 TEST_CASE("byte arena: copies of all sizes stay what they were until it is cleared", "[base]") {
   ByteArena arena;
+  CHECK(arena.copy({}).data() != nullptr);
   for (int round = 0; round < 3; ++round) {
     std::vector<std::string> originals;
     std::vector<std::string_view> copies;
