@@ -27,6 +27,8 @@ from support.harness import QUORIS
 from support.process_memory import peak_bytes, reset_peak
 
 PATIENCE_S = 900
+# The LRU clock counts seconds. If the small keys turn over within one, the hash is as old as they.
+REPLACE_MIN_S = 5
 SMALL_SIZES = [100] * 40 + [1000] * 40 + [4000] * 14 + [16_000] * 5 + [100_000]
 FIELD_BYTES = 1000
 LARGE_KEYS = ("large:0", "large:1")
@@ -54,8 +56,10 @@ class Cache:
         self.errors.pipeline(client, commands)
 
     def replace_small(self):
+        began, rounds = time.monotonic(), self.limit // 2 // sum(SMALL_SIZES)
         with self.cluster.nodes[1].client() as client:
-            for _ in range(self.limit // 2 // sum(SMALL_SIZES)):
+            for done in range(rounds):
+                time.sleep(max(0, began + REPLACE_MIN_S * done / rounds - time.monotonic()))
                 self.write_small(client)
 
     def replace_large(self):
