@@ -27,8 +27,6 @@ from support.harness import QUORIS
 from support.process_memory import peak_bytes, reset_peak
 
 PATIENCE_S = 900
-# The LRU clock counts seconds. If the small keys turn over within one, the hash is as old as they.
-REPLACE_MIN_S = 5
 SMALL_SIZES = [100] * 40 + [1000] * 40 + [4000] * 14 + [16_000] * 5 + [100_000]
 FIELD_BYTES = 1000
 LARGE_KEYS = ("large:0", "large:1")
@@ -42,8 +40,8 @@ def wait(holds):
 
 
 class Cache:
-    def __init__(self, cluster, limit):
-        self.cluster, self.limit = cluster, limit
+    def __init__(self, cluster, limit, pace_s):
+        self.cluster, self.limit, self.pace_s = cluster, limit, pace_s
         self.errors, self.numbers = Errors(), itertools.count()
         self.noise = random.randbytes(limit // 20)
         self.fields = limit // 3 // 1040  # with its name and its slot in the table
@@ -59,7 +57,7 @@ class Cache:
         began, rounds = time.monotonic(), self.limit // 2 // sum(SMALL_SIZES)
         with self.cluster.nodes[1].client() as client:
             for done in range(rounds):
-                time.sleep(max(0, began + REPLACE_MIN_S * done / rounds - time.monotonic()))
+                time.sleep(max(0, began + self.pace_s * done / rounds - time.monotonic()))
                 self.write_small(client)
 
     def replace_large(self):
@@ -134,7 +132,7 @@ STEPS = {"fill": Cache.fill, "snapshot": Cache.snapshot, "backup": Cache.backup,
          "absence": Cache.absence, "return": Cache.come_back, "join": Cache.join}
 
 
-def report(limit_mb, partitions):
+def report(limit_mb, partitions, pace_s):
     """Prints one row, and returns whether it meets the goal."""
     with contextlib.ExitStack() as stack:
         cluster = Cluster("--memory-limit", f"{limit_mb}mb", "--maxmemory", "75%",
@@ -142,7 +140,7 @@ def report(limit_mb, partitions):
                           "--restore-retention", "0")
         stack.callback(cluster.remove)
         cluster.start(3)
-        cache = Cache(cluster, limit_mb << 20)
+        cache = Cache(cluster, limit_mb << 20, pace_s)
         client = stack.enter_context(cluster.nodes[0].client())
         with repeating(lambda: cache.write_small(client), 0.05):
             results = [cache.measure(step) for step in STEPS.values()]
@@ -160,9 +158,13 @@ def main():
                         help="in MB; each needs 4 times as much memory and 12 times as much disk "
                              "(%(default)s)")
     parser.add_argument("--partitions", type=node_counts, default="512,1", help="(%(default)s)")
+    parser.add_argument("--pace", type=float, default=5, metavar="SECONDS",
+                        help="the least time for writing half the limit; if the small keys turn "
+                             "over within a second, LRU may evict the hash (%(default)s)")
     options = parser.parse_args()
     print_head("Peak resident memory and longest turn", "limit", "partitions", *STEPS, "errors")
-    met = [report(*shape) for shape in itertools.product(options.limits, options.partitions)]
+    met = [report(*shape, options.pace)
+           for shape in itertools.product(options.limits, options.partitions)]
     return 0 if all(met) else 1
 
 
