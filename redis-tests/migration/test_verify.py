@@ -154,6 +154,14 @@ class Restores(VerifyTest):
         self.assertIn("cmdstat_restore:calls=11,", calls)
         self.assertNotRegex(calls, "multi|dump")
 
+    def test_a_large_stream_with_a_pending_entry_above_its_last_id(self):
+        lines = ("XADD s 999 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >",
+                 "XTRIM s MAXLEN 0", "XSETID s 1")
+        entries = [("XADD", "s", number, "f", os.urandom(40_000)) for number in range(2, 302)]
+        self.back_up([line.split() for line in lines] + entries)
+        self.quoris("restore", self.backup, *self.to, says="verified 1 key")
+        self.assertEqual(call(self.target, "XACK", "s", "g", 999), 1)
+
     def test_users_without_restore_or_reads(self):
         self.back_up(words for words in every_type(5) if words[1] != "json")
         restore = ("restore", self.backup, "--replace", "--to", url(self.target, "ann:word@"))

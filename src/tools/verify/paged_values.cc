@@ -76,7 +76,11 @@ class ValuePager {
       for (const resp::Value& consumer : consumers.items) {
         out.add_consumer(name, field_of(consumer, "name").text);
       }
-      for_each_by_id({"XPENDING", key_, name, "-", last_id}, 3, [&](const auto& pending) {
+      // After XSETID, a pending ID can be above the stream's last one.
+      const resp::Value summary = call({"XPENDING", key_, name});
+      if (summary.items.size() < 3 || summary.items[0].integer == 0) continue;
+      const std::string& highest = summary.items[2].text;
+      for_each_by_id({"XPENDING", key_, name, "-", highest}, 3, [&](const auto& pending) {
         out.add_pending(name, pending[0].text, pending[1].text,
                         static_cast<uint64_t>(pending.back().integer));
       });
