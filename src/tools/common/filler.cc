@@ -145,7 +145,7 @@ Result<resp::Value> Filler::load_library(std::string_view code) {
 Error Filler::after_some(const Error& error) const {
   if (writer_.written() == 0) return error;
   return {error.code,
-          fmt::format("{}\n{} were written before that. Fix the cause, then retry with --replace",
+          fmt::format("{}\n{} had been written by then. Fix the cause, then retry with --replace",
                       error.message, counted(writer_.written(), "key"))};
 }
 
