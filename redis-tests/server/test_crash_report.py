@@ -12,6 +12,14 @@ from support.harness import QUORIS, STOP_DEADLINE_S, quoris_is_oracle, start_quo
 from support.resp import Closed
 
 
+def limit_memory(server, spare_mb):
+    """The kernel refuses to map more than the server has now, plus `spare_mb`."""
+    status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
+    limit = int(re.search(r"VmData:\s*(\d+)", status)[1]) * 1024 + spare_mb * 2**20
+    resource.prlimit(server.pid, resource.RLIMIT_CORE, (0, 0))
+    resource.prlimit(server.pid, resource.RLIMIT_DATA, (limit, limit))
+
+
 @unittest.skipIf(quoris_is_oracle(), "Redis has another report")
 class CrashReport(unittest.TestCase):
     def start(self, *arguments):
@@ -61,15 +69,24 @@ class CrashReport(unittest.TestCase):
         for spare_mb in range(20, 400, 30):
             with server.client() as client:
                 wait_until(lambda: client.ask("LLEN", "list").value == 40, "it has loaded")
-                status = pathlib.Path(f"/proc/{server.pid}/status").read_text()
-                limit = int(re.search(r"VmData:\s*(\d+)", status)[1]) * 1024 + spare_mb * 2**20
-                resource.prlimit(server.pid, resource.RLIMIT_CORE, (0, 0))
-                resource.prlimit(server.pid, resource.RLIMIT_DATA, (limit, limit))
+                limit_memory(server, spare_mb)
                 with contextlib.suppress(Closed):
                     script = "return redis.call('SORT', 'list', 'ALPHA', 'STORE', 'sorted')"
                     self.assertEqual(client.call("EVAL", script, 0), 40)
                     break
-            self.assertEqual(server.process.wait(STOP_DEADLINE_S), -signal.SIGABRT)
+            self.assertEqual(server.process.wait(STOP_DEADLINE_S), -signal.SIGABRT, server.output())
             reports += server.output()
             server.start()
         self.assertIn("end of the report", reports)
+
+    def test_disk_threads_use_freed_memory_when_the_kernel_refuses_more(self):
+        server = self.start("--appendonly", "no", "--save", "3600 1")
+        with server.client() as client:
+            if b"mem_allocator:jemalloc" not in client.call("INFO", "memory"):
+                self.skipTest("other allocators unmap what is freed")
+            client.call("SET", "key", "value")
+            client.call("EVAL", "string.rep('x', 2^25); collectgarbage()", 0)
+            limit_memory(server, 0)
+            client.call("BGSAVE")
+            wait_until(lambda: b"rdb_changes_since_last_save:0" in client.call("INFO"),
+                       "the snapshot is saved")

@@ -12,10 +12,13 @@
 // Read by jemalloc as it starts (its manual, "TUNING"). Freed pages go back to the system from a
 // thread of jemalloc's own, not in the middle of somebody's free(); without oversize_threshold:0 a
 // large block would be given back at once by whoever frees it (500 MB: 100 ms).
+//
+// All threads share one arena. Otherwise a disk thread creates its own at its first allocation,
+// can't use what the reactor has freed, and crashes in jemalloc if the kernel refuses more memory.
 // NOLINTNEXTLINE(readability-identifier-naming): the name is jemalloc's
 extern "C" const char* malloc_conf;
 const char* malloc_conf =
-    "background_thread:true,oversize_threshold:0,dirty_decay_ms:2000,"
+    "background_thread:true,oversize_threshold:0,dirty_decay_ms:2000,narenas:1,"
     "slab_sizes:32-32:4|64-64:8|80-80:10|128-128:8";
 
 // The private variable behind "opt.cache_oblivious", which 5.3.0 doesn't accept in malloc_conf.

@@ -167,6 +167,8 @@ Status Server::start() {
         [this](std::string_view news) { tell_service_manager(news); });
   }
   schedule_tls_reload();
+  // libuv starts its threads at the first job, and aborts if their stacks no longer fit by then.
+  if (!keeps_nothing(values())) disk_->submit([] { return ok(); }, [](const Status&) {});
   set_busy(true);
   node_->start();
   if (cluster_) cluster_->start();
