@@ -62,8 +62,11 @@ class Growing(ClusterTest):
         cluster.wait_agreed(3)
         for node in nodes:
             self.assertEqual(node.states(), [("n1", "ALIVE"), ("n2", "ALIVE"), ("n3", "ALIVE")])
+            # NODES may have more columns while the cluster forms.
+            cluster.wait(lambda node=node: node.ask("NODES")[0].split()
+                         == ["NODE", "ID", "ADDRESS", "ROLE", "STATE"],
+                         "NODES has only the columns of a healthy cluster", JOIN_S)
             table = [line.split() for line in node.ask("NODES")]
-            self.assertEqual(table[0], ["NODE", "ID", "ADDRESS", "ROLE", "STATE"])
             self.assertEqual(sorted((line[0], line[1]) for line in table[1:]),
                              [(each.name, each.address) for each in nodes])
             self.assertEqual(sorted(line[2] for line in table[1:]),
