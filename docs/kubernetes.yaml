@@ -111,7 +111,7 @@ spec:
             matchLabels: {app: quoris}
       containers:
         - name: quoris
-          image: quoris:0.4.0
+          image: quoris:0.5.0
           command: [bash, /etc/quoris-start/start]
           env:
             - name: QUORIS_NODE_ID
@@ -212,7 +212,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: quoris:0.4.0
+              image: quoris:0.5.0
               workingDir: /backups
               command:
                 - bash

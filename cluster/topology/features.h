@@ -14,7 +14,7 @@ namespace quoris::topology {
 struct ClusterMap;
 struct Member;
 
-// In the order of their releases. Not persisted and not sent.
+// Each has its release in first_release_with() of features.cc. Not persisted and not sent.
 enum class Feature : uint8_t {
   node_health,         // reports about the data path, and degraded members in the map
   slots_ports,         // a member announces and withdraws its slots ports
@@ -32,7 +32,6 @@ enum class Feature : uint8_t {
   local_reads,         // primaries tell the replicas that read what they have logged
   module_types,        // store::DataFormat::modules
 
-  // Since 0.4.0.
   large_transfers,    // bytes that move count as progress of a request
   cold_eviction,      // the full node decides when primaries refuse writes
   staged_resyncs,     // resyncs spill to disk, survive flushes, and send renamed values in parts
