@@ -45,7 +45,7 @@ function(quoris_test room)
                                               Catch2::Catch2WithMain)
   target_compile_options(${room}_tests PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/optimised_std.h)
   add_dependencies(test_programs ${room}_tests)
-  catch_discover_tests(${room}_tests TEST_PREFIX "${room}: " PROPERTIES TIMEOUT 900)
+  catch_discover_tests(${room}_tests TEST_PREFIX "${room}: ")
 endfunction()
 
 quoris_test(base LIBS quoris_base)

@@ -5,7 +5,8 @@
 //     ...
 //
 // The test case runs again in a child process, with the bug planted, and must fail there. To see
-// that failure, run the test with QUORIS_TEST_PLANT set to the bug's name.
+// that failure, run the test with QUORIS_TEST_PLANT set to the bug's name. In a build without
+// planted bugs, only the test case's own checks run.
 #pragma once
 
 #include <sys/wait.h>
@@ -55,8 +56,8 @@ inline std::string output_with_planted_bug(std::string_view test, const char* bu
 }
 
 // REQUIRES: `bug` is a literal, and the test case has done nothing else yet.
-inline void fails_with(const char* bug) {
-  if (!kHasPlantedBugs) return;
+inline void fails_with([[maybe_unused]] const char* bug) {
+#ifdef QUORIS_PLANTED_BUGS
   if (const char* const planted = std::getenv(kPlantVariable)) {
     if (std::string_view(planted) == bug) plant_bug(bug);
     return;
@@ -70,6 +71,7 @@ inline void fails_with(const char* bug) {
   if (output.find(": FAILED:") == std::string::npos) {
     FAIL_CHECK("the test does not find the planted bug '" << bug << "':\n" << output);
   }
+#endif
 }
 
 }  // namespace quoris
