@@ -8,19 +8,11 @@
 
 namespace quoris::store::packed {
 
+using namespace layout;
+
 namespace {
 
 static_assert(std::endian::native == std::endian::little, "lengths and integers are copied as is");
-
-constexpr uint8_t kShortMax = 0xBF;
-constexpr uint8_t kLong = 0xC0;
-constexpr uint8_t kInt8 = 0xC1;
-constexpr uint8_t kInt16 = 0xC2;
-constexpr uint8_t kInt32 = 0xC3;
-constexpr uint8_t kInt64 = 0xC4;
-constexpr uint8_t kSmall = 0xC5;
-constexpr int64_t kSmallMax = 0xFF - kSmall;
-constexpr size_t kLongHead = 1 + sizeof(uint32_t);
 
 constexpr uint8_t kWideTail = 0xFF;
 constexpr size_t kWideTailSize = sizeof(uint32_t) + 1;
@@ -30,15 +22,6 @@ bool fits(int64_t value) {
   return value >= std::numeric_limits<Integer>::min() &&
          value <= std::numeric_limits<Integer>::max();
 }
-
-template <class Integer>
-Integer load(const char* at) {
-  Integer value{};
-  std::memcpy(&value, at, sizeof value);
-  return value;
-}
-
-uint8_t head_at(const char* at) { return static_cast<uint8_t>(*at); }
 
 size_t integer_bytes(int64_t value) {
   if (value >= 0 && value <= kSmallMax) return 0;
@@ -60,14 +43,6 @@ size_t put_integer(int64_t value, char* out) {
 }
 
 size_t tail_size(size_t body) { return body < kWideTail ? 1 : kWideTailSize; }
-
-// Head and data of the element at `at`.
-size_t body_size_at(const char* at) {
-  const uint8_t head = head_at(at);
-  if (head <= kShortMax) return 1 + size_t{head};
-  if (head == kLong) return kLongHead + load<uint32_t>(at + 1);
-  return head >= kSmall ? 1 : 1 + (size_t{1} << (head - kInt8));
-}
 
 // REQUIRES: tail_size(body) bytes at `tail`.
 bool is_tail_of(size_t body, const char* tail) {
@@ -133,36 +108,6 @@ void append(std::string& out, const StringView& element) {
 Decoded decode(const char* at) {
   Decoded decoded = decode_body(at);
   decoded.size += tail_size(decoded.size);
-  return decoded;
-}
-
-Decoded decode_body(const char* at) {
-  const uint8_t head = head_at(at);
-  const size_t body = body_size_at(at);
-  Decoded decoded{.value = {}, .size = body};
-  if (head <= kLong) {
-    const size_t head_size = head == kLong ? kLongHead : 1;
-    decoded.value.bytes = {at + head_size, body - head_size};
-    return decoded;
-  }
-  decoded.value.is_integer = true;
-  switch (head) {
-    case kInt8:
-      // NOLINTNEXTLINE(bugprone-signed-char-misuse): a number of eight bits, whose sign is meant
-      decoded.value.integer = load<int8_t>(at + 1);
-      break;
-    case kInt16:
-      decoded.value.integer = load<int16_t>(at + 1);
-      break;
-    case kInt32:
-      decoded.value.integer = load<int32_t>(at + 1);
-      break;
-    case kInt64:
-      decoded.value.integer = load<int64_t>(at + 1);
-      break;
-    default:
-      decoded.value.integer = head - kSmall;
-  }
   return decoded;
 }
 

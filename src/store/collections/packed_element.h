@@ -16,12 +16,45 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
 #include "store/entry.h"
 
 namespace quoris::store::packed {
+
+// The heads, for the inline readers below.
+namespace layout {
+
+inline constexpr uint8_t kShortMax = 0xBF;
+inline constexpr uint8_t kLong = 0xC0;
+inline constexpr uint8_t kInt8 = 0xC1;
+inline constexpr uint8_t kInt16 = 0xC2;
+inline constexpr uint8_t kInt32 = 0xC3;
+inline constexpr uint8_t kInt64 = 0xC4;
+inline constexpr uint8_t kSmall = 0xC5;
+inline constexpr int64_t kSmallMax = 0xFF - kSmall;
+inline constexpr size_t kLongHead = 1 + sizeof(uint32_t);
+
+template <class Integer>
+Integer load(const char* at) {
+  Integer value{};
+  std::memcpy(&value, at, sizeof value);
+  return value;
+}
+
+inline uint8_t head_at(const char* at) { return static_cast<uint8_t>(*at); }
+
+// Head and data of the element at `at`.
+inline size_t body_size_at(const char* at) {
+  const uint8_t head = head_at(at);
+  if (head <= kShortMax) return 1 + size_t{head};
+  if (head == kLong) return kLongHead + load<uint32_t>(at + 1);
+  return head >= kSmall ? 1 : 1 + (size_t{1} << (head - kInt8));
+}
+
+}  // namespace layout
 
 // An element to write, in its canonical form.
 [[nodiscard]] StringView best_element(std::string_view text);
@@ -45,7 +78,38 @@ struct Decoded {
 };
 
 [[nodiscard]] Decoded decode(const char* at);
-[[nodiscard]] Decoded decode_body(const char* at);
+
+[[nodiscard]] inline Decoded decode_body(const char* at) {
+  using namespace layout;
+  const uint8_t head = head_at(at);
+  const size_t body = body_size_at(at);
+  Decoded decoded{.value = {}, .size = body};
+  if (head <= kLong) {
+    const size_t head_size = head == kLong ? kLongHead : 1;
+    decoded.value.bytes = {at + head_size, body - head_size};
+    return decoded;
+  }
+  decoded.value.is_integer = true;
+  switch (head) {
+    case kInt8:
+      // NOLINTNEXTLINE(bugprone-signed-char-misuse): a number of eight bits, whose sign is meant
+      decoded.value.integer = load<int8_t>(at + 1);
+      break;
+    case kInt16:
+      decoded.value.integer = load<int16_t>(at + 1);
+      break;
+    case kInt32:
+      decoded.value.integer = load<int32_t>(at + 1);
+      break;
+    case kInt64:
+      decoded.value.integer = load<int64_t>(at + 1);
+      break;
+    default:
+      decoded.value.integer = head - kSmall;
+  }
+  return decoded;
+}
+
 // Size of the element that begins at `at`.
 [[nodiscard]] size_t size_at(const char* at);
 // The size of the element whose encoding ends at `end`.
