@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 
+#include <algorithm>
 #include <array>
 
 #include "base/assert.h"
@@ -73,25 +74,32 @@ size_t StringView::size() const {
 EntryLayout Entry::layout(size_t key_length, size_t value_length, bool expires) {
   QUORIS_ASSERT(key_length <= kLengthMax);
   QUORIS_ASSERT(value_length <= kLengthMax);
+  // Moving a shorter value costs less than the rest of a command.
+  constexpr size_t kLongValueBytesMin = size_t{16} << 10;
+  const bool is_long = value_length >= kLongValueBytesMin;
   EntryLayout layout;
-  layout.wide = key_length > std::numeric_limits<uint8_t>::max() ||
-                value_length > std::numeric_limits<uint16_t>::max();
+  layout.wide = is_long || key_length > std::numeric_limits<uint8_t>::max();
   layout.expires = expires;
   layout.key_offset = kHeaderSize + (layout.wide ? kWideSize : 0) + (expires ? kExpirySize : 0);
   layout.value_offset = layout.key_offset + key_length;
+  if (is_long) {
+    // Room for keys of 224 bytes. Below 64 KiB it is 32, so a journal's chunk keeps its size class.
+    const size_t offset_min = value_length < (size_t{64} << 10) ? 64 : 256;
+    layout.value_offset = std::max(offset_min, kHeaderSize + kWideSize + kExpirySize + key_length);
+  }
   layout.size = layout.value_offset + value_length;
   return layout;
 }
 
 void Entry::set_layout(const EntryLayout& layout, size_t key_length, size_t value_length) {
-  const unsigned flags = flags_ & ~static_cast<unsigned>(kWide | kExpires);
+  const unsigned flags = flags_ & ~static_cast<unsigned>(kWide | kExpires | kMemo);
   flags_ =
       static_cast<uint8_t>(flags | (layout.wide ? kWide : 0U) | (layout.expires ? kExpires : 0U));
   if (layout.wide) {
     const uint32_t lengths[] = {static_cast<uint32_t>(key_length),
                                 static_cast<uint32_t>(value_length)};
     key_length_ = 0;
-    value_length_ = 0;
+    value_length_ = static_cast<uint16_t>(layout.value_offset - layout.key_offset - key_length);
     std::memcpy(at(kHeaderSize), lengths, sizeof lengths);
   } else {
     key_length_ = static_cast<uint8_t>(key_length);
@@ -114,7 +122,23 @@ StringView Entry::string() const noexcept {
 char* Entry::mutable_bytes() noexcept {
   QUORIS_ASSERT(type() == Type::string);
   QUORIS_ASSERT(encoding() != Encoding::integer);
+  drop_memo();
   return at(value_offset());
+}
+
+std::optional<uint64_t> Entry::memo() const noexcept {
+  if ((flags_ & kMemo) == 0) return std::nullopt;
+  uint64_t number = 0;
+  std::memcpy(&number, at(value_offset() + value_length()), sizeof number);
+  return number;
+}
+
+void Entry::set_memo(uint64_t number) noexcept {
+  QUORIS_ASSERT(type() == Type::string);
+  const size_t end = value_offset() + value_length();
+  if (end + sizeof number > own_memory()) return;
+  std::memcpy(at(end), &number, sizeof number);
+  flags_ |= kMemo;
 }
 
 std::string_view Entry::block() const noexcept {

@@ -5,23 +5,27 @@
 //   1  type (low 4 bits) and encoding (high 4 bits)
 //   1  flags
 //   3  access clock (24 bits, store/keyspace/access.h)
-//   1  key length          } the low bits; with the flag `wide` they are unused and
+//   1  key length          } with the flag `wide`, the second holds the length of the gap, and
 //   2  value length        } an 8-byte field {uint32 key length, uint32 value length} follows
 //  [8] wide lengths
 //  [8] expiry, ms since 1970
 //   n  key
+//  [g] gap before a long value, so that a change of the expiry or the key does not move the value
 //   m  value: the bytes, or 8 bytes of integer (encoding int), or a small collection in one block
 //      (packed, intset), or 8 bytes of pointer to a large one
+//  [8] memo, in spare bytes of the allocation
 // So a 16-byte key with a 32-byte value is 64 bytes, one cache line, and a size class of the
 // allocator. Entries are made and freed by Keyspace only; others hold an Entry* for the length
 // of a command.
 //
-// Invariants: the key never changes. Integers are in their canonical decimal form as text.
+// Invariants: the key never changes while the entry is in a keyspace. Integers are in their
+// canonical decimal form as text.
 #pragma once
 
 #include <cstdint>
 #include <cstring>
 #include <limits>
+#include <optional>
 #include <string_view>
 
 #include "store/version.h"
@@ -161,6 +165,12 @@ class Entry {
   // REQUIRES: type() is string, encoding() is not integer.
   [[nodiscard]] char* mutable_bytes() noexcept;
 
+  // A number that a reader has computed from the string, such as a HyperLogLog's count. It is no
+  // part of the data, and any change of the entry drops it.
+  [[nodiscard]] std::optional<uint64_t> memo() const noexcept;
+  // Does nothing if the allocation has no spare bytes. REQUIRES: type() is string.
+  void set_memo(uint64_t number) noexcept;
+
   // The block of a small collection. REQUIRES: encoding() is packed, timed_packed or intset.
   [[nodiscard]] std::string_view block() const noexcept;
   [[nodiscard]] char* mutable_block() noexcept;
@@ -189,6 +199,8 @@ class Entry {
   // Bytes of memory, a large value included.
   [[nodiscard]] size_t memory() const noexcept;
 
+  [[nodiscard]] static EntryLayout layout(size_t key_length, size_t value_length, bool expires);
+
  private:
   friend class Keyspace;
 
@@ -200,14 +212,13 @@ class Entry {
   static constexpr uint8_t kExpires = 2;
   static constexpr uint8_t kWriteInFlight = 4;
   static constexpr uint8_t kSlack = 8;  // the allocation is larger than the layout asks for
+  static constexpr uint8_t kMemo = 16;
 
   static constexpr size_t kHeaderSize = 16;
   static constexpr size_t kWideSize = 8;
   static constexpr size_t kExpirySize = 8;
 
   Entry() = default;
-
-  [[nodiscard]] static EntryLayout layout(size_t key_length, size_t value_length, bool expires);
 
   // Writes header and lengths; key and value are the caller's to fill in.
   void set_layout(const EntryLayout& layout, size_t key_length, size_t value_length);
@@ -236,7 +247,16 @@ class Entry {
     return expiry_offset() + (has_expiry() ? kExpirySize : 0);
   }
 
-  [[nodiscard]] size_t value_offset() const noexcept { return key_offset() + key_length(); }
+  [[nodiscard]] size_t value_offset() const noexcept {
+    return key_offset() + (is_wide() ? wide_length(0) + value_length_ : key_length_);
+  }
+
+  // Returns true if neither the key nor the value has to move for this layout.
+  [[nodiscard]] bool has_offsets_of(const EntryLayout& layout) const noexcept {
+    return layout.key_offset == key_offset() && layout.value_offset == value_offset();
+  }
+
+  void drop_memo() noexcept { flags_ = static_cast<uint8_t>(flags_ & ~unsigned{kMemo}); }
 
   [[nodiscard]] const char* at(size_t offset) const noexcept {
     return reinterpret_cast<const char*>(this) + offset;

@@ -31,10 +31,11 @@ inline bool reply_string_or_null(DataContext& context, const store::Entry* entry
   if (size <= MemoryNeed::kUncheckedMax) [[likely]]
     return true;
   if (entry != nullptr && size <= entry->string().size()) return true;
-  constexpr uint64_t kHeaderBytesMax = 32;
   constexpr uint64_t kSpareBytesMax = 1 << 20;  // as Keyspace::resize_string() adds
   const uint64_t old_bytes = entry == nullptr ? 0 : entry->own_memory();
-  const uint64_t needed = kHeaderBytesMax + context.argument(1).size() + size;
+  const uint64_t needed =
+      store::Entry::layout(context.argument(1).size(), std::min(size, store::kLengthMax), true)
+          .size;
   if (needed <= old_bytes) return true;
   const uint64_t bytes = store::allocator_size_class(needed + std::min(size, kSpareBytesMax));
   // A short append is an ordinary write, whatever spare room comes with it.

@@ -107,8 +107,8 @@ bool Keyspace::is_inside(const Entry& entry, std::string_view bytes) {
 // A copy of `entry` that is laid out anew, with `slack` bytes behind what the layout asks for. The
 // value and the lengths (set_layout) are the caller's to write, and an expiry that `entry` lacks.
 // `has_zeros`: where the value is to stand there are zeros.
-Entry* Keyspace::rebuild(const Entry& entry, const EntryLayout& layout, size_t slack,
-                         bool has_zeros) {
+Entry* Keyspace::rebuild(const Entry& entry, const EntryLayout& layout, std::string_view key,
+                         size_t slack, bool has_zeros) {
   Entry* changed = allocate(layout.size + slack, has_zeros);
   std::memcpy(static_cast<void*>(changed), &entry, Entry::kHeaderSize);
   changed->flags_ = static_cast<uint8_t>(entry.flags_ & ~unsigned{Entry::kSlack});
@@ -117,7 +117,7 @@ Entry* Keyspace::rebuild(const Entry& entry, const EntryLayout& layout, size_t s
     const int64_t at_ms = entry.expire_at_ms();
     std::memcpy(changed->at(layout.key_offset - Entry::kExpirySize), &at_ms, sizeof at_ms);
   }
-  std::memcpy(changed->at(layout.key_offset), entry.at(entry.key_offset()), entry.key_length());
+  copy_bytes(changed->at(layout.key_offset), key);
   return changed;
 }
 
@@ -216,13 +216,13 @@ Entry& Keyspace::reshape(const HashedKey& key, Entry& entry, size_t offset, size
   const EntryLayout layout = Entry::layout(key_length, length, entry.has_expiry());
   const size_t memory = entry.own_memory();
   const size_t tail = old_length - offset - erased;
-  if (size_class(layout.size) == memory && layout.wide == entry.is_wide()) {
+  if (size_class(layout.size) == memory && entry.has_offsets_of(layout)) {
     char* value = entry.at(layout.value_offset);
     std::memmove(value + offset + inserted, value + offset + erased, tail);
     entry.set_layout(layout, key_length, length);
     return entry;
   }
-  Entry* changed = rebuild(entry, layout);
+  Entry* changed = rebuild(entry, layout, entry.key());
   index_.account_entry_bytes(entry, size_class(layout.size) - memory);
   const char* value = entry.at(entry.value_offset());
   std::memcpy(changed->at(layout.value_offset), value, offset);
@@ -304,10 +304,11 @@ Entry& Keyspace::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_a
   const bool has_slack = (entry.flags_ & Entry::kSlack) != 0;
   const bool in_place = has_slack ? layout.size <= memory : size_class(layout.size) == memory;
   if (in_place) {
+    const bool moves_value = layout.value_offset != entry.value_offset();
     std::memmove(entry.at(layout.key_offset), entry.at(entry.key_offset()),
-                 key_length + value_length);
+                 key_length + (moves_value ? value_length : 0));
   } else {
-    changed = rebuild(entry, layout);
+    changed = rebuild(entry, layout, entry.key());
     std::memcpy(changed->at(layout.value_offset), entry.at(entry.value_offset()), value_length);
   }
   changed->set_layout(layout, key_length, value_length);
@@ -333,7 +334,7 @@ Entry& Keyspace::resize_string(const HashedKey& key, Entry& entry, size_t size, 
   index_.account_gone(entry);
   Entry* changed = &entry;
   bool has_zeros = false;
-  if (layout.size <= memory && layout.wide == entry.is_wide()) {
+  if (layout.size <= memory && entry.has_offsets_of(layout)) {
     if (old_value.is_integer) std::memcpy(entry.at(layout.value_offset), text.data(), text.size());
     if (size_class(layout.size) != memory) entry.flags_ |= Entry::kSlack;
   } else {
@@ -343,7 +344,8 @@ Entry& Keyspace::resize_string(const HashedKey& key, Entry& entry, size_t size, 
     // Growth pauses at 64 KiB, where the chunks of a journal end.
     constexpr size_t kStepBytes = 65'536;
     const size_t slack_max = layout.size <= kStepBytes ? kStepBytes - layout.size : kSlackMax;
-    changed = rebuild(entry, layout, is_final ? 0 : std::min(size, slack_max), has_zeros);
+    changed =
+        rebuild(entry, layout, entry.key(), is_final ? 0 : std::min(size, slack_max), has_zeros);
     std::memcpy(changed->at(layout.value_offset), text.data(), text.size());
   }
   changed->set_layout(layout, key_length, size);
@@ -398,6 +400,25 @@ void Keyspace::attach(Entry* entry) {
   mark_due(key, *entry);
 }
 
+bool Keyspace::renames_in_place(const Entry& entry, size_t key_length) {
+  return entry.has_offsets_of(Entry::layout(key_length, entry.value_length(), entry.has_expiry()));
+}
+
+Entry* Keyspace::with_key(Entry* detached, std::string_view key) {
+  const size_t length = detached->value_length();
+  const EntryLayout layout = Entry::layout(key.size(), length, detached->has_expiry());
+  if (detached->has_offsets_of(layout)) {
+    if (!key.empty()) std::memmove(detached->at(layout.key_offset), key.data(), key.size());
+    detached->set_layout(layout, key.size(), length);
+    return detached;
+  }
+  Entry* const renamed = rebuild(*detached, layout, key);
+  copy_bytes(renamed->at(layout.value_offset), {detached->at(detached->value_offset()), length});
+  renamed->set_layout(layout, key.size(), length);
+  release(detached, detached->own_memory());
+  return renamed;
+}
+
 std::string_view Keyspace::image_of(const Entry& entry) {
   QUORIS_ASSERT(!entry.is_large());
   return {entry.at(0), entry.value_offset() + entry.value_length()};
@@ -407,6 +428,7 @@ Entry* Keyspace::from_image(std::string_view image, size_t memory) {
   QUORIS_ASSERT(image.size() <= memory);
   Entry* const entry = allocate(memory);
   std::memcpy(static_cast<void*>(entry), image.data(), image.size());
+  entry->drop_memo();
   return entry;
 }
 
@@ -415,7 +437,7 @@ Entry& Keyspace::truncate_string(const HashedKey& key, Entry& entry, size_t size
   QUORIS_ASSERT(size <= entry.value_length());
   const EntryLayout layout = Entry::layout(entry.key_length(), size, entry.has_expiry());
   const size_t memory = entry.own_memory();
-  if (memory > memory_max || layout.wide != entry.is_wide()) {
+  if (memory > memory_max || !entry.has_offsets_of(layout)) {
     return reshape(key, entry, size, entry.value_length() - size, 0);
   }
   if (size_class(layout.size) != memory) entry.flags_ |= Entry::kSlack;

@@ -178,6 +178,11 @@ class Keyspace {
   void attach(Entry* entry);
   void discard(Entry* detached);
 
+  // Gives a detached entry another key, for attach() in any keyspace. All else stays, the version
+  // included. Unless renames_in_place(), the entry is freed and a copy of it is returned.
+  [[nodiscard]] static Entry* with_key(Entry* detached, std::string_view key);
+  [[nodiscard]] static bool renames_in_place(const Entry& entry, size_t key_length);
+
   // The bytes of an entry. REQUIRES: !is_large().
   [[nodiscard]] static std::string_view image_of(const Entry& entry);
   // Returns a detached copy of the entry that had this image and this own_memory().
@@ -247,7 +252,8 @@ class Keyspace {
  private:
   [[nodiscard]] static Entry* allocate(size_t size, bool has_zeros = false);
   [[nodiscard]] static Entry* rebuild(const Entry& entry, const EntryLayout& layout,
-                                      size_t slack = 0, bool has_zeros = false);
+                                      std::string_view key, size_t slack = 0,
+                                      bool has_zeros = false);
 
   [[nodiscard]] static Entry* as_entry(void* item) { return static_cast<Entry*>(item); }
 

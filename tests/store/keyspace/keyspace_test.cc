@@ -281,6 +281,62 @@ TEST_CASE("keyspace: appending byte by byte moves the value seldom", "[keyspace]
   CHECK(entry->memory() <= 48);
 }
 
+TEST_CASE("keyspace: a long value stays in place when its expiry or its key changes",
+          "[keyspace]") {
+  TestRng rng(1);
+  for (const size_t size : {size_t{16'384}, size_t{65'472}, size_t{1} << 20}) {
+    Keyspace keyspace(kSecret);
+    const std::string value = random_bytes(rng, size);
+    const HashedKey key = keyspace.hashed("key");
+    Entry* entry = &keyspace.put_string(key, raw_string(value), Version{2}, kNoExpiry, 0);
+    const void* const address = entry->string().bytes.data();
+    for (const int64_t at_ms : {kNowMs, kNoExpiry, kNowMs + 1}) {
+      entry = &keyspace.set_expiry(key, *entry, at_ms, Version{4});
+      CHECK(entry->string().bytes.data() == address);
+      CHECK(entry->key() == "key");
+      CHECK(entry->expire_at_ms() == at_ms);
+    }
+    const size_t room = size < 65'536 ? 32 : 224;
+    for (const size_t length : {size_t{0}, room, size_t{1}, room + 1}) {
+      const std::string name(length, 'n');
+      CHECK(Keyspace::renames_in_place(*entry, length) == (length <= room));
+      keyspace.detach(keyspace.hashed(entry->key()), *entry);
+      entry = Keyspace::with_key(entry, name);
+      keyspace.attach(entry);
+      CHECK((entry->string().bytes.data() == address) == (length <= room));
+      CHECK(keyspace.find(keyspace.hashed(name)) == entry);
+      CHECK(entry->expire_at_ms() == kNowMs + 1);
+      CHECK((entry->string().bytes == value));
+      CHECK(keyspace.memory() == entry->memory() + keyspace.table_memory());
+    }
+  }
+}
+
+TEST_CASE("keyspace: every change of a string drops its memo", "[keyspace]") {
+  Keyspace keyspace(kSecret);
+  const HashedKey key = keyspace.hashed("key");
+  Entry* entry = &keyspace.put_string(key, raw_string(""), Version{2}, kNoExpiry, 0);
+  entry = &keyspace.resize_string(key, *entry, 100, Version{4});  // leaves spare bytes
+  const auto remember = [&entry] {
+    CHECK_FALSE(entry->memo().has_value());
+    entry->set_memo(7);
+    CHECK(entry->memo().value_or(0) == 7);
+  };
+  remember();
+  entry->mutable_bytes()[0] = 'x';
+  remember();
+  entry = &keyspace.resize_string(key, *entry, 101, Version{6});
+  remember();
+  entry = &keyspace.truncate_string(key, *entry, 100, entry->own_memory());
+  remember();
+  entry = Keyspace::from_image(Keyspace::image_of(*entry), entry->own_memory());
+  keyspace.attach(entry);
+  remember();
+  const std::string other(entry->own_memory() - 30, 'y');
+  CHECK_FALSE(
+      keyspace.put_string(key, raw_string(other), Version{8}, kNoExpiry, 0).memo().has_value());
+}
+
 TEST_CASE("keyspace: an integer that grows becomes its text", "[keyspace]") {
   Keyspace keyspace(kSecret);
   const HashedKey key = keyspace.hashed("n");
