@@ -44,17 +44,17 @@ class Claim {
     ++changes_;
   }
 
-  // Replies with the entry and gives it to the consumer. REQUIRES: it is in the stream.
-  void take(const StreamValue& stream, StreamId id, int64_t delivered_ms, uint64_t deliveries,
+  // Replies with the entry and gives it to the consumer.
+  void take(const store::StreamEntry& entry, int64_t delivered_ms, uint64_t deliveries,
             bool id_only) {
     if (id_only) {
-      reply_id(context_, id);
+      reply_id(context_, entry.id);
     } else {
-      reply_entry_at(context_, stream, id);
+      reply_entry(context_, entry);
     }
     if (!takes_) records_.consumer(context_.argument(3), context_.now_ms());
     takes_ = true;
-    records_.pending(id, delivered_ms, deliveries);
+    records_.pending(entry.id, delivered_ms, deliveries);
     ++changes_;
   }
 
@@ -149,12 +149,12 @@ bool is_idle(DataContext& context, const StreamPending& pending, int64_t idle_ms
 }
 
 // True: it was taken.
-bool claim_one(DataContext& context, const StreamValue& stream, const ClaimOptions& options,
-               StreamId id, Claim& claim) {
-  const StreamGroup& group = *stream.find_group(context.argument(2));
+bool claim_one(DataContext& context, const StreamGroup& group, StreamValue::Finder& entries,
+               const ClaimOptions& options, StreamId id, Claim& claim) {
   const auto found = group.pending().find(id);
   const bool is_pending = found != group.pending().end();
-  if (!stream.contains(id)) {
+  const store::StreamEntry* const entry = entries.find(id);
+  if (entry == nullptr) {
     if (is_pending) claim.settle(id);
     return false;
   }
@@ -162,7 +162,7 @@ bool claim_one(DataContext& context, const StreamValue& stream, const ClaimOptio
   if (is_pending && !is_idle(context, found->second, options.idle_ms_min)) return false;
   const StreamPending before = is_pending ? found->second : StreamPending{.deliveries = 1};
   const uint64_t deliveries = options.ids_only ? before.deliveries : before.next_deliveries();
-  claim.take(stream, id, *options.delivered_ms, options.deliveries.value_or(deliveries),
+  claim.take(*entry, *options.delivered_ms, options.deliveries.value_or(deliveries),
              options.ids_only);
   return true;
 }
@@ -212,17 +212,19 @@ StreamId claim_idle(DataContext& context, const StreamValue& stream,
   const auto array = context.reply().open();
   size_t taken = 0;
   uint64_t looks = options.count * kLooksPerEntry;
+  StreamValue::Finder entries(stream);
   auto at = pending.lower_bound(options.start);
   for (; at != pending.end() && looks > 0 && taken + gone.size() < options.count; ++at, --looks) {
     const auto& [id, one] = *at;
-    if (!stream.contains(id)) {
+    const store::StreamEntry* const entry = entries.find(id);
+    if (entry == nullptr) {
       claim.settle(id);
       gone.push_back(id);
       continue;
     }
     if (!is_idle(context, one, options.idle_ms_min)) continue;
-    claim.take(stream, id, context.now_ms(),
-               options.ids_only ? one.deliveries : one.next_deliveries(), options.ids_only);
+    claim.take(*entry, context.now_ms(), options.ids_only ? one.deliveries : one.next_deliveries(),
+               options.ids_only);
     ++taken;
   }
   context.reply().close_array(array, taken);
@@ -249,6 +251,7 @@ void handle_xclaim(DataContext& context) {
   const auto array = context.reply().open();
   size_t taken = 0;
   StreamId before;
+  StreamValue::Finder entries(stream);
   for (const StreamId id : options->ids) {
     // The same one twice sees what the first did.
     if (id <= before) {
@@ -256,7 +259,7 @@ void handle_xclaim(DataContext& context) {
       claim.emplace(context, group);
     }
     before = id;
-    if (claim_one(context, stream, *options, id, *claim)) ++taken;
+    if (claim_one(context, group, entries, *options, id, *claim)) ++taken;
   }
   claim->finish(key, *entry);
   context.reply().close_array(array, taken);

@@ -187,7 +187,8 @@ void handle_xdel(DataContext& context) {
   std::ranges::sort(ids);
   ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
   const StreamValue& stream = store::stream_in(*entry);
-  std::erase_if(ids, [&stream](StreamId id) { return !stream.contains(id); });
+  StreamValue::Finder entries(stream);
+  std::erase_if(ids, [&entries](StreamId id) { return entries.find(id) == nullptr; });
   if (!ids.empty()) {
     StreamRecords records;
     record_deletions(stream, ids, records);

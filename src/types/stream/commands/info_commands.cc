@@ -6,7 +6,6 @@
 #include "types/stream/commands/idempotence.h"
 #include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
-#include "types/stream/commands/tree_figures.h"
 #include "types/stream/value/read_counts.h"
 
 namespace quoris::command {
@@ -67,7 +66,7 @@ size_t state_fields(const DataContext& context, const StreamValue& stream) {
 void reply_state(DataContext& context, const StreamValue& stream) {
   reply_field(context, "length", stream.size());
   reply_field(context, "radix-tree-keys", stream.blocks().size());
-  reply_field(context, "radix-tree-nodes", TreeNodes(stream.blocks()).count());
+  reply_field(context, "radix-tree-nodes", stream.radix_nodes());
   reply_field(context, "last-generated-id", stream.state().last_id);
   reply_field(context, "max-deleted-entry-id", stream.state().erased_id);
   reply_field(context, "entries-added", stream.state().added);
@@ -84,7 +83,8 @@ void reply_state(DataContext& context, const StreamValue& stream) {
 }
 
 void reply_edge(DataContext& context, const StreamValue& stream, StreamId id) {
-  if (stream.size() == 0 || !reply_entry_at(context, stream, id)) context.reply().null();
+  store::StreamEntry entry;
+  stream.find(id, entry) ? reply_entry(context, entry) : context.reply().null();
 }
 
 // The pending entries among `ids`, up to `count`; with their consumer unless it is known.

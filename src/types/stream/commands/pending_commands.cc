@@ -79,8 +79,9 @@ void for_each_pending(const StreamGroup& group, const PendingFilter& filter, Vis
   const store::StreamConsumer* consumer = group.find(*filter.consumer);
   if (consumer == nullptr) return;
   const auto& ids = consumer->pending;
+  auto hint = group.pending().end();
   for (auto at = ids.lower_bound(filter.start); at != ids.end(); ++at) {
-    if (*at > filter.end || !visit(*at, group.pending().at(*at))) return;
+    if (*at > filter.end || !visit(*at, group.pending_after(hint, *at))) return;
   }
 }
 

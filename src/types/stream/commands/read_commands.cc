@@ -156,10 +156,13 @@ void reply_history(DataContext& context, const StreamValue& stream, const ReadRe
   size_t replied = 0;
   const store::StreamConsumer* consumer = group.find(request.consumer);
   if (consumer != nullptr) {
+    StreamValue::Finder entries(stream);
+    auto hint = group.pending().end();
     auto at = consumer->pending.lower_bound(store::next_id(after));
     for (; at != consumer->pending.end(); ++at) {
-      if (reply_entry_at(context, stream, *at)) {
-        records.pending(*at, context.now_ms(), group.pending().at(*at).next_deliveries());
+      if (const store::StreamEntry* const entry = entries.find(*at)) {
+        reply_entry(context, *entry);
+        records.pending(*at, context.now_ms(), group.pending_after(hint, *at).next_deliveries());
       } else {
         context.reply().array(2);
         reply_id(context, *at);
@@ -177,14 +180,15 @@ void for_each_claimable(DataContext& context, const StreamValue& stream, const R
                         const Visit& visit) {
   if (!request.claim_idle_ms) return;
   const StreamGroup& group = *stream.find_group(request.group);
-  store::StreamEntry entry;
+  StreamValue::Finder entries(stream);
   for (const store::StreamClaimOrder& next : group.claim_order(context.breath())) {
     context.step();
     const store::StreamPending& pending = group.pending().at(next.id);
     // After a failover, a delivery time may be ahead of this node's clock.
     const int64_t idle_ms = std::max<int64_t>(context.now_ms() - pending.visible_delivered_ms(), 0);
     if (idle_ms < *request.claim_idle_ms) return;
-    if (stream.find(next.id, entry) && !visit(entry, pending, idle_ms)) return;
+    const store::StreamEntry* const entry = entries.find(next.id);
+    if (entry != nullptr && !visit(*entry, pending, idle_ms)) return;
   }
 }
 

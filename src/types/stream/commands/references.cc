@@ -82,13 +82,14 @@ class AckedTrim {
 // stay, as in Redis.
 void settle_trimmed(const StreamValue& stream, StreamId last, Breath& breath,
                     StreamRecords& records) {
+  StreamValue::Finder entries(stream);
   for (const auto& [name, group] : stream.groups()) {
     auto at = group.pending().lower_bound(stream.first_id());
     const auto end = group.pending().upper_bound(last);
     if (at != end) records.in_group(name);
     for (; at != end; ++at) {
       breath.work();
-      if (stream.contains(at->first)) records.settled(at->first);
+      if (entries.find(at->first) != nullptr) records.settled(at->first);
     }
   }
 }

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
 #include <limits>
 
+#include "base/text.h"
 #include "types/stream/commands/stream_errors.h"
 
 namespace quoris::command {
@@ -123,6 +125,15 @@ std::string check_limit(DataContext& context, bool is_add, bool has_limit, Strea
   return {};
 }
 
+// Two numbers and a dash.
+constexpr size_t kIdCharactersMax = 2 * kInt64TextMax + 1;
+
+std::string_view format_stream_id(StreamId id, char (&text)[kIdCharactersMax]) {
+  char* end = std::to_chars(text, text + kInt64TextMax, id.ms).ptr;
+  *end++ = '-';
+  return {text, std::to_chars(end, end + kInt64TextMax, id.seq).ptr};
+}
+
 }  // namespace
 
 Parsed<StreamId> stream_id_argument(std::string_view text, uint64_t number) {
@@ -208,10 +219,13 @@ Parsed<TrimOptions> parse_trim(DataContext& context, bool is_add) {
 }
 
 std::string stream_id_text(StreamId id) {
-  std::string text = std::to_string(id.ms);
-  text += '-';
-  text += std::to_string(id.seq);
-  return text;
+  char text[kIdCharactersMax];
+  return std::string(format_stream_id(id, text));
+}
+
+void reply_id(DataContext& context, StreamId id) {
+  char text[kIdCharactersMax];
+  context.reply().bulk(format_stream_id(id, text));
 }
 
 void reply_entry(DataContext& context, const store::StreamEntry& entry, size_t extra) {
@@ -223,13 +237,6 @@ void reply_entry(DataContext& context, const store::StreamEntry& entry, size_t e
     reply_element(context, field);
     reply_element(context, value);
   });
-}
-
-bool reply_entry_at(DataContext& context, const store::StreamValue& stream, StreamId id) {
-  store::StreamEntry entry;
-  if (!stream.find(id, entry)) return false;
-  reply_entry(context, entry);
-  return true;
 }
 
 void record_sighting(DataContext& context, const store::StreamGroup& group,

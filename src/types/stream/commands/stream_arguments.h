@@ -57,16 +57,11 @@ struct TrimOptions {
 
 [[nodiscard]] std::string stream_id_text(store::StreamId id);
 
-inline void reply_id(DataContext& context, store::StreamId id) {
-  context.reply().bulk(stream_id_text(id));
-}
+void reply_id(DataContext& context, store::StreamId id);
 
 // An array of the id, and of fields and values in turn.
 // The caller appends `extra` more elements to the array.
 void reply_entry(DataContext& context, const store::StreamEntry& entry, size_t extra = 0);
-
-// The entry with this id; false, and nothing is replied, if there is none.
-bool reply_entry_at(DataContext& context, const store::StreamValue& stream, store::StreamId id);
 
 // Writes the records that delete entries as XDEL does. REQUIRES: `ids` is sorted and not empty.
 template <class Ids>

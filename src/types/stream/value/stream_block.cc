@@ -78,7 +78,16 @@ uint64_t read_varint(const char*& at) {
 }
 
 void skip_bodies(const char*& at, size_t count) {
-  for (; count > 0; --count) at += packed::decode_body(at).size;
+  for (; count > 0; --count) at += packed::layout::body_size_at(at);
+}
+
+// Writes an entry's ID as its difference to the ID before, and returns the end.
+char* put_entry_head(char* out, StreamId before, StreamId id, bool has_names) {
+  const uint64_t ms = id.ms - before.ms;
+  const bool is_expected = id.seq == (ms == 0 ? before.seq + 1 : 0);
+  out = put_varint(
+      out, ms << kFlagBits | (has_names ? kSameNames : 0) | (is_expected ? kExpectedSeq : 0));
+  return is_expected ? out : put_varint(out, ms == 0 ? id.seq - before.seq : id.seq);
 }
 
 // Returns the end of an entry whose fields begin at `at`.
@@ -200,12 +209,7 @@ void StreamBlock::append(StreamId id, StreamFields fields) {
 void StreamBlock::write(StreamId id, StreamFields fields) {
   const bool has_names = this->has_names(fields);
   reserve(size_ + 3 * kVarintMax + body_size_of(fields));
-  const uint64_t ms = id.ms - last_.ms;
-  const bool is_expected = id.seq == (ms == 0 ? last_.seq + 1 : 0);
-  char* out = bytes_ + size_;
-  out = put_varint(
-      out, ms << kFlagBits | (has_names ? kSameNames : 0) | (is_expected ? kExpectedSeq : 0));
-  if (!is_expected) out = put_varint(out, ms == 0 ? id.seq - last_.seq : id.seq);
+  char* out = put_entry_head(bytes_ + size_, last_, id, has_names);
   if (!has_names) out = put_varint(out, fields.size() / 2);
   for (size_t i = has_names ? 1 : 0; i < fields.size(); i += has_names ? 2 : 1) {
     out += packed::encode_body(fields[i], out);
@@ -228,33 +232,41 @@ void StreamBlock::drop_first(size_t count) {
   gone_ += static_cast<uint32_t>(count);
 }
 
-void StreamBlock::insert(StreamId id, StreamFields fields) { rewrite(id, &fields); }
-
 void StreamBlock::erase(StreamId id) {
   QUORIS_ASSERT(count_ > 1);
-  rewrite(id, nullptr);
+  Reader reader(*this);
+  StreamEntry entry;
+  StreamId previous = before_;
+  const char* begin = reader.at_;
+  for (; reader.next(entry) && entry.id != id; begin = reader.at_) previous = entry.id;
+  QUORIS_ASSERT(entry.id == id);
+  char* out = bytes_ + (begin - bytes_);
+  if (reader.next(entry)) {
+    // The new head of the next entry is no longer than the two heads that it replaces.
+    out = put_entry_head(out, previous, entry.id, entry.has_names_of_block());
+    if (!entry.has_names_of_block()) out = put_varint(out, entry.fields);
+    QUORIS_ASSERT(out <= entry.values_);
+    const auto rest = static_cast<size_t>(reader.end_ - entry.values_);
+    std::memmove(out, entry.values_, rest);
+    out += rest;
+  } else {
+    last_ = previous;
+  }
+  size_ = static_cast<uint32_t>(out - bytes_);
+  --count_;
+  ++gone_;
+  if (capacity_ / 2 > size_) shrink();
 }
 
 void StreamBlock::retract(StreamId id) {
-  Reader reader(*this);
   StreamEntry entry;
-  StreamEntry previous;
-  while (reader.next(entry) && entry.id != id) previous = entry;
+  Reader(*this).seek(id, entry);
   std::vector<StringView> fields;
   collect_fields(entry, fields);
   const size_t bytes = listpack_entry(id, base_, fields, entry.has_names_of_block());
-  const size_t left = listpack_bytes_ - std::min<size_t>(bytes, listpack_bytes_);
-  if (id == last_) {
-    QUORIS_ASSERT(count_ > 1);
-    size_ = static_cast<uint32_t>(end_of(previous.values_, previous) - bytes_);
-    last_ = previous.id;
-    --count_;
-    if (capacity_ / 2 > size_) shrink();
-  } else {
-    erase(id);
-    --gone_;
-  }
-  listpack_bytes_ = static_cast<uint32_t>(left);
+  listpack_bytes_ -= static_cast<uint32_t>(std::min<size_t>(bytes, listpack_bytes_));
+  erase(id);
+  --gone_;
 }
 
 void StreamBlock::add(StreamId id, StreamFields fields) {
@@ -277,27 +289,27 @@ StreamBlock StreamBlock::split(StreamId from) {
   }
   QUORIS_ASSERT(before.count_ > 0);
   QUORIS_ASSERT(behind.count_ > 0);
+  before.base_ = base_;
   *this = std::move(before);
   return behind;
 }
 
-// All entries but the one with this id, and the one given in its place.
-void StreamBlock::rewrite(StreamId without, const StreamFields* with) {
+void StreamBlock::insert(StreamId id, StreamFields fields) {
   StreamBlock block;
-  std::vector<StringView> fields;
+  std::vector<StringView> others;
   Reader reader(*this);
   StreamEntry entry;
-  bool is_pending = with != nullptr;
+  bool is_pending = true;
   while (reader.next(entry)) {
-    if (is_pending && entry.id >= without) {
-      block.add(without, *with);
+    if (is_pending && entry.id >= id) {
+      block.add(id, fields);
       is_pending = false;
     }
-    if (entry.id == without) continue;
-    collect_fields(entry, fields);
-    block.add(entry.id, fields);
+    if (entry.id == id) continue;
+    collect_fields(entry, others);
+    block.add(entry.id, others);
   }
-  if (is_pending) block.add(without, *with);
+  if (is_pending) block.add(id, fields);
   const size_t written = std::max<size_t>(this->written(), block.count_);
   block.gone_ = static_cast<uint32_t>(written - block.count_);
   block.listpack_bytes_ = std::max(block.listpack_bytes_, listpack_bytes_);
@@ -314,7 +326,7 @@ StreamId StreamBlock::first() const {
 }
 
 StreamBlock::Reader::Reader(const StreamBlock& block)
-    : block_(block),
+    : end_(block.bytes_ + block.size_),
       names_(block.bytes_),
       at_(block.bytes_ + block.begin_),
       before_(block.before_) {
@@ -322,7 +334,7 @@ StreamBlock::Reader::Reader(const StreamBlock& block)
 }
 
 bool StreamBlock::Reader::next(StreamEntry& entry) {
-  if (at_ == block_.bytes_ + block_.size_) return false;
+  if (at_ == end_) return false;
   const uint64_t head = read_varint(at_);
   const uint64_t ms = head >> kFlagBits;
   StreamId id{.ms = before_.ms + ms, .seq = ms == 0 ? before_.seq + 1 : 0};
@@ -338,6 +350,20 @@ bool StreamBlock::Reader::next(StreamEntry& entry) {
   skip_bodies(at_, has_names ? entry.fields : 2 * entry.fields);
   before_ = id;
   return true;
+}
+
+// Works on copies, which the compiler can keep in registers.
+[[gnu::flatten]] bool StreamBlock::Reader::seek(StreamId id, StreamEntry& entry) {
+  Reader reader = *this;
+  StreamEntry found;
+  while (reader.next(found)) {
+    if (found.id < id) continue;
+    *this = reader;
+    entry = found;
+    return true;
+  }
+  *this = reader;
+  return false;
 }
 
 }  // namespace quoris::store

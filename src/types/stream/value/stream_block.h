@@ -12,8 +12,8 @@
 // Names and values stand as packed::encode_body writes them. Only memory has this form: what is
 // kept and sent is in types/stream/value/stream_records.h.
 //
-// An entry is added behind the last, and the first ones are dropped, without a look at others;
-// whatever else changes writes the block anew.
+// An entry is added behind the last, and the first ones are dropped, without a look at others.
+// Erasing moves the later entries down. Only an insertion writes the block anew.
 // Invariants: ids grow; what was dropped or erased still counts in written(), as in a node of
 // Redis's streams, so that an approximate XTRIM ends where it does there.
 // Source: the idea to keep names once is that of Redis's streams.
@@ -129,6 +129,8 @@ class StreamBlock {
     explicit Reader(const StreamBlock& block);
     // False: there are no more.
     bool next(StreamEntry& entry);
+    // Reads on to the first entry at or after `id`. Returns false if there is none.
+    bool seek(StreamId id, StreamEntry& entry);
 
     // Names of the first entry that was written, in its order.
     [[nodiscard]] size_t names() const { return name_count_; }
@@ -144,7 +146,9 @@ class StreamBlock {
     }
 
    private:
-    const StreamBlock& block_;
+    friend class StreamBlock;
+
+    const char* end_;
     const char* names_;  // of the first entry that was written
     size_t name_count_ = 0;
     const char* at_;
@@ -156,7 +160,6 @@ class StreamBlock {
 
   // At the end, of a block without entries as well.
   void add(StreamId id, StreamFields fields);
-  void rewrite(StreamId without, const StreamFields* with);
   void write(StreamId id, StreamFields fields);
   [[nodiscard]] bool has_names(StreamFields fields) const;
   void reserve(size_t size);

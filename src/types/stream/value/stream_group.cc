@@ -62,7 +62,8 @@ void StreamGroup::remove(std::string_view consumer) {
 
 void StreamGroup::deliver(StreamId id, StreamConsumer& consumer, int64_t now_ms,
                           uint64_t deliveries) {
-  const auto place = pending_.lower_bound(id);
+  const bool is_newest = pending_.empty() || std::prev(pending_.end())->first < id;
+  const auto place = is_newest ? pending_.end() : pending_.lower_bound(id);
   if (place == pending_.end() || place->first != id) {
     const auto added = pending_.emplace_hint(
         place, id,
@@ -132,11 +133,15 @@ void StreamGroup::copy_to(StreamGroup& other, Breath& breath) const {
   for (const auto& [name, consumer] : consumers_) {
     StreamConsumer& copy = other.see(name, consumer.seen_ms);
     copy.active_ms = consumer.active_ms;
-    for (const StreamId id : consumer.pending) {
-      breath.work();
-      const StreamPending& pending = pending_.at(id);
-      other.deliver(id, copy, pending.delivered_ms, pending.deliveries);
+  }
+  // In the order of their IDs, the entries are appended to all trees without a search.
+  StreamConsumer* owner = nullptr;
+  for (const auto& [id, pending] : pending_) {
+    breath.work();
+    if (owner == nullptr || owner->name != pending.consumer->name) {
+      owner = &other.consumers_.find(pending.consumer->name)->second;
     }
+    other.deliver(id, *owner, pending.delivered_ms, pending.deliveries);
   }
 }
 

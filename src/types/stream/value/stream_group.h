@@ -98,6 +98,16 @@ class StreamGroup {
 
   [[nodiscard]] const Pending& pending() const { return pending_; }
 
+  // Finds a pending entry, in constant time if it follows the one at `hint`, and moves `hint` to it.
+  // REQUIRES: the ID is pending.
+  [[nodiscard]] const StreamPending& pending_after(Pending::const_iterator& hint,
+                                                   StreamId id) const {
+    if (hint == pending_.end() || ++hint == pending_.end() || hint->first != id) {
+      hint = pending_.find(id);
+    }
+    return hint->second;
+  }
+
   // The number of consumers that clients see.
   [[nodiscard]] size_t visible_consumers() const {
     return consumers_.size() - consumers_.count(kReleasedOwner);

@@ -8,7 +8,7 @@ namespace {
 class StreamInverter {
  public:
   StreamInverter(const StreamValue& stream, size_t bytes_max, Breath& breath, StreamRecords& out)
-      : stream_(stream), bytes_max_(bytes_max), breath_(breath), out_(out) {}
+      : stream_(stream), entries_(stream), bytes_max_(bytes_max), breath_(breath), out_(out) {}
 
   void invert(StreamRecord kind, const StreamRecordSubject& subject) {
     if (!proceed()) return;
@@ -54,8 +54,7 @@ class StreamInverter {
   }
 
   void save_entry(StreamId id) {
-    StreamEntry entry;
-    if (id <= stream_.last_entry_id() && stream_.find(id, entry)) return out_.entry(entry);
+    if (const StreamEntry* const entry = entries_.find(id)) return out_.entry(*entry);
     out_.erased(id);
   }
 
@@ -114,6 +113,7 @@ class StreamInverter {
   }
 
   const StreamValue& stream_;
+  StreamValue::Finder entries_;
   size_t bytes_max_;
   Breath& breath_;
   StreamRecords& out_;

@@ -493,8 +493,9 @@ void StreamPieces::take_group(const StreamValue& stream, size_t bytes, StreamRec
 bool StreamPieces::take_pending(const StreamGroup& group, const StreamConsumer& consumer,
                                 size_t bytes, StreamRecords& out) {
   out.consumer(consumer.name, consumer.seen_ms, consumer.active_ms);
+  auto hint = group.pending().end();
   for (auto at = consumer.pending.lower_bound(next_); at != consumer.pending.end(); ++at) {
-    const StreamPending& pending = group.pending().at(*at);
+    const StreamPending& pending = group.pending_after(hint, *at);
     out.pending(*at, pending.delivered_ms, pending.deliveries);
     next_ = next_id(*at);
     if (out.bytes().size() >= bytes && std::next(at) != consumer.pending.end()) return false;

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "store/keyspace/relocate.h"
 #include "store/keyspace/size_class.h"
+#include "types/stream/value/radix_nodes.h"
 
 namespace quoris::store {
 
@@ -47,6 +48,7 @@ std::unique_ptr<LargeValue> StreamValue::clone(Breath& breath) const {
     breath.copied(block.memory());
   }
   copy->length_ = length_;
+  copy->radix_nodes_ = radix_nodes_;
   copy->state_ = state_;
   for (const auto& [name, group] : groups_) group.copy_to(copy->group(name), breath);
   if (producers_) copy->producers_ = producers_->clone(breath);
@@ -76,23 +78,32 @@ StreamId StreamValue::last_entry_id() const {
 }
 
 size_t StreamValue::block_before(StreamId id) const {
+  if (!blocks_.empty() && blocks_.back().base() <= id) return blocks_.size() - 1;
   const auto behind = std::ranges::upper_bound(blocks_, id, {}, &StreamBlock::base);
   return static_cast<size_t>(behind - blocks_.begin()) - 1;
 }
 
+const StreamEntry* StreamValue::Finder::find(StreamId id) {
+  if (!reader_ || id < sought_ || id > block_last_) {
+    const size_t index = stream_.block_before(id);
+    if (index == kNone || id > stream_.blocks_[index].last()) return nullptr;
+    block_last_ = stream_.blocks_[index].last();
+    reader_.emplace(stream_.blocks_[index]).next(entry_);
+  }
+  sought_ = id;
+  if (entry_.id < id) reader_->seek(id, entry_);
+  return entry_.id == id ? &entry_ : nullptr;
+}
+
 bool StreamValue::find(StreamId id, StreamEntry& entry) const {
   const size_t index = block_before(id);
-  if (index == kNone) return false;
-  StreamBlock::Reader reader(blocks_[index]);
-  while (reader.next(entry)) {
-    if (entry.id >= id) return entry.id == id;
-  }
-  return false;
+  return index != kNone && id <= blocks_[index].last() &&
+         StreamBlock::Reader(blocks_[index]).seek(id, entry) && entry.id == id;
 }
 
 bool StreamValue::contains(StreamId id) const {
   StreamEntry entry;
-  return find(id, entry);
+  return (!blocks_.empty() && id == last_entry_id()) || find(id, entry);
 }
 
 void StreamValue::forward(StreamId from, StreamId to, const Visit& visit) const {
@@ -100,8 +111,7 @@ void StreamValue::forward(StreamId from, StreamId to, const Visit& visit) const 
   StreamEntry entry;
   for (size_t i = first == kNone ? 0 : first; i < blocks_.size(); ++i) {
     StreamBlock::Reader reader(blocks_[i]);
-    while (reader.next(entry)) {
-      if (entry.id < from) continue;
+    for (bool is_there = reader.seek(from, entry); is_there; is_there = reader.next(entry)) {
       if (entry.id > to || !visit(entry)) return;
     }
   }
@@ -111,6 +121,7 @@ void StreamValue::backward(StreamId from, StreamId to, const Visit& visit) const
   std::vector<StreamEntry> entries;
   for (size_t i = block_before(to); i != kNone; --i) {
     entries.clear();
+    entries.reserve(blocks_[i].count());
     StreamBlock::Reader reader(blocks_[i]);
     StreamEntry entry;
     while (reader.next(entry) && entry.id <= to) entries.push_back(entry);
@@ -162,29 +173,30 @@ void StreamValue::change_block(StreamBlock& block, Change&& change) {
   length_ += block.count();
 }
 
-void StreamValue::add_block(size_t index, StreamId id, StreamFields fields) {
+void StreamValue::add_block(size_t index, StreamBlock block) {
+  block_memory_ += block.memory();
+  length_ += block.count();
   const auto place = blocks_.begin() + static_cast<std::ptrdiff_t>(index);
-  const auto added = blocks_.insert(place, StreamBlock(id, fields));
-  block_memory_ += added->memory();
-  ++length_;
+  radix_nodes_ += radix_nodes_of(blocks_, blocks_.insert(place, std::move(block)));
 }
 
 void StreamValue::remove_block(size_t index) {
   const auto place = blocks_.begin() + static_cast<std::ptrdiff_t>(index);
   block_memory_ -= place->memory();
   length_ -= place->count();
+  radix_nodes_ -= radix_nodes_of(blocks_, place);
   blocks_.erase(place);
 }
 
 void StreamValue::put(StreamId id, StreamFields fields, const StreamLimits& limits) {
-  if (blocks_.empty()) return add_block(0, id, fields);
+  if (blocks_.empty()) return add_block(0, StreamBlock(id, fields));
   StreamBlock& last = blocks_.back();
   if (id <= last.last()) return insert(id, fields, limits);
   if (last.takes(id, fields, limits)) {
     return change_block(last, [&](StreamBlock& block) { block.append(id, fields); });
   }
   change_block(last, [](StreamBlock& block) { block.shrink(); });
-  add_block(blocks_.size(), id, fields);
+  add_block(blocks_.size(), StreamBlock(id, fields));
 }
 
 // What comes in parts, or is replayed over a walk of the stream, comes here: later entries may be
@@ -192,7 +204,7 @@ void StreamValue::put(StreamId id, StreamFields fields, const StreamLimits& limi
 // as all that are behind it.
 void StreamValue::insert(StreamId id, StreamFields fields, const StreamLimits& limits) {
   const size_t before = block_before(id);
-  if (before == kNone) return add_block(0, id, fields);
+  if (before == kNone) return add_block(0, StreamBlock(id, fields));
   StreamBlock& block = blocks_[before];
   if (id <= block.last()) {
     // A block may begin with an id that was dropped, and this one may be behind that.
@@ -201,12 +213,10 @@ void StreamValue::insert(StreamId id, StreamFields fields, const StreamLimits& l
     }
     std::optional<StreamBlock> behind;
     change_block(block, [&](StreamBlock& changed) { behind = changed.split(id); });
-    block_memory_ += behind->memory();
-    length_ += behind->count();
-    blocks_.insert(blocks_.begin() + static_cast<std::ptrdiff_t>(before) + 1, *std::move(behind));
+    add_block(before + 1, *std::move(behind));
     return insert(id, fields, limits);
   }
-  if (!block.takes(id, fields, limits)) return add_block(before + 1, id, fields);
+  if (!block.takes(id, fields, limits)) return add_block(before + 1, StreamBlock(id, fields));
   change_block(block, [&](StreamBlock& changed) { changed.append(id, fields); });
 }
 

@@ -14,6 +14,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -86,6 +87,23 @@ class StreamValue final : public RecordValue {
   [[nodiscard]] bool find(StreamId id, StreamEntry& entry) const;
   [[nodiscard]] bool contains(StreamId id) const;
 
+  // Finds many entries. Ascending IDs cost one pass over each block that holds some of them.
+  // REQUIRES: the stream's entries do not change while it is used.
+  class Finder {
+   public:
+    explicit Finder(const StreamValue& stream) : stream_(stream) {}
+
+    // Returns null if there is no such entry. The result is valid until the next call.
+    [[nodiscard]] const StreamEntry* find(StreamId id);
+
+   private:
+    const StreamValue& stream_;
+    std::optional<StreamBlock::Reader> reader_;
+    StreamId block_last_;
+    StreamId sought_;
+    StreamEntry entry_;  // the first one at or after sought_
+  };
+
   // Entries from the one to the other, both included.
   void forward(StreamId from, StreamId to, const Visit& visit) const;
   void backward(StreamId from, StreamId to, const Visit& visit) const;
@@ -99,6 +117,9 @@ class StreamValue final : public RecordValue {
   [[nodiscard]] Trimmed plan(const StreamTrim& trim) const;
 
   [[nodiscard]] const std::deque<StreamBlock>& blocks() const { return blocks_; }
+
+  // See radix_nodes.h.
+  [[nodiscard]] size_t radix_nodes() const { return radix_nodes_; }
 
   // --- groups -----------------------------------------------------------------------------------
   [[nodiscard]] const Groups& groups() const { return groups_; }
@@ -133,7 +154,7 @@ class StreamValue final : public RecordValue {
   // The last block that begins at or before the id; kNone if none does.
   [[nodiscard]] size_t block_before(StreamId id) const;
   void insert(StreamId id, StreamFields fields, const StreamLimits& limits);
-  void add_block(size_t index, StreamId id, StreamFields fields);
+  void add_block(size_t index, StreamBlock block);
   void remove_block(size_t index);
   // Changes a block, and notes what memory and entries it has then.
   template <class Change>
@@ -143,6 +164,7 @@ class StreamValue final : public RecordValue {
   size_t length_ = 0;
   size_t block_memory_ = 0;
   size_t group_memory_ = 0;
+  size_t radix_nodes_ = 1;
   StreamState state_;
   Groups groups_;
   std::unique_ptr<StreamProducers> producers_;
