@@ -1,5 +1,6 @@
 #include "types/json/commands/draft.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "types/json/errors.h"
@@ -29,6 +30,17 @@ bool is_too_deep(const Edit& edit) {
 Value Draft::root() {
   if (records_.empty()) return entry_ != nullptr ? root_of(*entry_) : Value();
   return edited().root();
+}
+
+bool Draft::is_untouched(Position position) const {
+  constexpr size_t kEditsMax = 32;
+  RecordReader reader(records_);
+  size_t edits = 0;
+  for (Edit edit; reader.next(edit);) {
+    const auto [mine, other] = std::ranges::mismatch(position, edit.position);
+    if (mine == position.end() || other == edit.position.end() || ++edits > kEditsMax) return false;
+  }
+  return true;
 }
 
 Document& Draft::edited() {

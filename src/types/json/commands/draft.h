@@ -34,6 +34,10 @@ class Draft {
   // commit(); later ones are valid until the next call that follows an edit.
   [[nodiscard]] Value root();
 
+  // Returns true if no edit so far can have changed or moved the value at this position of the
+  // original. Unlike root(), this copies nothing. It gives up and returns false after many edits.
+  [[nodiscard]] bool is_untouched(Position position) const;
+
   // Positions refer to the document with all edits so far. An edit beyond a limit sets error().
   void replace(Position position, std::string_view value);
   void splice(Position position, Kind kind, size_t index, size_t removed, std::string_view bytes);

@@ -76,7 +76,8 @@ std::optional<Value> find_after_edits(Value original, Value edited, Position pos
 template <class Visit>
 void for_each_remaining(Draft& draft, const Matches& matches, std::span<const Match> chosen,
                         Budget& budget, const Visit& visit) {
-  if (!draft.has_edits()) {
+  if (!draft.has_edits() ||
+      (chosen.size() == 1 && draft.is_untouched(matches.position(chosen.front())))) {
     for (const Match& match : chosen) visit(match.value, matches.position(match));
     return;
   }

@@ -174,6 +174,7 @@ void Container::edit(size_t index, Position rest, const Edit& edit, Breath& brea
       const std::string_view old = Value(value).descend(rest).value_or(Value()).bytes();
       if (old.size() == edit.bytes.size()) return slot.block->overwrite(old.data(), edit.bytes);
     }
+    if (rest.empty() && extend_string(slot, value, edit)) return;
     edit_packed(slot.run(), value, rest, edit, run);
   } else if (rest.empty() && edit.operation == Operation::replace) {
     run.append(slot.run()).append(edit.bytes);
@@ -192,6 +193,28 @@ void Container::edit(size_t index, Position rest, const Edit& edit, Breath& brea
   }
   rewrite(place.slot, run, slot.count, breath);
   update_index(breath);
+}
+
+// Size classes grow geometrically, so appending to a long string takes amortized constant time.
+bool Container::extend_string(Slot& leaf, const char* value, const Edit& edit) {
+  if (edit.operation != Operation::splice_string || leaf.count > 1 || !leaf.block.is_unique()) {
+    return false;
+  }
+  const std::string_view text = packed::body_of(value);
+  char buffer[packed::kNumberMax];
+  const std::string_view header(
+      buffer, packed::put_header(buffer, Kind::string, text.size() + edit.bytes.size()));
+  Block& block = *leaf.block;
+  if (edit.index != text.size() || value + header.size() != text.data() ||
+      Block::memory_for(block.size + edit.bytes.size()) != block.memory()) {
+    return false;
+  }
+  uncount(leaf);
+  block.size += static_cast<uint32_t>(edit.bytes.size());
+  block.overwrite(value, header);
+  block.overwrite(text.data() + text.size(), edit.bytes);
+  count(leaf);
+  return true;
 }
 
 void Container::splice(const Edit& edit, Breath& breath) {

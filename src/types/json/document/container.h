@@ -110,6 +110,8 @@ class Container {
   [[nodiscard]] size_t first_of(size_t slot) const;
   [[nodiscard]] std::optional<Item> find_in(size_t slot, std::string_view name) const;
 
+  // Returns true if the edit appends to a string that is alone in its leaf, and was made in place.
+  [[nodiscard]] bool extend_string(Slot& leaf, const char* value, const Edit& edit);
   void splice(const Edit& edit, Breath& breath);
   void erase(size_t index, size_t items);
   void insert(size_t index, std::string_view run, Breath& breath);
