@@ -1,15 +1,15 @@
 #include "script/budget.h"
 
 #include <algorithm>
+#include <cmath>
+#include <cstdint>
 #include <cstring>
+
+#include "base/text.h"
 
 namespace quoris::script {
 
 namespace {
-
-size_t memory_left(const Context& context) {
-  return context.limit - std::min(context.limit, context.used);
-}
 
 // Upvalue: the function to call.
 int metered_callback(lua_State* lua) {
@@ -21,6 +21,10 @@ int metered_callback(lua_State* lua) {
 }
 
 }  // namespace
+
+size_t memory_left(const Context& context) {
+  return context.limit - std::min(context.limit, context.used);
+}
 
 void raise_out_of_memory(lua_State* lua) {
   context_of(lua).has_hit_limit = true;
@@ -58,6 +62,20 @@ void ScriptBuffer::append(std::string_view bytes) {
     bytes.remove_prefix(copied);
     meter_.spend(copied);
   }
+}
+
+bool ScriptBuffer::append_integer(lua_Number number, int digits_max) {
+  constexpr lua_Number kExactMax = 0x1p53;
+  if (!(std::fabs(number) <= kExactMax)) return false;
+  const auto integer = static_cast<int64_t>(number);
+  if (static_cast<lua_Number>(integer) != number || std::signbit(number) != (integer < 0)) {
+    return false;
+  }
+  char text[kInt64TextMax + 1];
+  const size_t size = format_int64(integer, text);
+  if (static_cast<int>(size) > digits_max) return false;
+  append({text, size});
+  return true;
 }
 
 void ScriptBuffer::push() {

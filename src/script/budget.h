@@ -46,6 +46,9 @@ class WorkMeter {
 // callback in Lua needs none, because it triggers the instruction hook.
 void meter_callback(lua_State* lua, int index);
 
+// Returns the bytes that the script may still allocate.
+[[nodiscard]] size_t memory_left(const Context& context);
+
 void raise_out_of_memory(lua_State* lua);
 
 // Raises "not enough memory" unless `bytes` more fit into the script's limit. May collect garbage.
@@ -80,6 +83,10 @@ class ScriptBuffer {
   }
 
   void append(std::string_view bytes);
+
+  // Appends a number that "%.*g" prints as an integer at this precision, at a fraction of that
+  // cost. Returns false, and appends nothing, unless it is sure of that.
+  [[nodiscard]] bool append_integer(lua_Number number, int digits_max);
 
   // Pushes the content as a Lua string.
   void push();

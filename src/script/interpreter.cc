@@ -83,7 +83,7 @@ void* allocate(void* context, void* block, size_t old_size, size_t new_size) {
     all.has_hit_limit = true;
     return nullptr;
   }
-  void* const given = std::realloc(block, new_size);
+  void* const given = block == nullptr ? std::malloc(new_size) : std::realloc(block, new_size);
   if (given != nullptr) all.used += new_size - old_size;
   const bool is_watched = all.host != nullptr && !all.is_killed;
   if (new_size >= kLarge && is_watched) watch(all.lua, all, 1);

@@ -77,6 +77,7 @@ class JsonEncoder {
 
   void write_number(int index) {
     const lua_Number number = lua_tonumber(lua_, index);
+    if (out_.append_integer(number, options_.number_precision)) return;
     if (!std::isfinite(number)) {
       const int mode = options_.encode_invalid_numbers;
       if (mode == JsonOptions::kReject) reject(index, "must not be NaN or Inf");

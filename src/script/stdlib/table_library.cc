@@ -6,8 +6,12 @@
 #include <algorithm>
 #include <array>
 #include <climits>
+#include <cmath>
 #include <cstdint>
 #include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
 
 #include "script/budget.h"
 #include "script/sandbox.h"
@@ -15,6 +19,8 @@
 namespace quoris::script {
 
 namespace {
+
+constexpr int kLuaNumberDigits = 14;  // of tostring()
 
 // The length of the first argument, limited so that the next index is an `int` too.
 int checked_length(lua_State* lua) {
@@ -68,7 +74,10 @@ int table_concat(lua_State* lua) {
       return luaL_error(lua, "invalid value (%s) at index %d in table for 'concat'",
                         luaL_typename(lua, -1), static_cast<int>(i));
     }
-    out.append(check_string(lua, -1));
+    const bool is_number = lua_type(lua, -1) == LUA_TNUMBER;
+    if (!is_number || !out.append_integer(lua_tonumber(lua, -1), kLuaNumberDigits)) {
+      out.append(check_string(lua, -1));
+    }
     lua_pop(lua, 1);
     if (i < last) out.append(separator);
   }
@@ -87,10 +96,61 @@ int table_foreachi(lua_State* lua) {
   return run_original(lua);
 }
 
-// Keeps Lua's algorithm, because scripts can see how it orders equal elements.
+// Both return false if the value on top has another type, or if its place depends on the algorithm.
+bool read_sort_key(lua_State* lua, lua_Number& key) {
+  if (lua_type(lua, -1) != LUA_TNUMBER) return false;
+  key = lua_tonumber(lua, -1);
+  return !std::isnan(key) && !(key == 0 && std::signbit(key));
+}
+
+// The server never sets a locale, so Lua orders strings by their bytes too.
+bool read_sort_key(lua_State* lua, std::string_view& key) {
+  if (lua_type(lua, -1) != LUA_TSTRING) return false;
+  key = check_string(lua, -1);
+  return true;
+}
+
+// Sorts a table of only numbers or only strings, without a call into Lua for each comparison.
+// Returns false, and changes nothing, for any other table or if memory is short.
+template <class Key>
+bool sort_natively(lua_State* lua) {
+  WorkMeter meter(lua);
+  std::vector<std::pair<Key, int>> order;  // each key with its index in the table
+  const size_t count_max = memory_left(context_of(lua)) / (3 * sizeof(order[0]));  // with growth
+  const int length = checked_length(lua);
+  for (int i = 1; i <= length; ++i) {
+    meter.spend_on_value();
+    Key key = {};
+    lua_rawgeti(lua, 1, i);
+    const bool is_key = read_sort_key(lua, key);
+    lua_pop(lua, 1);
+    if (!is_key || order.size() == count_max) return false;
+    order.emplace_back(key, i);
+  }
+  std::sort(order.begin(), order.end(), [&meter](const auto& a, const auto& b) {
+    meter.spend_on_value();
+    if constexpr (!std::is_arithmetic_v<Key>) meter.spend(std::min(a.first.size(), b.first.size()));
+    return a.first < b.first;
+  });
+  // Rotates each cycle of the permutation. A filled place has the source 0.
+  for (int first = 1; first <= length; ++first) {
+    if (order[static_cast<size_t>(first) - 1].second == 0) continue;
+    lua_rawgeti(lua, 1, first);
+    for (int place = first, source = 0; source != first; place = source) {
+      meter.spend_on_value();
+      source = std::exchange(order[static_cast<size_t>(place) - 1].second, 0);
+      if (source != first) lua_rawgeti(lua, 1, source);
+      lua_rawseti(lua, 1, place);
+    }
+  }
+  return true;
+}
+
+// Keeps Lua's algorithm wherever scripts can see how it orders equal elements.
 int table_sort(lua_State* lua) {
   if (lua_istable(lua, 1) && lua_isnoneornil(lua, 2)) {
     lua_settop(lua, 1);
+    if (sort_natively<lua_Number>(lua) || sort_natively<std::string_view>(lua)) return 0;
     lua_pushcfunction(lua, metered_less_than);
   } else {
     meter_callback(lua, 2);
