@@ -12,6 +12,7 @@
 // REFUSED never change, so that nodes of versions that don't get along can say so.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -33,15 +34,26 @@ struct ProtocolVersions {
 
 // What this build speaks. A new field or message raises max; min rises once nobody needs the old
 // form.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 10, .max = 12};
+inline constexpr ProtocolVersions kProtocolVersions{.min = 11, .max = 13};
 
-// Release 0.1.0 speaks only this version, and is refused.
+// The versions of releases 0.1.0 and 0.2.0, which are refused.
 inline constexpr uint16_t kVersionOfFirstRelease = 9;
+inline constexpr uint16_t kVersionOfSecondRelease = 10;
 // The version of release 0.3.0. See also topology/features.h.
 inline constexpr uint16_t kVersionOfThirdRelease = 11;
 // The version of release 0.4.0, the first that can be a member of a growable cluster.
 inline constexpr uint16_t kVersionOfFourthRelease = 12;
-static_assert(kVersionOfFourthRelease <= kProtocolVersions.max);
+// The version of release 0.5.0.
+inline constexpr uint16_t kVersionOfFifthRelease = 13;
+
+// Returns the release whose newest protocol version this is.
+// REQUIRES: kVersionOfFirstRelease <= version <= kProtocolVersions.max.
+[[nodiscard]] constexpr std::string_view release_of_version(uint16_t version) {
+  constexpr auto kReleases =
+      std::to_array<std::string_view>({"0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"});
+  static_assert(kVersionOfFirstRelease + kReleases.size() - 1 == kProtocolVersions.max);
+  return kReleases.at(size_t{version} - kVersionOfFirstRelease);
+}
 
 inline constexpr size_t kIdentityDigits = 40;
 inline constexpr size_t kNonceBytes = 32;

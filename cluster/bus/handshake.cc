@@ -147,8 +147,11 @@ bool Handshake::agree_on_version(Words words) {
                fmt::format("{} speaks versions {} to {} of the cluster protocol, not {} to {}",
                            local_.facts.name, local_.versions.min, local_.versions.max, theirs.min,
                            theirs.max)};
-    if (theirs.max == kVersionOfFirstRelease) {
-      notice_.text += "; upgrade all nodes from release 0.1.0 to 0.3.0 first";
+    if (theirs.max == kVersionOfFirstRelease || theirs.max == kVersionOfSecondRelease) {
+      notice_.text += fmt::format(
+          "; upgrade all nodes from release {} to 0.3.0 first, or stop all nodes and upgrade them "
+          "together",
+          release_of_version(theirs.max));
     }
     return false;
   }

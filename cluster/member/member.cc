@@ -111,13 +111,18 @@ bool Member::reaches_majority() const {
 
 bool Member::supports(topology::Feature feature) const {
   if (!topology::supports(map(), feature)) return false;
-  if (!control_->peers().has_seen_member_before(bus::kVersionOfThirdRelease)) return true;
+  uint16_t needed = bus::kProtocolVersions.min;
+  while (needed < bus::kProtocolVersions.max &&
+         !topology::release_supports(bus::release_of_version(needed), feature)) {
+    ++needed;
+  }
+  if (!control_->peers().has_seen_member_before(needed)) return true;
   // A handshake with an earlier process is outdated: the map has the release of the later one.
   const bus::Bus& peers = switchboard_->bus();
   return std::ranges::none_of(map().members, [&](const topology::Member& member) {
     const std::optional<bus::PeerId> peer = peers.find(member.number);
     return peer && peers.facts(*peer)->boot >= member.boot &&
-           !control_->peers().speaks(member.number, bus::kVersionOfThirdRelease);
+           !control_->peers().speaks(member.number, needed);
   });
 }
 

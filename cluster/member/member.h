@@ -132,14 +132,9 @@ class Member final : public TurnHandler {
   // Returns true if a database other than 0 has been written to, here or according to the map.
   [[nodiscard]] bool uses_databases() const { return databases_.is_held || map().uses_databases(); }
 
-  // The same for JSON documents and Bloom filters.
-  [[nodiscard]] bool uses_module_types() const {
-    return module_types_.is_held || map().find_setting(topology::kModuleTypesSetting) != nullptr;
-  }
-
   // Records in the map that databases other than 0 are in use. Call it in every turn once they are.
   void note_databases();
-  // The same for rename mutations, which exclude release 0.2.0.
+  // The same for rename mutations.
   void note_renames();
   // The same for JSON documents and Bloom filters.
   void note_module_types();

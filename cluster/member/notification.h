@@ -27,17 +27,17 @@ struct Notification {
     slowlog = 11,       // reads or resets the slow log
     monitor = 12,       // starts, renews or ends the subscription of MONITOR CLUSTER
     monitor_line = 13,  // `text` is a line for MONITOR CLUSTER
-    // Asks the sequencer to end a script between its runs. Needs topology::Feature::rerun_kill.
+    // Asks the sequencer to end a script between its runs.
     kill_reruns = 14,
-    // These need Feature::message_order. message_order.h defines their contents.
+    // message_order.h defines the contents of these.
     ordered_message = 20,
     message_clock = 21,
-    // These need Feature::shared_tables. src/server/routing/shared_table.h defines their contents.
+    // src/server/routing/shared_table.h defines the contents of these.
     subscriptions = 22,
     subscriptions_sync = 23,
     scripts = 24,
     scripts_sync = 25,
-    // These queries need Feature::client_queries.
+    // Queries, which are answered with a `report`.
     keyspace = 26,       // asks for the key counts of the partitions that the node leads
     client_action = 27,  // unblocks or closes a connection
     // `text` is the status of the REPLICAOF link. Needs Feature::shared_link.

@@ -447,21 +447,9 @@ bool Replication::send_notification(NodeNumber to, const Notification& notificat
   return true;
 }
 
-void Replication::notify_all(const Notification& notification) {
-  for (const topology::Member& member : parts_.member.map().members) {
-    if (member.number != parts_.member.number()) notify(member.number, notification);
-  }
-  has_congested_notification_ = has_congested_link();
-}
-
 uint64_t Replication::clock_us() const { return parts_.env.clock.monotonic_ns() / kNsPerUs; }
 
 bool Replication::publish(const Notification& message) {
-  if (!supports(topology::Feature::message_order) &&
-      !QUORIS_PLANTED("upgrade: an older member gets ordered messages")) {
-    notify_all(message);
-    return true;
-  }
   const uint64_t now_us = clock_us();
   const MessageOrder::Published published = message_order_->publish(message, now_us);
   const bool is_directed = audience_ != nullptr && supports(topology::Feature::directed_messages);
@@ -528,7 +516,7 @@ bool Replication::send(NodeNumber to, const data::Frame& frame) {
     send_skip_notice(to);
   if (message_order_->has_news_for(to)) [[unlikely]] {
     const std::optional<Notification> clock = message_order_->clock_for(to, clock_us());
-    if (clock && supports(topology::Feature::message_order)) notify(to, *clock);
+    if (clock) notify(to, *clock);
   }
   if (routes_->has(to)) return routes_->send(to, frame);
   bus::Channel<DataMessages> channel(parts_.member.links());

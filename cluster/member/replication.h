@@ -299,7 +299,6 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
   // Sends a notification over the direct link to `to`, never through a relay.
   [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
-  void notify_all(const Notification& notification);
   void send_skip_notice(NodeNumber to);
   void send_skip_notices(bool to_all);
   void queue_notification(Notification notification);

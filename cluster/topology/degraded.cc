@@ -8,7 +8,6 @@
 
 #include "base/text.h"
 #include "base/units.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/member_settings.h"
 #include "cluster/topology/primaries.h"
 
@@ -29,11 +28,9 @@ std::string_view name_of(Degradation reason) {
   return kDegradationNames.at(static_cast<size_t>(reason));
 }
 
-// An older release would hand partitions straight back to the member, so marks count only while
-// all members know them.
 Degradation degradation_of(const ClusterMap& map, NodeNumber member) {
   const std::string* const value = map.find_setting(degraded_setting(member));
-  if (value == nullptr || !supports(map, Feature::node_health)) return Degradation::none;
+  if (value == nullptr) return Degradation::none;
   const auto* const name = std::ranges::find(kDegradationNames, *value);
   if (name == kDegradationNames.end()) return Degradation::slow;  // a later release's reason
   return static_cast<Degradation>(name - kDegradationNames.begin());
@@ -67,7 +64,7 @@ std::vector<PrimaryStep> fail_over_degraded(const ClusterMap& map, NodeNumber me
 }
 
 uint64_t degraded_latency_us(const ClusterMap& map) {
-  if (!map.shares_data() || !supports(map, Feature::node_health)) return 0;
+  if (!map.shares_data()) return 0;
   const std::string* const value = map.find_setting(kDegradedLatencySetting);
   const std::optional<uint64_t> ms = value != nullptr ? parse_uint64(*value) : std::nullopt;
   return std::min(ms.value_or(kDegradedLatencyDefaultMs), kDegradedLatencyMaxMs) * kUsPerMs;

@@ -105,10 +105,9 @@ std::vector<Location> member_locations(const ClusterMap& map) {
   return locations;
 }
 
-// A leader of an older release would move the replicas back.
 bool spreads_replicas(const ClusterMap& map) {
   const std::string* const value = map.find_setting(kSpreadReplicasSetting);
-  return value != nullptr && *value == "yes" && supports(map, Feature::host_domains);
+  return value != nullptr && *value == "yes";
 }
 
 }  // namespace quoris::topology

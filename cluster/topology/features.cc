@@ -34,22 +34,6 @@ Release parse_release(std::string_view text) {
 
 Release first_release_with(Feature feature) {
   switch (feature) {
-    case Feature::node_health:
-    case Feature::slots_ports:
-    case Feature::host_domains:
-    case Feature::partition_pins:
-    case Feature::grant_metadata:
-    case Feature::rerun_kill:
-    case Feature::rename_mutation:
-    case Feature::sequenced_commands:
-    case Feature::order_rules:
-    case Feature::message_order:
-    case Feature::shared_tables:
-    case Feature::client_queries:
-    case Feature::write_positions:
-    case Feature::local_reads:
-    case Feature::module_types:
-      return {.major_number = 0, .minor_number = 3};
     case Feature::large_transfers:
     case Feature::cold_eviction:
     case Feature::staged_resyncs:
@@ -75,8 +59,12 @@ Release first_release_with(Feature feature) {
 
 }  // namespace
 
+bool release_supports(std::string_view release, Feature feature) {
+  return parse_release(release) >= first_release_with(feature);
+}
+
 bool supports(const Member& member, Feature feature) {
-  return parse_release(member.program) >= first_release_with(feature);
+  return release_supports(member.program, feature);
 }
 
 bool supports(const ClusterMap& map, Feature feature) {

@@ -16,22 +16,6 @@ struct Member;
 
 // Each has its release in first_release_with() of features.cc. Not persisted and not sent.
 enum class Feature : uint8_t {
-  node_health,         // reports about the data path, and degraded members in the map
-  slots_ports,         // a member announces and withdraws its slots ports
-  host_domains,        // placement keeps the replicas of a partition on different hosts
-  partition_pins,      // partitions pinned to the replicas of the sequencer's partition
-  grant_metadata,      // lock grants that describe keys without their values
-  rerun_kill,          // SCRIPT KILL reaches a script that the sequencer keeps rerunning
-  rename_mutation,     // store::DataFormat::renames
-  sequenced_commands,  // ordinary commands may run at the sequencer, which is cheap for them
-  order_rules,         // the ACL rule strict-order
-  message_order,       // messages carry a vector clock, and the primary publishes those of a MULTI
-  shared_tables,       // nodes exchange their subscriber counts and loaded scripts
-  client_queries,      // queries for INFO keyspace, CLIENT UNBLOCK and CLIENT KILL ID
-  write_positions,     // a primary reports the position of a write at ONE, for WAIT
-  local_reads,         // primaries tell the replicas that read what they have logged
-  module_types,        // store::DataFormat::modules
-
   large_transfers,    // bytes that move count as progress of a request
   cold_eviction,      // the full node decides when primaries refuse writes
   staged_resyncs,     // resyncs spill to disk, survive flushes, and send renamed values in parts
@@ -50,8 +34,8 @@ enum class Feature : uint8_t {
   journal,            // store::DataFormat::journal, and all requests and messages about followers
 };
 
-// Is set, for good, once a member has stored a rename mutation. Releases before 0.3.0 cannot
-// connect from then on.
+// Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but
+// members of 0.3.0 and 0.4.0 do, to refuse nodes of 0.2.0.
 inline constexpr std::string_view kRenamesSetting = "rename-mutations";
 
 // The same, once a member has stored a JSON document or a Bloom filter.
@@ -63,6 +47,8 @@ inline constexpr std::string_view kOrderRulesSetting = "acl-strict-order";
 // Mirrors the journal's state: "rendering", "following" or "off", and a number that is never used
 // again. Once it is set, releases before 0.4.0 cannot connect.
 inline constexpr std::string_view kJournalSetting = "journal";
+
+[[nodiscard]] bool release_supports(std::string_view release, Feature feature);
 
 [[nodiscard]] bool supports(const Member& member, Feature feature);
 

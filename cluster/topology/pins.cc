@@ -8,7 +8,6 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/topology/failure_domains.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::topology {
 
@@ -75,7 +74,7 @@ bool is_valid_pin(const ClusterMap& map, const SpreadOrder& spread, const Stored
 
 Pins valid_pins(const ClusterMap& map) {
   const std::string* const value = map.find_setting(kPinsSetting);
-  if (value == nullptr || !supports(map, Feature::partition_pins)) return {};
+  if (value == nullptr) return {};
   const auto stored = decode_fields<std::vector<StoredPin>>(*value);
   if (!stored) return {};
   const SpreadOrder spread(map);

@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "base/text.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
@@ -33,7 +32,7 @@ uint16_t take_port(std::string_view& words) {
 
 SlotsPorts slots_ports_of(const ClusterMap& map, const Member& member) {
   const std::string* const value = map.find_setting(slots_ports_setting(member.number));
-  if (value == nullptr || !supports(member, Feature::slots_ports)) return {};
+  if (value == nullptr) return {};
   std::string_view words = *value;
   SlotsPorts ports;
   for (uint16_t* port : {&ports.master, &ports.tls_master, &ports.replica, &ports.tls_replica}) {

@@ -1,6 +1,6 @@
 // Slots ports: the ports on which a member behaves like a node of Redis Cluster.
 //
-// Each member announces its ports in one setting of the map, which older releases store and ignore.
+// Each member announces its ports in one setting of the map.
 // A member is primary of some partitions and replica of others, but client libraries give each
 // address one role. So it appears as a master at one port, and as a replica at another. Pure.
 #pragma once

@@ -40,7 +40,6 @@ struct DataSettings {
   std::function<ClusterDatabases()> cluster_databases = {};  // set if is_partition
   store::IdmpConfig idmp = {};     // stream-idmp-duration, stream-idmp-maxsize
   bool always_shows_idmp = false;  // stream-idmp-always-show
-  std::function<bool(store::DataFormat)> allows_format = {};  // unset: all are allowed
   int64_t bf_initial_size = 100;
   double bf_error_rate = 0.01;
   int64_t bf_expansion_factor = 2;
@@ -152,11 +151,6 @@ class DataContext {
 
   // Returns true if another server has run the command, and this one repeats its effect.
   [[nodiscard]] bool is_replayed() const { return parts_.is_log || parts_.is_replayed; }
-
-  // Returns false while a member of the cluster may be unable to read a type of this format.
-  [[nodiscard]] bool allows_format(store::DataFormat format) const {
-    return !settings().allows_format || settings().allows_format(format);
-  }
 
   // A followed server has run the command already, and a refusal here would lose its data.
   [[nodiscard]] MemoryGuard* memory() const { return is_replayed() ? nullptr : parts_.memory; }

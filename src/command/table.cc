@@ -106,9 +106,6 @@ Command& CommandTable::add(const CommandSpec& spec, const Command* parent) {
   command->index = static_cast<uint32_t>(all_.size());
   command->flags = spec.flags;
   command->categories = derived_categories(spec);
-  if (const RecordType* const type = module_type_of(command->categories); type && spec.has(write)) {
-    command->format = store::type_info(type->type).format;
-  }
   command->full_name = to_lower(spec.name);
   if (parent != nullptr) command->full_name = parent->full_name + "|" + command->full_name;
   derive_key_range(*command);

@@ -29,9 +29,7 @@ struct Command {
   uint32_t index = 0;       // dense, over commands and subcommands: metrics live in an array
   uint32_t flags = 0;       // the row's, and movablekeys where the key specs call for it
   uint32_t categories = 0;  // AclCategory, derived and stated
-  // All members of a cluster must know this format before the command may run.
-  store::DataFormat format = store::DataFormat::first;
-  std::string full_name;  // "get", "config|get"
+  std::string full_name;    // "get", "config|get"
   // The classic triple that COMMAND INFO shows: absolute positions, a negative last_key counts
   // from the end; all 0 where there are no keys at fixed places.
   int first_key = 0;

@@ -27,7 +27,7 @@ struct TypeInfo {
   std::string_view encoding_name = "raw";       // for OBJECT ENCODING, in both forms
   EventClass event_class = EventClass::module;  // of the events that its writes name
   // The first format that has this type. A data directory gets it when it first stores such a
-  // value, and a cluster refuses the type's write commands until all members know it.
+  // value.
   DataFormat format = DataFormat::modules;
   // Clients can block on such a key, and are woken when it is replaced or removed.
   bool has_waiters = false;

@@ -59,16 +59,6 @@ std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
       map.find_setting(topology::kJournalSetting) != nullptr) {
     return refuse_older(peer, "doesn't support data format 10, which this cluster uses");
   }
-  if (peer.version >= bus::kVersionOfThirdRelease) return std::nullopt;
-  if (map.find_setting(topology::kModuleTypesSetting) != nullptr) {
-    return refuse_older(peer, "doesn't support data format 7, which this cluster uses");
-  }
-  if (map.find_setting(topology::kRenamesSetting) != nullptr) {
-    return refuse_older(peer, "doesn't support data format 6, which this cluster uses");
-  }
-  if (map.find_setting(topology::kOrderRulesSetting) != nullptr) {
-    return refuse_older(peer, "doesn't support the ACL rule strict-order, which this cluster uses");
-  }
   return std::nullopt;
 }
 

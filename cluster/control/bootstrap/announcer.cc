@@ -55,8 +55,7 @@ void Announcer::announce_self() {
         .addresses = wanted};
   } else if (topology::tls_port_of(context_.map, self_.number) != tls_port_) {
     change = topology::tls_port_is(self_.number, tls_port_);
-  } else if (topology::supports(*self, topology::Feature::slots_ports) &&
-             topology::slots_ports_of(context_.map, *self) != slots_ports_) {
+  } else if (topology::slots_ports_of(context_.map, *self) != slots_ports_) {
     change = topology::announce_slots_ports(self_.number, slots_ports_);
   } else if (host_ && topology::supports(*self, topology::Feature::host_ids) &&
              topology::host_identity_of(context_.map, *self) != host_) {

@@ -87,7 +87,7 @@ std::string SeedBootstrap::find_list_problem(const std::vector<std::string>& add
   std::vector<std::string_view> silent;
   for (const std::string& address : addresses) {
     const Seed& seed = seeds_.at(address);
-    if (!seed.answer && !seed.is_older) silent.push_back(address);
+    if (!seed.answer) silent.push_back(address);
     if (seed.identity.empty()) continue;
     const auto [other, is_new] = address_by_identity.emplace(seed.identity, address);
     if (is_new) continue;
@@ -111,13 +111,7 @@ std::string SeedBootstrap::find_list_problem(const std::vector<std::string>& add
 std::string SeedBootstrap::find_objection(const std::string& address,
                                           const std::string& first) const {
   const std::optional<SeedAnswer>& answer = seeds_.at(address).answer;
-  if (!answer) {
-    return fmt::format(
-        "the seed {} runs an older release, which cannot report whether it is in a cluster "
-        "already. Upgrade it, or create the cluster by starting one node without the `seed` "
-        "setting",
-        address);
-  }
+  QUORIS_ASSERT(answer.has_value());
   if (const std::string own = own_answer().seeds; answer->seeds != own) {
     return fmt::format(
         "the seed {} has the seed list {}, but this node has {}. Give all nodes the same list, "
@@ -144,7 +138,7 @@ void SeedBootstrap::send_queries(bool wants_promise) {
   for (const bus::LinkStatus& link : links_.links()) {
     const auto seed = seeds_.find(link.address);
     const bool is_open = link.began_here && link.state == bus::Connection::State::open;
-    if (!is_open || seed == seeds_.end() || seed->second.is_older) continue;
+    if (!is_open || seed == seeds_.end()) continue;
     static_cast<void>(channel_.send(link.peer, SeedQuery{.wants_promise = wants_promise}));
   }
 }
@@ -162,8 +156,8 @@ void SeedBootstrap::on_admitted(const bus::PeerFacts& peer) {
   if (peer.version < bus::kVersionOfFourthRelease) needs_fixed_layout_ = true;
   if (!is_active() || !peer.began_here) return;
   Seed& seed = seeds_[peer.address];
-  seed = {.identity = peer.node.identity, .is_older = peer.version < bus::kVersionOfThirdRelease};
-  // The handshake is enough for this answer, so that it also works with older releases.
+  seed = {.identity = peer.node.identity};
+  // The handshake is enough for this answer.
   if (!peer.cluster_id.empty()) seed.answer = SeedAnswer{.has_cluster = true};
 }
 

@@ -46,7 +46,6 @@ class SeedBootstrap {
  private:
   struct Seed {
     std::string identity{};  // of the node that last answered at this address
-    bool is_older = false;   // its release does not know SeedQuery
     bool has_refused = false;
     std::optional<SeedAnswer> answer{};
   };
@@ -55,6 +54,7 @@ class SeedBootstrap {
   [[nodiscard]] SeedAnswer own_answer() const;
   // These return why no cluster can be created now, or an empty string.
   [[nodiscard]] std::string find_list_problem(const std::vector<std::string>& addresses) const;
+  // REQUIRES: find_list_problem() has found none, so every seed has answered.
   [[nodiscard]] std::string find_objection(const std::string& address,
                                            const std::string& first) const;
   void send_queries(bool wants_promise);

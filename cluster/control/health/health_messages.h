@@ -1,4 +1,4 @@
-// The messages of health_monitor.h. They are not sent to releases before 0.3.0.
+// The messages of health_monitor.h.
 #pragma once
 
 #include <cstdint>

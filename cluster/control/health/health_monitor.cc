@@ -6,7 +6,6 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
@@ -45,10 +44,6 @@ constexpr uint32_t kPaddedRoundTripMaxUs = 50'000;
 
 template <class Message>
 void HealthMonitor::send(NodeNumber to, const Message& message) {
-  if (!directory_.speaks(to, bus::kVersionOfThirdRelease) &&
-      !QUORIS_PLANTED("upgrade: an older member gets health messages")) {
-    return;
-  }
   static_cast<void>(bus::Channel<HealthMessages>(links_).send(to, message));
 }
 
@@ -126,10 +121,7 @@ void HealthMonitor::report() {
   for (auto& [member, peer] : peers_) {
     const bool is_up = links_.is_up(member, bus::LinkKind::data);
     if (!is_up) peer.meter.on_link_down();
-    // An older release answers no probes.
-    const bool is_unknown = is_up && !directory_.speaks(member, bus::kVersionOfThirdRelease);
-    const LinkReport link =
-        is_unknown ? LinkReport{} : peer.meter.report(member, context_.now_us());
+    const LinkReport link = peer.meter.report(member, context_.now_us());
     LinkState state = link.is_unresponsive ? LinkState::unresponsive : LinkState::responsive;
     if (link.round_trip_us == kStuckUs) state = LinkState::stuck;
     if (health_.of(member).link != state) is_due = true;
@@ -194,8 +186,7 @@ void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
     const membership::Member* const seen = gossip.find(member);
     const NodeNumber via =
         needs_relay ? choose_relay(reports_, context_.self.number, member) : topology::kNoNode;
-    if (seen == nullptr || via == topology::kNoNode ||
-        !topology::supports(directory_.known_map(), topology::Feature::node_health)) {
+    if (seen == nullptr || via == topology::kNoNode) {
       health_.stop_relaying(member, Relaying::all);
       continue;
     }

@@ -175,7 +175,7 @@ void LeaderLoop::hand_over(raft::Raft& raft, const membership::Gossip& gossip,
   if (successor == raft::kNobody && context_.phase != Phase::stopping) return;
   if (!orders.hand_over) {
     if (context_.health.is_degraded(successor)) return;
-    // An older release sends no reports, and is given a try.
+    // A successor that has sent no report is given a try.
     const std::optional<size_t> unreached = monitor_.unreached_by(successor);
     const bool reaches_more = !unreached || unreached < monitor_.unreached_by(self) ||
                               QUORIS_PLANTED("health: leadership goes to a node that is no better");

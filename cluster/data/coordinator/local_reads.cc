@@ -10,7 +10,6 @@
 #include "cluster/data/partition.h"
 #include "cluster/data/watcher.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -261,8 +260,6 @@ void LocalReads::note_all_changed() {
 }
 
 void LocalReads::on_map() {
-  const topology::ClusterMap& map = context_.map();
-  const bool is_supported = topology::supports(map, topology::Feature::local_reads);
   summaries_.resize(partitions_.size());
   commits_.resize(partitions_.size());
   for (size_t i = 0; i < summaries_.size(); ++i) {
@@ -270,7 +267,7 @@ void LocalReads::on_map() {
     const topology::Partition& entry = partition.entry();
     Summary& summary = summaries_[i] = {};
     // The only replica of a partition answers a request at once.
-    if (!is_supported || entry.replicas.size() < 2) continue;
+    if (entry.replicas.size() < 2) continue;
     if (entry.primary.node == context_.self()) {
       if (entry.is_moving()) continue;
       summary.role = ReadRole::primary;
@@ -289,9 +286,7 @@ void LocalReads::on_map() {
 // A node that has not read lately gets no acknowledgements, so that writes alone don't pay for
 // them.
 void LocalReads::on_map_check(NodeNumber node) {
-  if (topology::contains(recent_readers_, node)) return;
-  const topology::Member* const member = context_.map().find(node);
-  if (member == nullptr || !topology::supports(*member, topology::Feature::local_reads)) return;
+  if (topology::contains(recent_readers_, node) || context_.map().find(node) == nullptr) return;
   recent_readers_.insert(std::ranges::lower_bound(recent_readers_, node), node);
   std::vector<NodeNumber>& readers = context_.readers();
   if (topology::contains(readers, node)) return;

@@ -119,7 +119,7 @@ void Batch::advance() {
   }
   if (!drop_cancelled()) return;
   if (std::exchange(needs_early_run_, false)) run_early();
-  if (locks_.bytes() + fetcher_.unplanned_bytes() > context_.parts().transaction_bytes_max &&
+  if (locks_.bytes() > context_.parts().transaction_bytes_max &&
       (requests_.size() > 1 || !requests_.front().is_exempt_from_limit())) {
     return exceed_limit(TransactionFailure::too_large);
   }

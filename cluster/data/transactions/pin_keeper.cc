@@ -9,7 +9,6 @@
 #include "base/planted.h"
 #include "cluster/data/partition.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/planner.h"
 
@@ -236,9 +235,6 @@ std::string PinKeeper::try_to_pin(PartitionIndex partition, uint64_t bytes, topo
   const NodeNumber self = context_.self();
   const topology::Partition& entry = *context_.entry(partition);
   if (partition == kSequencerPartition || topology::contains(entry.settled(), self)) return {};
-  if (!topology::supports(map, topology::Feature::partition_pins)) {
-    return "a member runs an older release";
-  }
   if (topology::are_moves_paused(map)) return "rebalancing is paused";
   if (pins.contains(partition) && topology::contains(pins.at(partition), self)) return {};
   // The other replicas of partition 0 are included because any may be the next sequencer.

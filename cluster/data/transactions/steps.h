@@ -70,7 +70,7 @@ struct LockStep {
       kFields{};
 };
 
-// A LockStep whose Grant has GrantMetadata. It needs Feature::grant_metadata.
+// A LockStep whose Grant has GrantMetadata.
 struct SelectiveLockStep : LockStep {
   static constexpr FieldList<&LockStep::is_first, &LockStep::is_whole, &LockStep::level,
                              &LockStep::keys, &LockStep::listings, &LockStep::bytes_max,

@@ -5,9 +5,7 @@
 #include <utility>
 
 #include "base/fault_point.h"
-#include "base/planted.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -35,15 +33,6 @@ StepAction ValueFetcher::complete(const LockSet::Share& share, LockStep step) {
   }
   // With a local replica the versions are enough, unless the values' sizes must renew a pin.
   if (!step.needs_values && !pins_.is_pinned(partition)) return step;
-  // The primary alone decides this, as only it reads the step.
-  const topology::Partition* const entry = context_.entry(partition);
-  const topology::Member* const primary =
-      entry == nullptr ? nullptr : context_.map().find(entry->primary.node);
-  if (primary == nullptr) return step;
-  if (!topology::supports(*primary, topology::Feature::grant_metadata) &&
-      !QUORIS_PLANTED("upgrade: an older primary gets selective lock steps")) {
-    return step;
-  }
   step.fetches.reserve(step.keys.size());
   for (const LockSet::Key* const key : share.requested) step.fetches.push_back(key->asked);
   if (!QUORIS_FAULT_POINT("data: no value is fetched before it is read")) {
@@ -56,7 +45,6 @@ StepAction ValueFetcher::complete(const LockSet::Share& share, LockStep step) {
 
 void ValueFetcher::on_grant(const LockSet::Share& share, const Grant& grant) {
   received_bytes_ += grant.values.size();
-  if (!grant.metadata) unplanned_bytes_ += grant.values.size();
   for (const LockSet::Key* const key : share.requested) {
     if (key->wanted == ValueFetch::never || key->bytes() <= limit() / kSmallValueDivisor) continue;
     pins_.renew(share.partition);

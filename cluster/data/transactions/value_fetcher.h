@@ -27,9 +27,6 @@ class ValueFetcher {
   // REQUIRES: the LockSet has accepted the grant.
   void on_grant(const LockSet::Share& share, const Grant& grant);
 
-  // Returns the bytes that primaries of release 0.2.0 have sent, which tell no sizes in advance.
-  [[nodiscard]] uint64_t unplanned_bytes() const { return unplanned_bytes_; }
-
   // Requests the values that the last run has lacked. Returns the requests that must leave the
   // batch instead, each followed by the later ones of its connection.
   [[nodiscard]] Transactions fetch_lacking(Transactions& requests);
@@ -48,7 +45,6 @@ class ValueFetcher {
   uint64_t received_bytes_ = 0;
   uint64_t planned_bytes_ = 0;  // of all values with ValueFetch::always
   uint64_t requested_bytes_ = 0;
-  uint64_t unplanned_bytes_ = 0;
 };
 
 }  // namespace quoris::data

@@ -93,7 +93,7 @@ struct CommitChange : Change {
 };
 
 // The sender has logged all changes up to `count`, as durably as `appendfsync` requires. A primary
-// sends it too (Partition::is_stable()); releases before 0.3.0 ignore it then.
+// sends it too (Partition::is_stable()).
 struct Acknowledged {
   PartitionEpoch where;
   uint64_t count = 0;

@@ -20,8 +20,7 @@ constexpr uint64_t kLast = 1;
 constexpr uint64_t kDropped = 2;
 constexpr unsigned kFlagBits = 2;
 
-// The content of a dropped change. A withdrawn item has none. Releases before 0.3.0 send no content
-// in a dropped part, and ignore it.
+// The content of a dropped change. A withdrawn item has none.
 constexpr std::string_view kDroppedChange = "c";
 
 constexpr size_t kPipeBlockBytes = size_t{16} << 10;

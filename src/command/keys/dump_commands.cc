@@ -7,7 +7,6 @@
 #include "command/data_context.h"
 #include "command/keys/key_commands.h"
 #include "command/keys/value_size.h"
-#include "command/upgrade_errors.h"
 #include "command/value_access.h"
 #include "rdb/payload.h"
 #include "rdb/store_value.h"
@@ -122,10 +121,6 @@ void handle_restore(DataContext& context) {
     return context.reply().error(claim.is_refused() ? kNoMemoryForCommand : errors::kBadFormat);
   }
   if (!context.require_memory(need_to_restore(context, key, value))) return;
-  const store::TypeInfo* const info = store::find_type_info(value.type);
-  if (info != nullptr && !context.allows_format(info->format)) {
-    return context.reply().error(errors::kTypeNeedsUpgrade);
-  }
   constexpr int64_t kLatest = std::numeric_limits<int64_t>::max();
   const int64_t expire_at_ms = options->absolute                   ? *ttl
                                : *ttl > kLatest - context.now_ms() ? kLatest

@@ -24,7 +24,6 @@
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
 #include "server/exec/reply_behind_messages.h"
-#include "server/exec/type_refusal.h"
 #include "server/exec/unknown_command.h"
 #include "server/exec/watching.h"
 #include "server/runtime/runtime.h"
@@ -490,9 +489,6 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
 [[gnu::always_inline]] inline std::string Dispatcher::mode_error(Session& session,
                                                                  const command::Command& command) {
   const command::CommandSpec& spec = *command.spec;
-  // The primary checks this again, but one of an older release would not know the command.
-  if (!runtime_.allows_format(command.format)) [[unlikely]]
-    return std::string(type_refusal(*runtime_.cluster()));
   // With shared data the primary of the keys checks it.
   if (requires_replicas(runtime_.values()) && runtime_.replication() == nullptr) [[unlikely]] {
     if (has_write(session, command) && lacks_good_replicas(runtime_, session.db)) {

@@ -4,7 +4,6 @@
 
 #include "command/data_context.h"
 #include "command/table.h"
-#include "command/upgrade_errors.h"
 
 namespace quoris::server {
 
@@ -18,9 +17,6 @@ namespace quoris::server {
 void run_observed(const command::Command& command, command::DataContext& context);
 
 inline void run_handler(const command::Command& command, command::DataContext& context) {
-  if (command.format != store::DataFormat::first && !context.allows_format(command.format)) {
-    return context.reply().error(command::errors::kTypeNeedsUpgrade);
-  }
   if (context.store().observer() != nullptr) [[unlikely]]
     return run_observed(command, context);
   command.spec->handler(context);

@@ -174,8 +174,7 @@ Step BlockingPlan::retry(const PlanContext& context, Wait& wait,
   wait.is_sequenced = waits_.retries_at_sequencer(wait) || is_first_filled == false;
   if (!wait.is_sequenced && !is_first_filled && refusal.empty()) {
     const std::vector<std::string_view> earlier = waits_.keys_with_priority(wait);
-    if (!earlier.empty() && runtime.replication()->requests().may_batch_reads() &&
-        runtime.replication()->supports(topology::Feature::sequenced_commands)) {
+    if (!earlier.empty() && runtime.replication()->requests().may_batch_reads()) {
       return read_versions(context, earlier);
     }
     wait.is_sequenced = !earlier.empty();

@@ -155,7 +155,7 @@ void Driver::submit(Session& session, Request&& request, Callback callback, uint
     if (shared_.tracer().is_between()) ended = shared_.tracer().sent(command, std::move(ended));
     ended = track(session, request, began_ns, std::move(ended));
   }
-  record_write_position(runtime_, connections_.clients(), session, command, ended);
+  record_write_position(connections_.clients(), session, command, ended);
   if (command.runs_script) prepare_script(session, command, ended);
   requests().submit(std::move(command), std::move(ended));
 }

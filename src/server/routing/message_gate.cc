@@ -32,7 +32,6 @@ bool MessageGate::hold(DbIndex db, const Caller* caller, PubSub::Message& messag
   const member::Replication& replication = *runtime_.replication();
   const PartitionIndex partition = replication.partition_of(db);
   if (!replication.is_led_here(partition) ||
-      !replication.supports(topology::Feature::write_positions) ||
       QUORIS_PLANTED("server: a message does not wait for its write")) {
     return false;
   }

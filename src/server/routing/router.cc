@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -340,7 +339,7 @@ ConnectionPolicy Router::policy_of(const Session& session, const command::Comman
   const AtomicCommands atomic = runtime_.values().atomic_multi_key_commands;
   policy.is_debugged = Scripts::is_debugged(session, command);
   policy.has_transactions = has_transactions(session);
-  policy.has_atomic_writes = atomic != AtomicCommands::no && supports_sequenced_commands();
+  policy.has_atomic_writes = atomic != AtomicCommands::no;
   policy.has_atomic_commands = atomic == AtomicCommands::yes;
   return policy;
 }
@@ -356,15 +355,10 @@ bool Router::is_interleaved(Session& session, KeySpread spread, Arguments keys) 
   const uint64_t number = session.next_command();
   // Two keys are enough to tell a node that lacks replicas from one that reads locally.
   if (spread == KeySpread::several_slots && session.input_end() > number + 1 &&
-      std::ranges::any_of(keys.first(2), is_remote) && supports_sequenced_commands() &&
-      !requests.is_silent(PartitionIndex{0})) {
+      std::ranges::any_of(keys.first(2), is_remote) && !requests.is_silent(PartitionIndex{0})) {
     find_interleaved_reads(runtime_, session);
   }
   return number < session.interleaving.sequenced_end;
-}
-
-bool Router::supports_sequenced_commands() const {
-  return replication_.supports(topology::Feature::sequenced_commands);
 }
 
 member::OrderedWork Router::request_work(const Session& session, PartitionIndex partition,
@@ -376,7 +370,7 @@ member::OrderedWork Router::request_work(const Session& session, PartitionIndex 
                            .order = order_of(session, command, arguments, key)};
   // Other requests reach the sequencer only between two transactions, which shows that it is
   // usable.
-  if (!supports_sequenced_commands() || (session.strict_order && !has_transactions(session))) {
+  if (session.strict_order && !has_transactions(session)) {
     work.order.sequencing = member::Sequencing::never;
   }
   return work;

@@ -105,7 +105,6 @@ class Router final : public CommandRouter {
   [[nodiscard]] member::OrderedWork request_work(const Session& session, PartitionIndex partition,
                                                  const command::Command& command,
                                                  Arguments arguments, PlannedKey key) const;
-  [[nodiscard]] bool supports_sequenced_commands() const;
   // Returns true if the session's commands may use the sequencer. Otherwise they get -CROSSSLOT.
   [[nodiscard]] bool has_transactions(const Session& session) const;
 

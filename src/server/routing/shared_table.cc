@@ -5,7 +5,6 @@
 
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/features.h"
 #include "server/routing/node_queries.h"
 #include "server/runtime/runtime.h"
 
@@ -27,21 +26,12 @@ struct SyncAnswer {
   static constexpr FieldList<&SyncAnswer::node, &SyncAnswer::is_complete> kFields{};
 };
 
-// A simulated member of an older release runs this code too. It must not ask for tables, because
-// its peers would answer.
-bool announces_tables(const member::Member& cluster) {
-  const topology::Member* const self = cluster.map().find(cluster.number());
-  return self == nullptr || topology::supports(*self, topology::Feature::shared_tables);
-}
-
 }  // namespace
 
 bool SharedTable::is_peer(NodeNumber number) const {
   const topology::Member* const member = runtime_.cluster()->map().find(number);
   return member != nullptr && number != runtime_.cluster()->number() &&
-         member->state != topology::MemberState::down &&
-         topology::supports(*member, topology::Feature::shared_tables) &&
-         announces_tables(*runtime_.cluster());
+         member->state != topology::MemberState::down;
 }
 
 void SharedTable::tick() {
@@ -182,10 +172,7 @@ void SharedTable::synchronize(std::function<void()> done) {
 void SharedTable::begin_round() {
   send_changes();
   broadcast({});
-  const std::vector<NodeNumber> nodes =
-      announces_tables(*runtime_.cluster())
-          ? queries_.serving_nodes(topology::Feature::shared_tables)
-          : std::vector{runtime_.cluster()->number()};
+  const std::vector<NodeNumber> nodes = queries_.serving_nodes();
   queries_.ask(sync_kind_, encode_fields(runtime_.cluster()->number()), nodes,
                [this, asked = nodes.size()](const std::vector<std::string>& answers) {
                  end_round(answers, asked);

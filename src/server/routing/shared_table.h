@@ -3,7 +3,7 @@
 // A node sends its changes in numbered updates, which may be lost. A receiver that sees a gap, or
 // meets a new process, reads that node's table page by page. Entries carry whole values, so pages
 // and updates can be applied in their order of arrival. Heartbeats reveal a lost last update.
-// Members that are down, or whose release lacks Feature::shared_tables, take no part.
+// Members that are down take no part.
 // Input from peers is validated, never asserted.
 #pragma once
 

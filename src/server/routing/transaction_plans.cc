@@ -41,15 +41,14 @@ std::optional<DbIndex> selected_by(const Runtime& runtime, const Session& sessio
 
 // Returns true if the transaction's messages are published where it runs, so that they follow the
 // commit order. Subscriptions change on this node only, so their order needs local messages.
-bool publishes_at_primary(Runtime& runtime, Session& session) {
+bool publishes_at_primary(Session& session) {
   const auto is_other_pubsub = [](const QueuedCommand& one) {
     return one.command->spec->group == command::CommandGroup::pubsub &&
            !PubSub::published_by(*one.command);
   };
   const Transaction& transaction = *session.transaction();
   return !session.policy.orders_itself && has_data_command(transaction, true) &&
-         std::ranges::none_of(transaction.queue, is_other_pubsub) &&
-         runtime.replication()->supports(topology::Feature::message_order);
+         std::ranges::none_of(transaction.queue, is_other_pubsub);
 }
 
 class WatchPlan final : public Plan {
@@ -109,7 +108,7 @@ class ExecPlan final : public Plan {
         session_(session),
         partition_(partition),
         may_redirect_(may_redirect),
-        publishes_at_primary_(publishes_at_primary(runtime, session)),
+        publishes_at_primary_(publishes_at_primary(session)),
         changes_session_(has_local_command(*session.transaction()) &&
                          !publishes_in_lane(runtime, session)) {}
 
@@ -339,7 +338,7 @@ bool publishes_in_lane(Runtime& runtime, Session& session) {
   };
   return runtime.partitions() == 1 && !session.is_subscribed() && session.tracking() == nullptr &&
          std::ranges::all_of(session.transaction()->queue, runs_at_primary) &&
-         publishes_at_primary(runtime, session);
+         publishes_at_primary(session);
 }
 
 DbIndex highest_database(const Runtime& runtime, Session& session) {

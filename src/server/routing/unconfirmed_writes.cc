@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/connection/clients.h"
@@ -29,19 +28,13 @@ void remember_write(Session& session, PartitionIndex partition, const member::Po
   if (std::distance(oldest, write) >= kEpochsPerPartitionMax) writes.erase(std::next(oldest));
 }
 
-bool records_positions(Runtime& runtime, const Session& session) {
-  return !session.policy.ignores_replies &&
-         (runtime.replication()->supports(topology::Feature::write_positions) ||
-          QUORIS_PLANTED("upgrade: an older primary is asked for write positions"));
-}
-
 }  // namespace
 
-void record_write_position(Runtime& runtime, Clients& clients, const Session& session,
-                           member::Command& command, member::Ended& ended) {
+void record_write_position(Clients& clients, const Session& session, member::Command& command,
+                           member::Ended& ended) {
   if (command.is_read || command.write != Level::one) [[likely]]
     return;
-  if (!records_positions(runtime, session)) return;
+  if (session.policy.ignores_replies) return;
   ask_for_position(command.content);
   ended = [&clients, id = session.id(), partition = command.partition, inner = std::move(ended)](
               member::Outcome outcome, std::string&& reply) {
@@ -57,7 +50,7 @@ void record_local_write(Runtime& runtime, Session& session, PartitionIndex parti
   if (run.is_read || run.write != Level::one) [[likely]]
     return;
   const member::Position position = runtime.replication()->position(partition);
-  if (position.count != run.before && records_positions(runtime, session)) {
+  if (position.count != run.before && !session.policy.ignores_replies) {
     remember_write(session, partition, position);
   }
 }

@@ -16,8 +16,8 @@ class Clients;
 class Runtime;
 
 // If the command is a write at ONE, asks for its position, and makes `ended` record it.
-void record_write_position(Runtime& runtime, Clients& clients, const Session& session,
-                           member::Command& command, member::Ended& ended);
+void record_write_position(Clients& clients, const Session& session, member::Command& command,
+                           member::Ended& ended);
 
 // The same for a command that has just run in place.
 void record_local_write(Runtime& runtime, Session& session, PartitionIndex partition,

@@ -1,6 +1,5 @@
 #include "server/runtime/runtime.h"
 
-#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
@@ -72,12 +71,6 @@ command::ClusterDatabases Runtime::databases_of(const Caller& caller) const {
   if (caller.policy.is_preadmitted)
     databases.support = std::max(databases.support, Support::unconfirmed);
   return databases;
-}
-
-bool Runtime::allows_module_types() const {
-  return cluster_ == nullptr || cluster_->uses_module_types() ||
-         cluster_->supports(topology::Feature::module_types) ||
-         QUORIS_PLANTED("upgrade: an older member gets module types");
 }
 
 size_t Runtime::client_databases() const {

@@ -181,13 +181,6 @@ class Runtime {
   // The same for a caller's SELECT. REQUIRES: cluster().
   [[nodiscard]] command::ClusterDatabases databases_of(const Caller& caller) const;
 
-  // As DataContext::allows_format(). Every release knows the types of the earlier formats.
-  [[nodiscard]] bool allows_format(store::DataFormat format) const {
-    return format < store::DataFormat::modules || allows_module_types();
-  }
-
-  [[nodiscard]] bool allows_module_types() const;
-
   // The number of databases that clients can select, in a cluster or not.
   [[nodiscard]] size_t client_databases() const;
 

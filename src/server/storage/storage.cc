@@ -67,9 +67,7 @@ void connect_store(store::Store& store, Runtime& runtime) {
   store.set_rename_gate([&runtime](DbIndex db) {
     if (runtime.cluster() == nullptr) return true;
     // The sequencer's workspace is excluded, because its keys belong to different partitions.
-    return runtime.replication() != nullptr && runtime.layout().holds_keys(db) &&
-           (runtime.cluster()->supports(topology::Feature::rename_mutation) ||
-            QUORIS_PLANTED("upgrade: an older member gets rename mutations"));
+    return runtime.replication() != nullptr && runtime.layout().holds_keys(db);
   });
 }
 
@@ -117,9 +115,6 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
   outbox_.breath() = Breath(&runtime.edge());
   data_settings_.is_partition = runtime.cluster() != nullptr;
   data_settings_.cluster_databases = [&runtime] { return runtime.cluster_databases(); };
-  data_settings_.allows_format = [&runtime](store::DataFormat format) {
-    return runtime.allows_format(format);
-  };
 }
 
 Storage::~Storage() = default;

@@ -78,7 +78,6 @@ namespace quoris::sim {
   X(replication_stranded, "replication: a move ends without removed members") \
   X(replication_second_cluster, "replication: a second cluster exists (skipped)") \
   X(scenario_has_faults, "scenarios: a fault-free scenario was given faults") \
-  X(type_needs_upgrade, "scenarios: a type is refused during an upgrade") \
   X(second_founder_unreachable, "second-founder: no member reached it (skipped)") \
   X(service_not_calm, "service: the cluster is not calm") \
   X(service_blocking, "service: the command blocks on purpose") \

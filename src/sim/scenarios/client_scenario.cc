@@ -6,7 +6,6 @@
 #include <array>
 #include <utility>
 
-#include "command/upgrade_errors.h"
 #include "sim/cluster_looks.h"
 
 namespace quoris::sim {
@@ -66,10 +65,6 @@ void ClientScenario::send(ScriptedClient& client, const std::vector<Words>& comm
   auto check = [this, done = std::move(done)](const Replies& replies) {
     for (const Reply& reply : replies) {
       if (reply.is_ok() || is_expected_error(reply) || is_predicted_error(reply)) continue;
-      const bool awaits_upgrade =
-          reply.value.text == command::errors::kTypeNeedsUpgrade &&
-          context().upgrade.may_lack(topology::Feature::module_types, reply.sent_us);
-      if (excuse_if(awaits_upgrade, Excuse::type_needs_upgrade)) continue;
       complain(fmt::format("unexpected error '{}' ({})", reply.value.text, describe(reply)));
     }
     done(replies);

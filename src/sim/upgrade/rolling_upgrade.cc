@@ -79,9 +79,7 @@ void RollingUpgrade::on_turn(Machine& machine) {
 
 bool RollingUpgrade::may_lack(topology::Feature feature, uint64_t sent_us) const {
   if (from_ == nullptr || (completed_us_ && sent_us > *completed_us_)) return false;
-  topology::Member older;
-  older.program = from_->name;
-  return !topology::supports(older, feature);
+  return !topology::release_supports(from_->name, feature);
 }
 
 }  // namespace quoris::sim

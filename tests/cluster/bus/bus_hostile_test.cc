@@ -85,8 +85,8 @@ TEST_CASE("bus: nodes of another cluster and of another version are refused on b
     CHECK(there.refusals[0].by_peer);
     const std::string why =
         by_name ? "this is cluster \\\"orchard\\\", not \\\"orchid\\\""
-                : fmt::format("speaks versions 10 to {} of the cluster protocol, not {} to {}",
-                              kProtocolVersions.max, kNewer, kNewer + 2);
+                : fmt::format("speaks versions {} to {} of the cluster protocol, not {} to {}",
+                              kProtocolVersions.min, kProtocolVersions.max, kNewer, kNewer + 2);
     CHECK(there.sink.count(why) == 1);
     CHECK(here.bus.peers().empty());
   }

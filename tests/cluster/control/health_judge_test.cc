@@ -20,7 +20,6 @@ struct JudgedCluster {
     static_cast<void>(cluster.settle());
     set(topology::kDataSetting, topology::kSharedData);
     for (topology::Member& member : cluster.map.members) {
-      member.program = "0.3.0";
       for (uint16_t peer = 1; peer <= size; ++peer) {
         reports[member.number].links.push_back({.peer = node(peer)});
       }
@@ -124,7 +123,6 @@ TEST_CASE("health judge: a node that is not clearly at fault is not degraded", "
     test.reports[node(3)].cpu_permille = 200;
     test.reports[node(3)].is_lagging = true;
   }
-  SECTION("a member runs an older release") { test.cluster.map.members[0].program = "0.2.0"; }
   SECTION("the threshold is higher") { test.set(topology::kDegradedLatencySetting, "1000"); }
   CHECK(test.after(10) == "...");
 }

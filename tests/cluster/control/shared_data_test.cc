@@ -199,15 +199,17 @@ void start_old(SharedWorld& shared, size_t index, uint16_t version) {
 
 }  // namespace
 
-TEST_CASE("shared data: release 0.1.0 is refused, and told why", "[control]") {
+TEST_CASE("shared data: releases 0.1.0 and 0.2.0 are refused, and told why", "[control]") {
   SharedWorld shared(3);
   shared.world.start_all();
   shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
   shared.add_node();
-  start_old(shared, 3, bus::kVersionOfFirstRelease);
+  const bool is_first = GENERATE(true, false);
+  start_old(shared, 3, is_first ? bus::kVersionOfFirstRelease : bus::kVersionOfSecondRelease);
   shared.world.advance_ms(3'000);
   CHECK_FALSE(shared.world.control(3).is_member());
-  CHECK(shared.world.node(3).has_logged("upgrade all nodes from release 0.1.0 to 0.3.0 first"));
+  const std::string release = is_first ? "0.1.0" : "0.2.0";
+  CHECK(shared.world.node(3).has_logged("upgrade all nodes from release " + release + " to 0.3.0"));
 }
 
 TEST_CASE("shared data: no node is let in that doesn't know what the others hold", "[control]") {
@@ -217,12 +219,12 @@ TEST_CASE("shared data: no node is let in that doesn't know what the others hold
   const bool is_needed = GENERATE(false, true);
   if (is_needed) {
     for (const size_t holder : {0, 2}) {
-      shared.world.control(holder).admission().need_version(bus::kVersionOfThirdRelease,
+      shared.world.control(holder).admission().need_version(bus::kVersionOfFifthRelease,
                                                             "novelties");
     }
   }
   shared.kill(1);
-  start_old(shared, 1, bus::kVersionOfThirdRelease - 1);
+  start_old(shared, 1, bus::kVersionOfFourthRelease);
   shared.world.advance_ms(3'000);
   CHECK(shared.is_state("n2", MemberState::up) == !is_needed);
   CHECK(shared.world.node(0).has_logged("which doesn't support novelties") == is_needed);

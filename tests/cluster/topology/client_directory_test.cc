@@ -14,13 +14,12 @@ using testing::TestCluster;
 
 constexpr SlotsPorts kPlainPorts{.master = 7101, .replica = 7201};
 
-// Three members of release 0.3.0. The first two have announced plain slots ports.
+// Three members. The first two have announced plain slots ports.
 struct TwoWithSlotsPorts : TestCluster {
   TwoWithSlotsPorts() : TestCluster(16, 3) {
     join();
     join();
     settle();
-    for (Member& member : map.members) member.program = "0.3.0";
     for (const NodeNumber number : testing::nodes({1, 2})) {
       must(announce_slots_ports(number, kPlainPorts));
     }
@@ -71,11 +70,9 @@ TEST_CASE("client directory: a degraded member is not offered for replica reads"
   CHECK(directory.master_port(cluster.member_at(2)) == 7101);
 }
 
-TEST_CASE("slots ports: a downgraded member has none, and a malformed word is none", "[topology]") {
+TEST_CASE("slots ports: a malformed word is no port", "[topology]") {
   TwoWithSlotsPorts cluster;
   CHECK(slots_ports_of(cluster.map, cluster.member_at(2)) == kPlainPorts);
-  cluster.map.find(node(2))->program = "0.2.0";
-  CHECK(slots_ports_of(cluster.map, cluster.member_at(2)) == SlotsPorts());
   cluster.must(SetSetting{.name = announce_slots_ports(node(1), {}).name, .value = "1 x 65536"});
   CHECK(slots_ports_of(cluster.map, cluster.member_at(1)) == SlotsPorts{.master = 1});
 }

@@ -32,16 +32,17 @@ size_t most_in_one_domain(const ClusterMap& map, DomainKind kind) {
 }  // namespace
 
 TEST_CASE("features: every member counts, even one that is down", "[topology]") {
-  CHECK_FALSE(supports(ClusterMap{}, Feature::host_domains));
+  CHECK_FALSE(supports(ClusterMap{}, Feature::host_ids));
   LocatedCluster cluster({.racks = "abc"});
-  cluster.set_state(testing::node(3), MemberState::down);
-  for (const char* release : {"0.3.0", "0.3.1-rc1", "0.10.0", "1.0.0"}) {
+  for (Member& member : cluster.map.members) member.program = "0.4.0";
+  cluster.map.members[2].state = MemberState::down;
+  for (const char* release : {"0.4.0", "0.4.1-rc1", "0.10.0", "1.0.0"}) {
     cluster.map.members[2].program = release;
-    CHECK(supports(cluster.map, Feature::host_domains));
+    CHECK(supports(cluster.map, Feature::host_ids));
   }
-  for (const char* release : {"0.1.0", "0.2.9", "", "3", "0.", ".3", "next"}) {
+  for (const char* release : {"0.1.0", "0.3.9", "", "3", "0.", ".3", "next"}) {
     cluster.map.members[2].program = release;
-    CHECK_FALSE(supports(cluster.map, Feature::host_domains));
+    CHECK_FALSE(supports(cluster.map, Feature::host_ids));
   }
 }
 
@@ -99,10 +100,8 @@ TEST_CASE("failure domains: two replicas in one rack are on different hosts", "[
 TEST_CASE("failure domains: an upgraded cluster moves nothing until it is asked to", "[topology]") {
   LocatedCluster cluster({.hosts = "112233", .spreads = false});
   REQUIRE(most_in_one_domain(cluster.map, DomainKind::host) == 2);
-  cluster.spread_replicas();
-  cluster.map.members[4].program = "0.2.0";
   CHECK(make_plan(cluster.map).is_settled());
-  cluster.map.members[4].program = "0.3.0";
+  cluster.spread_replicas();
   cluster.settle_with_data(1);
   CHECK(most_in_one_domain(cluster.map, DomainKind::host) == 1);
 }

@@ -15,7 +15,6 @@ struct PinCluster : TestCluster {
   explicit PinCluster(const std::string& racks = "aaaaaa")
       : TestCluster(32, 3, newcomer(1, racks.substr(0, 1))) {
     for (const char rack : racks.substr(1)) join(std::string(1, rack));
-    for (Member& member : map.members) member.program = "0.3.0";
     settle();
     wanted = map.partitions[0].replicas;
     while (contains(entry().replicas, wanted.front())) {
@@ -38,7 +37,7 @@ TEST_CASE("pins: only the pinned partition moves, and it stays when nodes join",
   CHECK(choose_pinned_replicas(cluster.map, cluster.remote, cluster.wanted) == cluster.wanted);
   cluster.pin(cluster.wanted);
   CHECK(make_plan(cluster.map).moves.size() == 1);
-  for (int i = 0; i < 6; ++i) cluster.map.find(cluster.join("a"))->program = "0.3.0";
+  for (int i = 0; i < 6; ++i) cluster.join("a");
   cluster.settle_with_data(4);
   CHECK(cluster.entry().replicas == cluster.wanted);
 }
@@ -62,7 +61,6 @@ TEST_CASE("pins: a pin gives way to the cluster's other needs", "[topology]") {
   SECTION("a node leaves") { cluster.depart(first); }
   SECTION("a new replica's node is down") { cluster.set_state(first, MemberState::down); }
   SECTION("the replication factor changes") { cluster.must(SetReplicationFactor{.wanted = 2}); }
-  SECTION("a member is downgraded") { cluster.map.find(first)->program = "0.2.0"; }
   SECTION("two of its nodes share a host") {
     ++cluster.map.find(first)->addresses.cluster_port;
     cluster.map.find(first)->addresses.host = cluster.map.find(cluster.wanted[1])->addresses.host;

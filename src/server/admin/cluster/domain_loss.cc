@@ -55,7 +55,7 @@ std::string domain_remedy(const topology::ClusterMap& map, const DomainLoss& los
   const size_t needed = (map.replication_wanted + minority - 1) / minority;
   if (loss.domains < needed) return fmt::format("use at least {} {}s", needed, kind);
   if (!topology::spreads_replicas(map)) {
-    return "use CONFIG SET spread-replicas yes once all nodes run 0.3.0 or later";
+    return "use CONFIG SET spread-replicas yes";
   }
   using topology::DomainKind;
   if (kind == "host" && failure_domains(map, DomainKind::host).of_member !=

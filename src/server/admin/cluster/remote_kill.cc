@@ -41,16 +41,11 @@ using SharedKill = std::shared_ptr<RemoteKill>;
 
 std::string kill_error(std::string_view text) { return fmt::format("-{}\r\n", text); }
 
-bool can_kill_reruns(Modules& node) {
-  return node.shared_data != nullptr &&
-         node.runtime.cluster()->supports(topology::Feature::rerun_kill);
-}
-
 // No script is known to run, but the sequencer may be between two runs of one. That script has
 // committed nothing, so ending it needs no FORCE. The other nodes are asked too: a node whose
 // script has just begun does not answer, and its busy notice arrives before the query times out.
 void ask_nodes(Modules& node, const SharedKill& kill) {
-  if (!can_kill_reruns(node)) return;
+  if (node.shared_data == nullptr) return;
   const auto on_answers = [kill](const std::vector<std::string>& answers) {
     --kill->open_queries;
     for (const std::string& answer : answers) {
@@ -136,7 +131,7 @@ void kill_script(NodeContext& context, bool is_function) {
       node.runtime.cluster() == nullptr || node.exec.scripts().is_running() || session.in_exec();
   const auto running =
       is_local ? std::vector<RemoteScript>() : node.runtime.cluster()->busy().scripts();
-  if (running.empty() && (is_local || !can_kill_reruns(node))) {
+  if (running.empty() && (is_local || node.shared_data == nullptr)) {
     const std::string_view refusal = node.exec.scripts().kill(request);
     return refusal.empty() ? context.reply().ok() : context.reply().error(refusal);
   }

@@ -28,14 +28,12 @@ struct KeyspaceAnswer {
 
 bool ClusterKeyspace::is_shown(ClientPort port) const {
   return node_.runtime.client_mode(port) == ClusterClientMode::single &&
-         node_.shared_data != nullptr &&
-         node_.shared_data->replication().supports(topology::Feature::client_queries);
+         node_.shared_data != nullptr;
 }
 
 void ClusterKeyspace::refresh(std::function<void()> done) {
   NodeQueries& queries = node_.shared_data->node_queries();
-  queries.ask(member::Notification::Kind::keyspace, {},
-              queries.serving_nodes(topology::Feature::client_queries),
+  queries.ask(member::Notification::Kind::keyspace, {}, queries.serving_nodes(),
               [this, done = std::move(done)](const std::vector<std::string>& answers) {
                 for (const std::string& bytes : answers) {
                   auto answer = decode_fields<KeyspaceAnswer>(bytes).value_or(KeyspaceAnswer());

@@ -57,8 +57,7 @@ bool is_on_other_node(Modules& node, SessionId id) {
   if (node.shared_data == nullptr) return false;
   const topology::Member* const owner = node.runtime.cluster()->map().find(Clients::node_of(id));
   return owner != nullptr && owner->number != node.runtime.cluster()->number() &&
-         owner->state != topology::MemberState::down &&
-         topology::supports(*owner, topology::Feature::client_queries);
+         owner->state != topology::MemberState::down;
 }
 
 bool may_ask_owners(NodeContext& context) {

@@ -123,8 +123,7 @@ RemoteSubscribers* counted_remote_subscribers(NodeContext& context) {
   SharedData* const shared = context.node().shared_data;
   const bool is_counted = shared != nullptr &&
                           context.node().runtime.values().pubsub_counts_cluster &&
-                          !shared->router().driver().routes_itself(context.session()) &&
-                          shared->replication().supports(topology::Feature::shared_tables);
+                          !shared->router().driver().routes_itself(context.session());
   return is_counted ? &shared->subscribers() : nullptr;
 }
 

@@ -57,14 +57,6 @@ constexpr auto kMarkers = std::to_array<Marker>({
     {topology::kOrderRulesSetting, &User::has_order_rule},
 });
 
-// Returns true if a member could not read the user's line, and so would keep its outdated users.
-bool is_too_new(const User& user, const ClusterMap& map) {
-  return user.has_order_rule() && !topology::supports(map, topology::Feature::order_rules);
-}
-
-constexpr std::string_view kOrderRuleTooNew =
-    "ERR the rule strict-order needs release 0.3.0 or later on all members";
-
 // Returns the total size of all users' ACL lines.
 size_t bytes_of_users(const ClusterMap& map) {
   size_t bytes = 0;
@@ -166,7 +158,6 @@ void MapUsers::draw_up(Draft& draft, const ClusterMap& map) const {
   const auto applied = user.apply_all(words, node_.exec.rights().rule_context());
   draft.line = access::line_of(user);
   draft.user = user;
-  if (is_too_new(user, map)) draft.problem = kOrderRuleTooNew;
   if (!applied) draft.problem = "ERR " + applied.error();
   if (draft.line.size() > topology::kSettingValueMax) draft.problem = errors::kUsersTooLarge;
   const size_t others = bytes_of_users(map) - (present != nullptr ? present->size() : 0);
@@ -242,7 +233,6 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
     all[name] = access::line_of(*user).size();
   for (const std::string& name : removed) all.erase(name);
   for (const User& user : changed) {
-    if (is_too_new(user, cluster_.map())) return context.reply().error(kOrderRuleTooNew);
     lines.push_back(access::line_of(user));
     all[user.name()] = lines.back().size();
     steps.push_back(set_to(setting_of_user(user.name()), lines.back()));

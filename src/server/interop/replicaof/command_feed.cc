@@ -153,9 +153,6 @@ std::string CommandFeed::reason_against(const command::Command* command, Words w
   if (!command->arity_fits(words.size())) {
     return fmt::format("the command {} with this number of arguments", name());
   }
-  if (!runtime_.allows_format(command->format)) {
-    return fmt::format("the command {}, which needs all nodes upgraded to 0.3.0", name());
-  }
   if (!command->may_change_data()) {
     return fmt::format("the command {}, which changes no data", name());
   }

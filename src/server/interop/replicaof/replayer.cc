@@ -161,12 +161,6 @@ void Replayer::take_key(const rdb::FileKey& key) {
   }
   if (!feed_.takes_database(raw(key.db), key.key)) return;
   if (!key.left_out.empty()) return leave_out_(key.left_out, key.key);
-  const store::TypeInfo* const info = store::find_type_info(key.value.type);
-  if (info != nullptr && !parts_.runtime.allows_format(info->format)) {
-    return leave_out_(
-        fmt::format("a value of the type {}, which needs all nodes upgraded to 0.3.0", info->name),
-        key.key);
-  }
   if (!key.value.lacks.empty()) leave_out_(std::string(key.value.lacks), key.key);
   std::string payload;
   payload.reserve(key.bytes_of_value.size() + 16);

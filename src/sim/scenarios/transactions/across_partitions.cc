@@ -82,9 +82,6 @@ void configure_transactions(SimRng& rng, SimOptions& options) {
 }
 
 bool has_atomic_writes(const Scenario::Context& context) {
-  if (context.upgrade.may_lack(topology::Feature::sequenced_commands, context.world.now_us())) {
-    return false;
-  }
   return std::ranges::none_of(context.options.settings, [](const auto& setting) {
     return setting.first == "atomic-multi-key-commands" && setting.second == "no";
   });

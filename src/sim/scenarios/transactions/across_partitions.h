@@ -10,7 +10,7 @@ namespace quoris::sim {
 // Makes runs with a single partition rare.
 void configure_transactions(SimRng& rng, SimOptions& options);
 
-// Returns false if a setting or an older member may make the nodes split MSET, DEL and UNLINK.
+// Returns false if a setting makes the nodes split MSET, DEL and UNLINK.
 [[nodiscard]] bool has_atomic_writes(const Scenario::Context& context);
 
 // Returns the check that no node keeps a lock, a prepare record or a commit record in the end.

@@ -211,15 +211,6 @@ class ValueTypesScenario final : public TransactionScenario {
     return request;
   }
 
-  // A script keeps its earlier writes if one of its commands is refused.
-  [[nodiscard]] bool may_be_refused_midway(const SharedRequest& request) {
-    const auto is_of_module = [](const Words& command) {
-      return command[0].find('.') != std::string::npos;
-    };
-    return context().upgrade.may_lack(topology::Feature::module_types, world().now_us()) &&
-           std::ranges::any_of(request.commands, is_of_module);
-  }
-
   // A script that declares only its first key is undone when it reaches another partition. Other
   // scenarios check the order of such scripts in their connection, so here they have none.
   void add_transaction(Worker& worker, Pipeline& pipeline) {
@@ -234,9 +225,8 @@ class ValueTypesScenario final : public TransactionScenario {
       transaction.steps.push_back(std::move(step));
     }
     const auto is_long = [](const Words& command) { return command.size() > kScriptWordsMax; };
-    const bool is_script = worker.rng().chance(400) &&
-                           std::ranges::none_of(request.commands, is_long) &&
-                           !may_be_refused_midway(request);
+    const bool is_script =
+        worker.rng().chance(400) && std::ranges::none_of(request.commands, is_long);
     transaction.partition = partition_of(keys[0]);
     transaction.route = spans_partitions(keys) ? Route::sequencer : Route::partition;
     if (is_script) transaction.route = Route::script;
