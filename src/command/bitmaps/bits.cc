@@ -3,7 +3,8 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
-#include <functional>
+
+#include "base/simd.h"
 
 namespace quoris::command {
 
@@ -21,46 +22,118 @@ uint64_t word_at(std::string_view bytes, size_t index) {
   return word;
 }
 
-[[gnu::always_inline]] inline size_t count_words(std::string_view bytes) {
-  size_t count = 0;
+size_t count_lanes(const simd::Words& words) {
+  return static_cast<size_t>(std::popcount(words[0]) + std::popcount(words[1]) +
+                             std::popcount(words[2]) + std::popcount(words[3]));
+}
+
+// A full adder for each bit position: adds `a` and `b` to `sum`.
+void add_carry_save(simd::Words& carry, simd::Words& sum, const simd::Words& a,
+                    const simd::Words& b) {
+  const simd::Words odd = a ^ b;
+  carry = (a & b) | (odd & sum);
+  sum ^= odd;
+}
+
+// Counts per bit position in binary, so that one vector in eight needs a population count.
+// Source: Mula, Kurz and Lemire, Faster population counts using AVX2 instructions, 2018.
+class BitCounter {
+ public:
+  static constexpr size_t kBlockBytes = 8 * sizeof(simd::Words);
+
+  void add_block(const char* at) {
+    simd::Words low{};
+    simd::Words high{};
+    simd::Words carry{};
+    add_four(low, at);
+    add_four(high, at + kBlockBytes / 2);
+    add_carry_save(carry, fours_, low, high);
+    eights_ += count_lanes(carry);
+  }
+
+  [[nodiscard]] size_t total() const {
+    return 8 * eights_ + 4 * count_lanes(fours_) + 2 * count_lanes(twos_) + count_lanes(ones_);
+  }
+
+ private:
+  void add_two(simd::Words& carry, const char* at) {
+    simd::Words low{};
+    simd::Words high{};
+    simd::load(low, at);
+    simd::load(high, at + sizeof low);
+    add_carry_save(carry, ones_, low, high);
+  }
+
+  void add_four(simd::Words& carry, const char* at) {
+    simd::Words low{};
+    simd::Words high{};
+    add_two(low, at);
+    add_two(high, at + 2 * sizeof low);
+    add_carry_save(carry, twos_, low, high);
+  }
+
+  simd::Words ones_{};
+  simd::Words twos_{};
+  simd::Words fours_{};
+  size_t eights_ = 0;
+};
+
+size_t count_words(std::string_view bytes) {
+  BitCounter counter;
   size_t index = 0;
+  for (; index + BitCounter::kBlockBytes <= bytes.size(); index += BitCounter::kBlockBytes) {
+    counter.add_block(bytes.data() + index);
+  }
+  size_t count = index == 0 ? 0 : counter.total();
   for (; index + kWord <= bytes.size(); index += kWord) {
-    uint64_t word = 0;
-    std::memcpy(&word, bytes.data() + index, kWord);
-    count += static_cast<size_t>(__builtin_popcountll(word));
+    count += static_cast<size_t>(std::popcount(word_at(bytes, index)));
   }
   for (; index < bytes.size(); ++index) {
-    count += static_cast<size_t>(__builtin_popcount(static_cast<uint8_t>(bytes[index])));
+    count += static_cast<size_t>(std::popcount(byte_at(bytes, index)));
   }
   return count;
 }
 
-#if defined(__x86_64__)
-// With an instruction that the oldest processors lack.
-[[gnu::target("popcnt")]] size_t count_words_quickly(std::string_view bytes) {
-  return count_words(bytes);
-}
-#endif
-
 // The first byte from `index` on that is not `passed`; the string's size if there is none.
 size_t first_other_byte(std::string_view bytes, size_t index, uint8_t passed) {
-  const uint64_t passed_word = passed == 0 ? 0 : ~uint64_t{0};
-  while (index + kWord <= bytes.size() && word_at(bytes, index) == passed_word) index += kWord;
+  constexpr size_t kBlock = 512;
+  static const std::string zeros(kBlock, '\0');
+  static const std::string ones(kBlock, '\xFF');
+  const std::string_view block = passed == 0 ? zeros : ones;
+  while (bytes.substr(index, kBlock) == block) index += kBlock;
+  while (index + kWord <= bytes.size() && word_at(bytes, index) == word_at(block, 0))
+    index += kWord;
   while (index < bytes.size() && byte_at(bytes, index) == passed) ++index;
   return index;
 }
 
+// `combine(bits, other)` changes `bits`, which is a vector or a word.
 template <class Combine>
 void fold_in(std::string& result, std::string_view source, const Combine& combine) {
-  size_t index = 0;
-  for (; index + kWord <= source.size(); index += kWord) {
-    const uint64_t word = combine(word_at(result, index), word_at(source, index));
-    std::memcpy(result.data() + index, &word, kWord);
-  }
-  for (; index < source.size(); ++index) {
-    result[index] = static_cast<char>(combine(byte_at(result, index), byte_at(source, index)));
-  }
+  simd::run([&result, &source, &combine] {
+    char* const to = result.data();
+    const std::string_view from = source;
+    size_t index = 0;
+    for (; index + sizeof(simd::Words) <= from.size(); index += sizeof(simd::Words)) {
+      simd::Words bits{};
+      simd::Words other{};
+      simd::load(bits, to + index);
+      simd::load(other, from.data() + index);
+      combine(bits, other);
+      simd::store(to + index, bits);
+    }
+    for (; index < from.size(); ++index) {
+      uint64_t bits = static_cast<uint8_t>(to[index]);
+      combine(bits, uint64_t{byte_at(from, index)});
+      to[index] = static_cast<char>(bits);
+    }
+  });
 }
+
+constexpr auto kBitAnd = [](auto& bits, const auto& other) { bits &= other; };
+constexpr auto kBitOr = [](auto& bits, const auto& other) { bits |= other; };
+constexpr auto kBitXor = [](auto& bits, const auto& other) { bits ^= other; };
+constexpr auto kBitClear = [](auto& bits, const auto& other) { bits &= ~other; };
 
 // `result` is the first source, padded to the length of the longest.
 void compare_with_others(BitOperation operation, std::string& result,
@@ -68,11 +141,11 @@ void compare_with_others(BitOperation operation, std::string& result,
   std::string any = combine_bits(BitOperation::any_of, others);
   any.resize(result.size());
   if (operation == BitOperation::first_only) {
-    fold_in(result, any, [](uint64_t first, uint64_t other) { return first & ~other; });
+    fold_in(result, any, kBitClear);
   } else if (operation == BitOperation::others_only) {
-    fold_in(result, any, [](uint64_t first, uint64_t other) { return ~first & other; });
+    fold_in(result, any, [](auto& bits, const auto& other) { bits = ~bits & other; });
   } else {
-    fold_in(result, any, std::bit_and<uint64_t>());
+    fold_in(result, any, kBitAnd);
   }
 }
 
@@ -82,21 +155,17 @@ void keep_unique_bits(std::string& result, std::span<const std::string_view> oth
   std::string repeated;
   for (const std::string_view source : others) {
     repeated.assign(seen, 0, source.size());
-    fold_in(repeated, source, std::bit_and<uint64_t>());
-    fold_in(seen, source, std::bit_or<uint64_t>());
-    fold_in(result, source, std::bit_or<uint64_t>());
-    fold_in(result, repeated, [](uint64_t bits, uint64_t twice) { return bits & ~twice; });
+    fold_in(repeated, source, kBitAnd);
+    fold_in(seen, source, kBitOr);
+    fold_in(result, source, kBitOr);
+    fold_in(result, repeated, kBitClear);
   }
 }
 
 }  // namespace
 
 size_t count_bits(std::string_view bytes) {
-#if defined(__x86_64__)
-  static const bool quickly = __builtin_cpu_supports("popcnt") != 0;
-  if (quickly) return count_words_quickly(bytes);
-#endif
-  return count_words(bytes);
+  return simd::run([bytes] { return count_words(bytes); });
 }
 
 size_t count_bits(std::string_view bytes, const BitRange& range) {
@@ -113,7 +182,7 @@ std::optional<uint64_t> find_bit(std::string_view bytes, bool is_set, const BitR
   uint64_t at = range.first;
   while (at <= range.last) {
     if (at % 8 == 0) {
-      at = uint64_t{first_other_byte(bytes, at / 8, passed)} * 8;
+      at = uint64_t{first_other_byte(bytes.substr(0, range.last / 8 + 1), at / 8, passed)} * 8;
       if (at > range.last) break;
     }
     if ((read_bits(bytes, at, 1) != 0) == is_set) return at;
@@ -163,7 +232,7 @@ std::string combine_bits(BitOperation operation, std::span<const std::string_vie
   std::string result(sources.front());
   result.resize(longest);
   if (operation == BitOperation::none_of) {
-    fold_in(result, sources.front(), [](uint64_t, uint64_t word) { return ~word; });
+    fold_in(result, sources.front(), [](auto& bits, const auto& other) { bits = ~other; });
     return result;
   }
   if (compares_first(operation)) {
@@ -176,11 +245,11 @@ std::string combine_bits(BitOperation operation, std::span<const std::string_vie
   }
   for (const std::string_view source : sources.subspan(1)) {
     if (operation == BitOperation::all_of) {
-      fold_in(result, source.substr(0, shortest), std::bit_and<uint64_t>());
+      fold_in(result, source.substr(0, shortest), kBitAnd);
     } else if (operation == BitOperation::any_of) {
-      fold_in(result, source, std::bit_or<uint64_t>());
+      fold_in(result, source, kBitOr);
     } else {
-      fold_in(result, source, std::bit_xor<uint64_t>());
+      fold_in(result, source, kBitXor);
     }
   }
   // Zeros stand behind the end of the shortest source.

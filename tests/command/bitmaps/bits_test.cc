@@ -66,6 +66,23 @@ TEST_CASE("bits: what is written is read again, and its neighbours stay", "[comm
   }
 }
 
+TEST_CASE("bits: long strings are counted and searched at every length", "[command]") {
+  TestRng rng(11);
+  std::string bytes;
+  size_t expected = 0;
+  for (size_t size = 1; size <= 1'100; ++size) {
+    bytes += static_cast<char>(rng.below(256));
+    for (uint64_t at = size * 8 - 8; at < size * 8; ++at) expected += bit_of(bytes, at) ? 1U : 0U;
+    REQUIRE(count_bits(bytes) == expected);
+    for (const bool is_set : {false, true}) {
+      std::string same(size + 600, is_set ? '\0' : '\xFF');
+      same[size] = static_cast<char>(~same[size]);
+      REQUIRE(find_bit(same, is_set, {0, same.size() * 8 - 1}).value_or(0) == size * 8);
+      REQUIRE_FALSE(find_bit(same, is_set, {0, size * 8 - 1}).has_value());
+    }
+  }
+}
+
 TEST_CASE("bits: strings of different lengths combine with zeros behind the shorter", "[command]") {
   TestRng rng(9);
   for (int round = 0; round < 500; ++round) {
