@@ -30,7 +30,7 @@ std::string value_of(const store::Entry* entry) {
 
 // Where two strings begin to differ; the shorter one's size if they don't.
 size_t first_difference(std::string_view a, std::string_view b) {
-  constexpr size_t kBlock = 64;
+  constexpr size_t kBlock = 256;
   const size_t size = std::min(a.size(), b.size());
   size_t index = 0;
   while (index + kBlock <= size && a.substr(index, kBlock) == b.substr(index, kBlock)) {
@@ -55,9 +55,13 @@ void write_value(DataContext& context, const store::HashedKey& key, store::Entry
   }
   const size_t first = first_difference(before, value);
   if (first == value.size()) return writer.count_change();
+  size_t end = value.size();
+  if (end == before.size()) {
+    while (before[end - 1] == value[end - 1]) --end;
+  }
   // SETRANGE would leave the count that a Redis follower has cached in the value.
   store::Substitution substitution(writer);
-  writer.set_range(key, *entry, first, value.substr(first));
+  writer.set_range(key, *entry, first, value.substr(first, end - first));
   substitution.finish({"SET", key.bytes, value, "KEEPTTL"});
 }
 
@@ -102,9 +106,51 @@ std::optional<bool> add_to_sparse(DataContext& context, const store::HashedKey& 
 // Raises the registers to those of an entry. False, and an error is the reply, if it holds none.
 bool gather(DataContext& context, const store::Entry* entry, hll::Registers& registers) {
   if (!check_value(context, entry)) return false;
-  if (entry == nullptr || hll::merge_into(registers, entry->string().bytes)) return true;
+  if (entry == nullptr) return true;
+  context.breath().copied(entry->string().size());
+  if (hll::merge_into(registers, entry->string().bytes)) return true;
   context.reply().error(errors::kCorruptHyperLogLog);
   return false;
+}
+
+// A read may run on any replica, so it caches its result beside the value, and not in it.
+void reply_estimate(DataContext& context, store::Entry* entry) {
+  if (!check_value(context, entry)) return;
+  if (entry == nullptr) return context.reply().integer(0);
+  const std::string_view value = entry->string().bytes;
+  if (uint64_t remembered = 0; hll::remembered_estimate(value, remembered)) {
+    return context.reply().integer(static_cast<int64_t>(remembered));
+  }
+  std::optional<uint64_t> estimate = entry->memo();
+  if (!estimate) {
+    context.breath().copied(value.size());
+    estimate = hll::estimate(value);
+    if (!estimate) return context.reply().error(errors::kCorruptHyperLogLog);
+    entry->set_memo(*estimate);
+  }
+  context.reply().integer(static_cast<int64_t>(*estimate));
+}
+
+// Returns the dense form of `before` with the registers of a union that includes it.
+std::string merged_dense(std::string_view before, const hll::Registers& registers) {
+  std::string value = hll::dense_value(before, registers);
+  if (value != before) {
+    const hll::Patch patch = hll::forget_estimate(value);
+    value.replace(patch.at, patch.bytes.size(), patch.bytes);
+  }
+  return value;
+}
+
+// The same for a sparse value, which stays sparse while it fits. REQUIRES: its runs fit.
+std::string merged_sparse(DataContext& context, std::string value,
+                          const hll::Registers& registers) {
+  const uint64_t sparse_max = context.settings().hll_sparse_max_bytes;
+  for (uint32_t index = 0; index < hll::kRegisters; ++index) {
+    if (registers[index] == 0) continue;
+    static_cast<void>(hll::raise(value, {index, registers[index]}, sparse_max));
+    if (hll::is_dense(value)) return merged_dense(value, registers);
+  }
+  return value;
 }
 
 void reply_registers(DataContext& context, std::string_view value) {
@@ -133,16 +179,10 @@ void handle_pfadd(DataContext& context) {
 }
 
 void handle_pfcount(DataContext& context) {
+  if (context.count() == 2) return reply_estimate(context, context.find_for_read(context.key(1)));
   const auto registers = std::make_unique<hll::Registers>();
   for (size_t index = 1; index < context.count(); ++index) {
-    const store::Entry* entry = context.find_for_read(context.key(index));
-    if (!check_value(context, entry)) return;
-    uint64_t remembered = 0;
-    if (context.count() == 2 && entry != nullptr &&
-        hll::remembered_estimate(entry->string().bytes, remembered)) {
-      return context.reply().integer(static_cast<int64_t>(remembered));
-    }
-    if (!gather(context, entry, *registers)) return;
+    if (!gather(context, context.find_for_read(context.key(index)), *registers)) return;
   }
   context.reply().integer(static_cast<int64_t>(hll::estimate(*registers)));
 }
@@ -157,15 +197,9 @@ void handle_pfmerge(DataContext& context) {
   }
   const store::HashedKey key = context.key(1);
   store::Entry* entry = context.find_for_write(key);
-  std::string value = value_of(entry);
-  // Its runs were read above: none of this fails.
-  if (is_dense) static_cast<void>(hll::make_dense(value));
-  const uint64_t sparse_max = context.settings().hll_sparse_max_bytes;
-  for (uint32_t index = 0; index < hll::kRegisters; ++index) {
-    const uint8_t wanted = (*registers)[index];
-    if (wanted > 0) static_cast<void>(hll::raise(value, {index, wanted}, sparse_max));
-  }
-  write_value(context, key, entry, value);
+  write_value(context, key, entry,
+              is_dense ? merged_dense(value_of(entry), *registers)
+                       : merged_sparse(context, value_of(entry), *registers));
   context.notify(store::EventClass::string, "pfadd", key.bytes);
   context.reply().ok();
 }

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "base/murmur_hash.h"
+#include "base/simd.h"
 
 namespace quoris::command::hll {
 
@@ -49,6 +50,67 @@ Raised raise_in_dense(std::string& value, const Register& change) {
   return Raised::yes;
 }
 
+// --- dense --------------------------------------------------------------------------------------
+
+static_assert(std::endian::native == std::endian::little, "registers are shifted within words");
+
+// A vector holds 32 registers, one in each byte. Packed, they take 24 bytes.
+constexpr size_t kVectorRegisters = sizeof(simd::Bytes);
+constexpr size_t kPackedVectorBytes = kVectorRegisters * kRegisterBits / 8;
+// Each half of a vector covers 12 packed bytes, if it starts so many bytes before them. Shuffles
+// within a half are the cheap ones.
+constexpr size_t kVectorMargin = 4;
+
+// Register 0 of each group of four in a word.
+constexpr uint64_t kFirstOfGroups = 0x0000003F0000003F;
+
+// Reads kVectorMargin bytes before and behind the packed registers.
+void merge_vector(uint8_t* registers, const char* packed) {
+  simd::Bytes bytes{};
+  simd::load(bytes, packed - kVectorMargin);
+  const auto groups = reinterpret_cast<simd::Words>(
+      __builtin_shufflevector(bytes, bytes, 4, 5, 6, 6, 7, 8, 9, 9, 10, 11, 12, 12, 13, 14, 15, 15,
+                              16, 17, 18, 18, 19, 20, 21, 21, 22, 23, 24, 24, 25, 26, 27, 27));
+  const auto wanted = reinterpret_cast<simd::Bytes>(
+      (groups & kFirstOfGroups) | (groups << 2 & kFirstOfGroups << 8) |
+      (groups << 4 & kFirstOfGroups << 16) | (groups << 6 & kFirstOfGroups << 24));
+  simd::Bytes present{};
+  simd::load(present, registers);
+  present = present > wanted ? present : wanted;
+  simd::store(registers, present);
+}
+
+void merge_dense(Registers& registers, std::string_view value) {
+  constexpr size_t kLast = kRegisters / kVectorRegisters - 1;
+  uint8_t* const to = registers.data();
+  const char* const from = value.data() + kHeader;
+  for (size_t i = 0; i < kLast; ++i) {
+    merge_vector(to + i * kVectorRegisters, from + i * kPackedVectorBytes);
+  }
+  // The value ends without a margin.
+  std::array<char, sizeof(simd::Bytes)> last{};
+  std::memcpy(last.data() + kVectorMargin, from + kLast * kPackedVectorBytes, kPackedVectorBytes);
+  merge_vector(to + kLast * kVectorRegisters, last.data() + kVectorMargin);
+}
+
+// Writes kVectorMargin bytes more than the packed registers take.
+void pack_dense(char* to, const Registers& registers) {
+  constexpr size_t kHalf = sizeof(simd::Bytes) / 2;
+  for (size_t index = 0; index < kRegisters; index += kVectorRegisters) {
+    simd::Words words{};
+    simd::load(words, &registers[index]);
+    const auto groups = reinterpret_cast<simd::Bytes>(
+        (words & kFirstOfGroups) | (words >> 2 & kFirstOfGroups << 6) |
+        (words >> 4 & kFirstOfGroups << 12) | (words >> 6 & kFirstOfGroups << 18));
+    const simd::Bytes packed =
+        __builtin_shufflevector(groups, groups, 0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 3, 3, 3, 3,
+                                16, 17, 18, 20, 21, 22, 24, 25, 26, 28, 29, 30, 19, 19, 19, 19);
+    std::memcpy(to, &packed, kHalf);
+    std::memcpy(to + kPackedVectorBytes / 2, reinterpret_cast<const char*>(&packed) + kHalf, kHalf);
+    to += kPackedVectorBytes;
+  }
+}
+
 // --- sparse -------------------------------------------------------------------------------------
 
 struct Run {
@@ -66,6 +128,20 @@ Run run_at(std::string_view value, size_t at) {
   if ((first & kLongZeros) == 0) return {.length = first + 1U};
   if (at + 1 == value.size()) return {};
   return {.length = ((first & 0x3FU) << 8 | byte_at(value, at + 1)) + 1, .bytes = 2};
+}
+
+// Calls `visit(first register, run)` for each run. Returns false if the runs don't fit.
+template <class Visit>
+bool for_each_run(std::string_view value, const Visit& visit) {
+  size_t index = 0;
+  for (size_t at = kHeader; at < value.size();) {
+    const Run run = run_at(value, at);
+    if (run.length == 0 || index + run.length > kRegisters) return false;
+    visit(index, run);
+    index += run.length;
+    at += run.bytes;
+  }
+  return index == kRegisters;
 }
 
 void append_run(std::string& runs, uint8_t value, uint32_t length) {
@@ -155,6 +231,18 @@ double tau(double x) {
   return z / 3;
 }
 
+// The number of registers with each value.
+using RegisterCounts = std::array<uint32_t, kRegisterMax + 1>;
+
+uint64_t estimate_of_counts(const RegisterCounts& times) {
+  constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
+  constexpr auto kCount = static_cast<double>(kRegisters);
+  double z = kCount * tau((kCount - times[kHashBits + 1]) / kCount);
+  for (size_t value = kHashBits; value > 0; --value) z = (z + times[value]) * 0.5;
+  z += kCount * sigma(times[0] / kCount);
+  return static_cast<uint64_t>(std::llround(kAlpha * kCount * kCount / z));
+}
+
 }  // namespace
 
 Register register_of(std::string_view element) {
@@ -189,42 +277,53 @@ bool remembered_estimate(std::string_view value, uint64_t& estimate) {
 }
 
 bool merge_into(Registers& registers, std::string_view value) {
-  const auto raise_to = [&registers](size_t index, unsigned wanted) {
-    registers[index] = std::max(registers[index], static_cast<uint8_t>(wanted));
-  };
-  size_t index = 0;
   if (is_dense(value)) {
-    // Three bytes hold four registers.
-    for (size_t at = kHeader; at < value.size(); at += 3) {
-      const unsigned group = unsigned{byte_at(value, at)} | unsigned{byte_at(value, at + 1)} << 8 |
-                             unsigned{byte_at(value, at + 2)} << 16;
-      for (unsigned i = 0; i < 4; ++i) {
-        raise_to(index++, group >> (i * kRegisterBits) & kRegisterMax);
-      }
-    }
+    simd::run([&registers, value] { merge_dense(registers, value); });
     return true;
   }
-  for (size_t at = kHeader; at < value.size();) {
-    const Run run = run_at(value, at);
-    if (run.length == 0 || index + run.length > kRegisters) return false;
-    if (run.value > 0) {
-      for (uint32_t i = 0; i < run.length; ++i) raise_to(index + i, run.value);
+  return for_each_run(value, [&registers](size_t first, const Run& run) {
+    if (run.value == 0) return;
+    for (size_t i = first; i < first + run.length; ++i) {
+      registers[i] = std::max(registers[i], run.value);
     }
-    index += run.length;
-    at += run.bytes;
-  }
-  return index == kRegisters;
+  });
 }
 
 uint64_t estimate(const Registers& registers) {
-  constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
-  constexpr auto kCount = static_cast<double>(kRegisters);
-  std::array<uint32_t, kRegisterMax + 1> times{};
-  for (const uint8_t value : registers) ++times[value];
-  double z = kCount * tau((kCount - times[kHashBits + 1]) / kCount);
-  for (size_t value = kHashBits; value > 0; --value) z = (z + times[value]) * 0.5;
-  z += kCount * sigma(times[0] / kCount);
-  return static_cast<uint64_t>(std::llround(kAlpha * kCount * kCount / z));
+  // Neighbours are often equal, and each increment of a counter waits for the one before.
+  std::array<RegisterCounts, 4> parts{};
+  for (size_t i = 0; i < kRegisters; i += parts.size()) {
+    ++parts[0][registers[i]];
+    ++parts[1][registers[i + 1]];
+    ++parts[2][registers[i + 2]];
+    ++parts[3][registers[i + 3]];
+  }
+  for (size_t value = 0; value <= kRegisterMax; ++value) {
+    parts[0][value] += parts[1][value] + parts[2][value] + parts[3][value];
+  }
+  return estimate_of_counts(parts[0]);
+}
+
+std::optional<uint64_t> estimate(std::string_view value) {
+  if (is_dense(value)) {
+    Registers registers{};
+    static_cast<void>(merge_into(registers, value));
+    return estimate(registers);
+  }
+  RegisterCounts times{};
+  if (!for_each_run(value, [&times](size_t, const Run& run) { times[run.value] += run.length; })) {
+    return std::nullopt;
+  }
+  return estimate_of_counts(times);
+}
+
+std::string dense_value(std::string_view value, const Registers& registers) {
+  std::string dense(kDenseSize + kVectorMargin, '\0');
+  value.copy(dense.data(), kHeader);
+  dense[kFormAt] = kDense;
+  simd::run([to = dense.data() + kHeader, &registers] { pack_dense(to, registers); });
+  dense.resize(kDenseSize);
+  return dense;
 }
 
 Patch raise_dense(std::string_view value, const Register& change) {
@@ -257,15 +356,7 @@ bool make_dense(std::string& value) {
   if (is_dense(value)) return true;
   Registers registers{};
   if (!merge_into(registers, value)) return false;
-  std::string dense = value.substr(0, kHeader);
-  dense[kFormAt] = kDense;
-  dense.reserve(kDenseSize);
-  for (size_t index = 0; index < kRegisters; index += 4) {
-    unsigned group = 0;
-    for (unsigned i = 0; i < 4; ++i) group |= unsigned{registers[index + i]} << (i * kRegisterBits);
-    for (unsigned i = 0; i < 3; ++i) dense += static_cast<char>(group >> (i * 8) & 0xFF);
-  }
-  value = std::move(dense);
+  value = dense_value(value, registers);
   return true;
 }
 

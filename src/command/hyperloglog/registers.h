@@ -17,6 +17,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -49,6 +50,11 @@ struct Register {
 [[nodiscard]] bool merge_into(Registers& registers, std::string_view value);
 
 [[nodiscard]] uint64_t estimate(const Registers& registers);
+// Ignores the estimate that the value remembers. Returns nothing if its runs don't fit.
+[[nodiscard]] std::optional<uint64_t> estimate(std::string_view value);
+
+// Returns a dense value with the header of `value` and these registers.
+[[nodiscard]] std::string dense_value(std::string_view value, const Registers& registers);
 
 // Bytes that change in a dense value.
 struct Patch {

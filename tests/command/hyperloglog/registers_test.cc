@@ -36,8 +36,58 @@ TEST_CASE("hyperloglog: sparse and dense hold the same registers", "[command]") 
       const auto found = std::make_unique<hll::Registers>();
       REQUIRE(hll::merge_into(*found, value));
       REQUIRE(*found == *expected);
+      REQUIRE(hll::estimate(value).value_or(1) == hll::estimate(*expected));
     }
     REQUIRE((hll::is_dense(sparse) || sparse.size() <= kSparseMax));
+  }
+}
+
+TEST_CASE("hyperloglog: whole dense values are packed and merged as single registers are",
+          "[command]") {
+  TestRng rng(4);
+  std::string value = hll::empty_value();
+  REQUIRE(hll::make_dense(value));
+  hll::Registers own{};
+  hll::Registers merged{};
+  hll::Registers expected{};
+  for (uint32_t index = 0; index < hll::kRegisters; ++index) {
+    own[index] = static_cast<uint8_t>(rng.below(64));
+    merged[index] = static_cast<uint8_t>(rng.below(64));
+    expected[index] = std::max(own[index], merged[index]);
+    static_cast<void>(hll::raise(value, {index, own[index]}, kSparseMax));
+  }
+  CHECK((hll::dense_value(value, own) == value));
+  REQUIRE(hll::merge_into(merged, value));
+  CHECK((merged == expected));
+}
+
+TEST_CASE("hyperloglog: PFCOUNT computes once for each state of the value", "[command]") {
+  testing::Bench bench;
+  std::vector<std::string> words = {"PFADD", "h"};
+  for (int i = 0; i < 5'000; ++i) words.push_back(std::to_string(i));
+  bench("PFADD h");
+  bench.run(words);  // growth leaves spare bytes, also with a sanitizer
+  store::Keyspace& keyspace = bench.store.db(bench.db);
+  const auto check_count = [&] {
+    const std::string bytes = bench("GET h");
+    const std::string expected = bench("PFCOUNT h absent");
+    CHECK(bench("PFCOUNT h") == expected);
+    CHECK(bench("PFCOUNT h") == expected);
+    CHECK((bench("GET h") == bytes));
+  };
+  check_count();
+  store::Entry& entry = *keyspace.find(keyspace.hashed("h"));
+  REQUIRE(entry.memo().has_value());
+  entry.set_memo(42);
+  CHECK(bench("PFCOUNT h") == ":42");
+  bench("PFADD other a b c d e f g h i j");
+  for (const char* change :
+       {"PFADD h k l m n o p q", "SETRANGE h 100 overwritten", "PFMERGE h other",
+        "BITFIELD h SET u32 8000 0", "COPY other h REPLACE"}) {
+    INFO(change);
+    keyspace.find(keyspace.hashed("h"))->set_memo(42);
+    bench(change);
+    check_count();
   }
 }
 
@@ -65,6 +115,7 @@ TEST_CASE("hyperloglog: runs that don't fit are found", "[command]") {
   CHECK(hll::raise(value, {5, 1}, kSparseMax) == hll::Raised::corrupt);
   value = hll::empty_value() + '\x05';  // more registers than there are
   CHECK_FALSE(hll::merge_into(*registers, value));
+  CHECK_FALSE(hll::estimate(value).has_value());
   CHECK_FALSE(hll::make_dense(value));
 }
 
