@@ -240,6 +240,16 @@ class SearchReader {
   std::string error_;
 };
 
+// Sorts, and drops all beyond COUNT. Equally distant members stay in the order they were found in.
+void keep_best(std::vector<Found>& found, const GeoSearch& search) {
+  if (search.order == GeoOrder::none) return;
+  const bool farthest = search.order == GeoOrder::farthest;
+  std::ranges::stable_sort(found, [farthest](const Found& a, const Found& b) {
+    return farthest ? b.distance < a.distance : a.distance < b.distance;
+  });
+  if (search.count > 0 && found.size() > search.count) found.resize(search.count);
+}
+
 std::vector<Found> find_places(DataContext& context, const store::Entry& entry,
                                const GeoSearch& search, MemoryClaim& claim) {
   const size_t enough = search.any ? search.count : std::numeric_limits<size_t>::max();
@@ -249,6 +259,10 @@ std::vector<Found> find_places(DataContext& context, const store::Entry& entry,
   const std::vector<geo::ScoreRange> squares =
       polygon != nullptr ? geo::squares_over(polygon->bounds(), polygon->centre())
                          : geo::squares_around(search.shape);
+  // Once COUNT members are found, the worst of them limits the distance of all others.
+  geo::Shape shape = search.shape;
+  double distance_min = 0;
+  double distance_max = std::numeric_limits<double>::infinity();
   for (const geo::ScoreRange& range : squares) {
     if (found.size() >= enough) break;
     const size_t first = view.rank(store::ScoreBound{.score = range.first});
@@ -256,24 +270,21 @@ std::vector<Found> find_places(DataContext& context, const store::Entry& entry,
     view.for_each(first, end - first, false, [&](const store::StringView& member, double score) {
       context.steps(polygon != nullptr ? polygon->vertex_count() : 1);
       const geo::Place place = geo::place_of(score);
-      const double distance = polygon != nullptr ? polygon->distance_within(place)
-                                                 : search.shape.distance_within(place);
-      if (distance < 0) return true;
+      const double distance =
+          polygon != nullptr ? polygon->distance_within(place) : shape.distance_within(place);
+      if (distance < distance_min || distance > distance_max) return true;
       if (!claim.add(sizeof(Found) + member.size())) return false;
       char digits[21];
       found.push_back({std::string(member.text(digits)), score, distance, place});
+      if (search.count > 0 && found.size() / 2 >= search.count) {
+        keep_best(found, search);
+        (search.order == GeoOrder::farthest ? distance_min : distance_max) = found.back().distance;
+        shape.radius = std::min(shape.radius, distance_max);
+      }
       return found.size() < enough;
     });
   }
   return found;
-}
-
-void sort_found(std::vector<Found>& found, const GeoSearch& search) {
-  if (search.order == GeoOrder::none) return;
-  const bool farthest = search.order == GeoOrder::farthest;
-  std::ranges::stable_sort(found, [farthest](const Found& a, const Found& b) {
-    return farthest ? b.distance < a.distance : a.distance < b.distance;
-  });
 }
 
 void reply_found(DataContext& context, const std::vector<Found>& found, const GeoSearch& search) {
@@ -313,8 +324,7 @@ void run_search(DataContext& context, const SearchForm& form, const ReadShape& r
   MemoryClaim claim(context.memory());
   if (entry != nullptr) found = find_places(context, *entry, search, claim);
   if (claim.is_refused()) return context.reply().error(kNoMemoryForCommand);
-  sort_found(found, search);
-  if (search.count > 0 && found.size() > search.count) found.resize(search.count);
+  keep_best(found, search);
   if (search.target == 0) return reply_found(context, found, search);
   store_found(context, found, search, form.names_shape ? "geosearchstore" : "georadiusstore");
 }

@@ -202,12 +202,15 @@ double distance(const Place& a, const Place& b) {
 }
 
 double Shape::distance_within(const Place& place) const {
+  const double rows = kEarthRadius * std::abs(radians(place.latitude) - radians(centre.latitude));
   if (is_box) {
-    const double rows = kEarthRadius * std::abs(radians(place.latitude) - radians(centre.latitude));
     if (rows > height / 2) return -1;
     if (distance(place, {centre.longitude, place.latitude}) > width / 2) return -1;
     return distance(centre, place);
   }
+  // No path is shorter than the one along a meridian. The margin exceeds any rounding error.
+  constexpr double kMarginMetres = 1;
+  if (rows > radius + kMarginMetres) return -1;
   const double metres = distance(centre, place);
   return metres > radius ? -1 : metres;
 }

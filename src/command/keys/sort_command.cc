@@ -13,10 +13,10 @@
 #include "command/data_context.h"
 #include "command/errors.h"
 #include "command/value_access.h"
-#include "store/collections/elements.h"
 #include "store/collections/hash/hash_value.h"
 #include "store/collections/list/list_value.h"
 #include "store/collections/set/set_value.h"
+#include "store/collections/zset/zset_value.h"
 
 namespace quoris::command {
 namespace {
@@ -114,8 +114,25 @@ struct Sorted {
   std::string_view element;
   size_t index = 0;  // in the collection: the last word where all else is equal
   double number = 0;
-  std::optional<std::string> text;
+  const std::string* text = nullptr;  // null sorts first
 };
+
+// The positions from `begin` up to, but without, `end`.
+struct SortWindow {
+  size_t begin = 0;
+  size_t end = 0;
+};
+
+SortWindow window_of(const SortOptions& options, size_t size) {
+  const size_t begin = std::min(static_cast<size_t>(std::max<int64_t>(options.offset, 0)), size);
+  if (options.count < 0) return {begin, size};
+  return {begin, begin + std::min(static_cast<size_t>(options.count), size - begin)};
+}
+
+size_t size_of_sortable(const Entry& entry) {
+  if (entry.type() == Type::list) return store::ListView(entry).size();
+  return entry.type() == Type::set ? store::SetView(entry).size() : store::ZsetView(entry).size();
+}
 
 class Sorter {
  public:
@@ -127,10 +144,9 @@ class Sorter {
 
   // REQUIRES: a list, a set or a sorted set. `is_stored`: the result is to be the same for all.
   void load(const Entry& entry, bool is_stored) {
+    const size_t size = size_of_sortable(entry);
     if (options_.in_order && !(entry.type() == Type::set && is_stored)) {
-      read(entry);
-      if (options_.descending && entry.type() != Type::set) std::ranges::reverse(elements_);
-      return;
+      return read(entry, window_of(options_, size), options_.descending);
     }
     as_text_ = options_.as_text;
     by_ = options_.by;
@@ -138,77 +154,75 @@ class Sorter {
       as_text_ = true;
       by_ = {};
     }
-    read(entry);
+    read(entry, {0, size}, false);
     is_sorted_ = true;
   }
 
   // The part that LIMIT asks for, in its order. Null if something is no number.
   [[nodiscard]] const std::vector<Sorted>* result() {
-    const size_t size = elements_.size();
-    const auto offset = static_cast<size_t>(std::max<int64_t>(options_.offset, 0));
-    const size_t begin = std::min(offset, size);
-    size_t end = size;
-    if (options_.count >= 0) {
-      end = begin + std::min(static_cast<size_t>(options_.count), size - begin);
-    }
-    if (is_sorted_) {
-      if (lacks_memory() || !weigh()) return nullptr;
-      std::partial_sort(elements_.begin(), elements_.begin() + static_cast<std::ptrdiff_t>(end),
-                        elements_.end(), [this](const Sorted& a, const Sorted& b) {
-                          context_.step();
-                          return options_.descending ? comes_before(b, a) : comes_before(a, b);
-                        });
-    }
-    elements_.resize(end);
-    elements_.erase(elements_.begin(), elements_.begin() + static_cast<std::ptrdiff_t>(begin));
+    if (!is_sorted_) return &elements_;
+    if (lacks_memory() || !weigh()) return nullptr;
+    const SortWindow window = window_of(options_, elements_.size());
+    const auto begin = elements_.begin() + static_cast<std::ptrdiff_t>(window.begin);
+    const auto end = elements_.begin() + static_cast<std::ptrdiff_t>(window.end);
+    const auto is_before = [this](const Sorted& a, const Sorted& b) {
+      context_.step();
+      return options_.descending ? comes_before(b, a) : comes_before(a, b);
+    };
+    std::nth_element(elements_.begin(), end, elements_.end(), is_before);
+    if (window.begin > 0) std::nth_element(elements_.begin(), begin, end, is_before);
+    std::sort(begin, end, is_before);
+    elements_.resize(window.end);
+    elements_.erase(elements_.begin(),
+                    elements_.begin() + static_cast<std::ptrdiff_t>(window.begin));
     return &elements_;
   }
 
  private:
-  void add(const StringView& element) {
+  // Returns false if there is no memory for the element.
+  bool add(const StringView& element) {
     context_.step();
-    if (!claim_.add(sizeof(Sorted))) return;
     std::string_view text = element.bytes;
     if (element.is_integer) {
       char digits[kInt64TextMax + 1];
-      text = own(element.text(digits));
+      const std::string* const owned = own(element.text(digits));
+      if (owned == nullptr) return false;
+      text = *owned;
     }
-    elements_.push_back({.element = text, .index = elements_.size(), .text = {}});
+    elements_.push_back({.element = text, .index = elements_.size()});
+    return true;
   }
 
-  std::string_view own(std::string_view text) {
-    if (!claim_.add(sizeof(std::string) + text.size())) return {};
-    return owned_.emplace_back(text);
+  // Returns null if there is no memory for a copy.
+  const std::string* own(std::string_view text) {
+    if (!claim_.add(sizeof(std::string) + text.size())) return nullptr;
+    return &owned_.emplace_back(text);
   }
 
-  void read(const Entry& entry) {
+  // Reads a part of the collection in its own order. A set has no order to reverse.
+  void read(const Entry& entry, const SortWindow& window, bool is_reversed) {
+    const size_t count = window.end - window.begin;
+    if (count == 0 || !claim_.add(count * sizeof(Sorted))) return;
+    elements_.reserve(count);
+    const auto take = [&](const StringView& element) {
+      return add(element) && elements_.size() < count;
+    };
     if (entry.type() == Type::list) {
-      store::ListView(entry).forward(0, [this](const StringView& item) {
-        add(item);
-        return true;
-      });
+      const store::ListView list(entry);
+      if (is_reversed) return list.backward(list.size() - 1 - window.begin, take);
+      list.forward(window.begin, take);
     } else if (entry.type() == Type::set) {
-      store::SetView(entry).for_each([this](const StringView& member) {
-        add(member);
+      size_t position = 0;
+      store::SetView(entry).for_each([&](const StringView& member) {
+        if (position++ >= window.begin) return take(member);
+        context_.step();
         return true;
       });
     } else {
-      read_members(entry);
+      const store::ZsetView zset(entry);
+      zset.for_each(is_reversed ? zset.size() - window.end : window.begin, count, is_reversed,
+                    [&take](const StringView& member, double) { return take(member); });
     }
-  }
-
-  // A sorted set's members come by rank; scores stand between them.
-  void read_members(const Entry& entry) {
-    constexpr size_t kPieceBytes = 4096;
-    store::for_each_piece(entry, kPieceBytes, [this](std::string_view piece, size_t) {
-      bool is_member = false;
-      store::packed::for_each_element(piece, [&](const StringView& element) {
-        is_member = !is_member;
-        if (!is_member) return;
-        char digits[kInt64TextMax + 1];
-        add({.bytes = own(element.text(digits))});
-      });
-    });
   }
 
   // Finds what each is sorted by. False if one is no number.
@@ -223,8 +237,8 @@ class Sorter {
         if (!by) continue;
       }
       if (as_text_) {
-        if (by && !claim_.add(by->size())) return false;
-        sorted.text = by;
+        if (by) sorted.text = own(*by);
+        if (lacks_memory()) return false;
         continue;
       }
       const auto number = number_of(by ? *by : sorted.element);
@@ -236,7 +250,12 @@ class Sorter {
 
   [[nodiscard]] bool comes_before(const Sorted& a, const Sorted& b) const {
     if (as_text_ && by_.empty()) return a.element < b.element;
-    if (as_text_) return a.text != b.text ? a.text < b.text : a.index < b.index;
+    if (as_text_) {
+      const int order = a.text != nullptr && b.text != nullptr
+                            ? a.text->compare(*b.text)
+                            : int{a.text != nullptr} - int{b.text != nullptr};
+      return order != 0 ? order < 0 : a.index < b.index;
+    }
     if (a.number != b.number) return a.number < b.number;
     return a.element < b.element;
   }
@@ -244,7 +263,7 @@ class Sorter {
   DataContext& context_;
   const SortOptions& options_;
   MemoryClaim claim_;
-  std::deque<std::string> owned_;  // elements that are no bytes in the collection
+  std::deque<std::string> owned_;  // integer elements as text, and texts to sort by
   std::vector<Sorted> elements_;
   std::string_view by_;
   bool as_text_ = false;

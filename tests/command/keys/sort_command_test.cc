@@ -32,6 +32,35 @@ TEST_CASE("sort: a large list, in breaths", "[command]") {
   CHECK(bench("SORT l DESC LIMIT 0 1") == "*1 $5 20010");
 }
 
+TEST_CASE("sort: LIMIT without an order reads only the elements that it returns", "[command]") {
+  Bench bench;
+  std::vector<std::string> items = {"RPUSH", "l"};
+  std::vector<std::string> scored = {"ZADD", "z"};
+  for (size_t i = 0; i < 2 * Breath::kUnits; ++i) {
+    items.push_back(std::to_string(i));
+    scored.insert(scored.end(), 2, items.back());
+  }
+  bench.run(items);
+  bench.run(scored);
+  items[0] = "SADD";
+  items[1] = "s";
+  bench.run(items);
+  const uint64_t before = bench.breaths;
+  for (const char* const name : {"l", "z"}) {
+    const std::string key = name;
+    CHECK(bench("SORT " + key + " BY nosort LIMIT 15000 2") == "*2 $5 15000 $5 15001");
+    CHECK(bench("SORT " + key + " BY nosort DESC LIMIT 1 2") == "*2 $5 19998 $5 19997");
+    CHECK(bench("SORT " + key + " BY nosort DESC LIMIT 19999 5") == "*1 $1 0");
+    CHECK(bench("SORT " + key + " BY nosort LIMIT 20000 5") == "*0");
+  }
+  CHECK(bench("SORT s BY nosort LIMIT 5 3").starts_with("*3 "));
+  CHECK(bench.breaths == before);
+
+  // Sorting all takes about 16 comparisons for each element, and selecting the last two about 4.
+  CHECK(bench("SORT s LIMIT 19998 2") == "*2 $5 19998 $5 19999");
+  CHECK(bench.breaths - before <= 24);
+}
+
 TEST_CASE("sort: equal weights are in the order of the elements", "[command]") {
   Bench bench;
   bench("RPUSH l c a b");
