@@ -1,5 +1,6 @@
 #include "base/text.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cmath>
@@ -107,6 +108,22 @@ bool is_written_plainly(int digits, int exponent) {
   return decimals <= kDecimalsMax || std::abs(exponent) <= kMagnitudeMax;
 }
 
+// Rewrites the mantissa "d.ddd" in [first, end) as a plain number, and returns its new end.
+// REQUIRES: the exponent is below the number of digits.
+char* place_point(char* first, char* end, int exponent) {
+  if (exponent >= 0) {
+    if (end - first == 1) return end;
+    std::rotate(first + 1, first + 2, first + 2 + exponent);
+    return end[-1] == '.' ? end - 1 : end;
+  }
+  end = std::remove(first, end, '.');
+  const int shift = 1 - exponent;
+  std::copy_backward(first, end, end + shift);
+  std::fill_n(first, shift, '0');
+  first[1] = '.';
+  return end + shift;
+}
+
 // REQUIRES: the value is finite.
 size_t format_shortest(double value, char* out) {
   char* const limit = out + kDoubleTextMax;
@@ -124,7 +141,7 @@ size_t format_shortest(double value, char* out) {
     // The fixed format would print the exact binary value in place of these zeros.
     written = std::fill_n(std::remove(out, mark, '.'), exponent + 1 - digits, '0');
   } else {
-    written = std::to_chars(out, limit, value, std::chars_format::fixed).ptr;
+    written = place_point(out + (*out == '-' ? 1 : 0), mark, exponent);
   }
   return static_cast<size_t>(written - out);
 }
@@ -153,16 +170,51 @@ std::string format_double(double value) {
   return {text, format_double(value, text)};
 }
 
+namespace {
+
+constexpr int kLongDoubleDecimals = 17;
+
+// Writes what "%.17Lf" does, and returns the length. Returns 0 unless 64 bits hold the whole part
+// and 64 bits the fraction.
+size_t format_fixed_point(long double value, char* out) {
+  __extension__ using Product = unsigned __int128;
+  constexpr uint64_t kScale = 100'000'000'000'000'000;
+  constexpr uint64_t kHalf = uint64_t{1} << 63;
+  const long double magnitude = std::abs(value);
+  if (magnitude >= 0x1p63L) return 0;
+  auto whole = static_cast<uint64_t>(magnitude);
+  const long double scaled = (magnitude - static_cast<long double>(whole)) * 0x1p64L;
+  const auto fraction = static_cast<uint64_t>(scaled);
+  if (static_cast<long double>(fraction) != scaled) return 0;
+  const Product product = Product{fraction} * kScale;
+  auto decimals = static_cast<uint64_t>(product >> 64);
+  const auto rest = static_cast<uint64_t>(product);
+  if (rest > kHalf || (rest == kHalf && decimals % 2 == 1)) ++decimals;
+  whole += decimals / kScale;
+  char* point = out;
+  if (std::signbit(value)) *point++ = '-';
+  point = std::to_chars(point, point + kInt64TextMax, whole).ptr;
+  // The leading 1 keeps the zeros, and the point takes its place.
+  char* const end = std::to_chars(point, point + kInt64TextMax, kScale + decimals % kScale).ptr;
+  *point = '.';
+  return static_cast<size_t>(end - out);
+}
+
+}  // namespace
+
 std::string format_long_double(long double value) {
   if (std::isnan(value)) return "nan";
   if (std::isinf(value)) return value > 0 ? "inf" : "-inf";
-  const int length = std::snprintf(nullptr, 0, "%.17Lf", value);
-  std::string text(static_cast<size_t>(length) + 1, '\0');
-  std::snprintf(text.data(), text.size(), "%.17Lf", value);
-  text.pop_back();
-  text.resize(text.find_last_not_of('0') + 1);  // there is a point, so this stops in time
-  if (text.back() == '.') text.pop_back();
-  return text == "-0" ? "0" : text;
+  char digits[kLongDoubleTextMax];
+  size_t length = format_fixed_point(value, digits);
+  if (length == 0) {
+    length = static_cast<size_t>(
+        std::snprintf(digits, sizeof digits, "%.*Lf", kLongDoubleDecimals, value));
+  }
+  std::string_view text(digits, length);
+  text = text.substr(0, text.find_last_not_of('0') + 1);  // there is a point, so this stops in time
+  if (text.back() == '.') text.remove_suffix(1);
+  return std::string(text == "-0" ? "0" : text);
 }
 
 bool equals_ignoring_case(std::string_view a, std::string_view b) noexcept {
@@ -219,6 +271,9 @@ bool class_matches(std::string_view pattern, size_t& at, char c, bool ignore_cas
   return matched != inverted;
 }
 
+// Whether a character of a pattern matches only itself.
+constexpr bool is_plain(char c) { return c != '*' && c != '?' && c != '[' && c != '\\'; }
+
 // Whether the pattern's element at `at` (not a star) takes `c`; moves `at` behind the element.
 bool element_matches(std::string_view pattern, size_t& at, char c, bool ignore_case) {
   const char kind = pattern[at++];
@@ -239,12 +294,17 @@ bool glob_match(std::string_view pattern, std::string_view text, bool ignore_cas
   // Every element but the star takes exactly one character, so if the rest fails it is enough to
   // let the last star take one more: what an earlier star could gain, the last one can too.
   size_t at = 0;
-  size_t position = 0;
+  // Most keys that don't match differ from a literal prefix.
+  for (; !ignore_case && at < pattern.size() && is_plain(pattern[at]); ++at) {
+    if (at == text.size() || text[at] != pattern[at]) return false;
+  }
+  size_t position = at;
   size_t star = kNone;  // behind the last star
   size_t taken_to = 0;  // where its match ends so far
   while (position < text.size()) {
     if (at < pattern.size() && pattern[at] == '*') {
       star = ++at;
+      if (star == pattern.size()) return true;
       taken_to = position;
       continue;
     }
@@ -255,6 +315,9 @@ bool glob_match(std::string_view pattern, std::string_view text, bool ignore_cas
     if (star == kNone) return false;
     at = star;
     position = ++taken_to;
+    if (!ignore_case && is_plain(pattern[at])) {
+      while (position < text.size() && text[position] != pattern[at]) position = ++taken_to;
+    }
   }
   while (at < pattern.size() && pattern[at] == '*') at++;
   return at == pattern.size();

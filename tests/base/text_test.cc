@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 #include <cmath>
+#include <cstdio>
 #include <limits>
 #include <string>
 #include <vector>
@@ -136,6 +137,22 @@ TEST_CASE("text: long doubles are shown without zeros at the end", "[base]") {
   CHECK(format_long_double(-2.50L) == "-2.5");
   CHECK(format_long_double(std::numeric_limits<long double>::infinity()) == "inf");
   CHECK(format_long_double(-0x1p16000L).size() == 4818);
+}
+
+TEST_CASE("text: long doubles are rounded as printf rounds them", "[base]") {
+  uint64_t bits = 1;
+  for (int round = 0; round < 20'000; ++round) {
+    bits = bits * 6'364'136'223'846'793'005 + 1'442'695'040'888'963'407;
+    // Few bits make ties, and many make carries.
+    const uint64_t mantissa = round % 7 == 0 ? ~uint64_t{0} : bits >> (round % 61);
+    const long double value = std::ldexp(static_cast<long double>(mantissa), 2 - round % 83);
+    char printed[64];
+    std::snprintf(printed, sizeof printed, "%.17Lf", value);
+    std::string text = format_long_double(value);
+    if (text.find('.') == std::string::npos) text += '.';
+    text.resize(text.find('.') + 18, '0');
+    REQUIRE(text == printed);
+  }
 }
 
 TEST_CASE("text: case is ignored for ASCII only", "[base]") {
