@@ -11,7 +11,7 @@
 namespace quoris::store {
 
 // A list is a "listpack" if it would fit one node of a quicklist now, whatever it held before.
-// Reads at most that many of its items.
+// Reads its items only if it is about that large.
 [[nodiscard]] std::string_view reported_encoding(const Entry& entry,
                                                  const CollectionLimits& limits);
 

@@ -82,6 +82,13 @@ class BlockList final : public LargeValue {
   template <class Visit>
   void backward(size_t index, Visit&& visit) const;
 
+  // Returns the bytes of the encoded items. Stops counting once it has `enough`.
+  [[nodiscard]] size_t item_bytes(size_t enough) const {
+    size_t bytes = 0;
+    for (size_t i = 0; i < blocks() && bytes < enough; ++i) bytes += slot(i).block->used();
+    return bytes;
+  }
+
   // Blocks, and whether the invariants hold: for tests.
   [[nodiscard]] size_t blocks() const { return row_.size() - first_; }
 
