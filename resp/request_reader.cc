@@ -48,6 +48,7 @@ struct RequestReader::Work {
   size_t started_first = 0;
   size_t started_bytes = 0;
   bool stalled = false;
+  size_t memory_max = 0;  // RequestLimits::buffer_max of the last commit
 
   size_t first_command = 0;  // commands before it are dropped
   std::vector<std::string_view> arguments;
@@ -417,8 +418,13 @@ std::span<char> RequestReader::prepare() {
     work.compact();
   }
   if (work.capacity - work.size < enough) {
-    size_t wanted = 2 * work.capacity;
-    if (missing > 0) wanted = std::min(wanted, in_use + missing + kRoomMin);
+    // A large bulk gets just what it needs. The spare room is in proportion to the bytes before it,
+    // which keeps the copying linear. It takes at most half of what the limit still allows.
+    const size_t needed = in_use + missing;
+    const size_t taken = memory() - work.capacity + needed;
+    const size_t allowed = work.memory_max - std::min(work.memory_max, taken);
+    const size_t spare = std::max(std::min(work.parsed - work.start, allowed) / 2, kRoomMin);
+    const size_t wanted = std::min(2 * work.capacity, needed + spare);
     work.resize(std::max({wanted, kReadSize, in_use + kRoomMin}));
   }
   return {work.data + work.size, work.capacity - work.size};
@@ -437,6 +443,7 @@ ReadStatus RequestReader::commit(size_t count, const RequestLimits& limits) {
   QUORIS_ASSERT(count <= work.capacity - work.size);
   work.size += count;
   work.stalled = false;
+  work.memory_max = limits.buffer_max;
   if (!Parser(work, limits, error_).run()) [[unlikely]] {
     // What is whole will be executed; the rest is of no use any more.
     if (work.left > 0) work.arguments.resize(work.started_first);
