@@ -186,8 +186,10 @@ class Context {
   // Returns true if the partition's primary is unknown or has sent nothing for `for_us`.
   [[nodiscard]] bool is_silent(PartitionIndex partition, uint64_t for_us) const;
 
-  // Returns false if a write request of this size has to wait for earlier large changes.
+  // Returns false if a write request of this size has to wait for earlier large changes, or for
+  // the messages of earlier writes.
   [[nodiscard]] bool has_room_for_write(PartitionIndex partition, size_t request_bytes) const {
+    if (!parts_.executor.has_room_for_messages()) return false;
     const topology::Partition* const known =
         transfers_.may_lack_room() ? entry(partition) : nullptr;
     return known == nullptr || transfers_.has_room(*known, request_bytes);

@@ -128,6 +128,9 @@ class Executor {
   // Records the write level of the next request.
   virtual void note_write_level(Level /*level*/) {}
 
+  // Returns false if writes have to wait, because too many messages wait for their commits.
+  [[nodiscard]] virtual bool has_room_for_messages() const { return true; }
+
   // Called in each turn after the acknowledgements were counted, and before any answer leaves.
   virtual void publish_committed() {}
 

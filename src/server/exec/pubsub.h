@@ -124,6 +124,9 @@ class PubSub {
 
   [[nodiscard]] size_t subscribers(Kind kind, std::string_view name) const;
 
+  // Returns how many messages this node's subscribers would get.
+  [[nodiscard]] size_t receivers(Kind kind, std::string_view channel) const;
+
   // What a session is subscribed to.
   [[nodiscard]] static Subscriptions::Names& names(Subscriptions& subscriptions, Kind kind);
 
@@ -147,8 +150,6 @@ class PubSub {
                std::string_view message);
   [[nodiscard]] std::optional<DbIndex> request_db() const;
   void enqueue(Kind kind, std::string_view channel, std::string_view message);
-  // Returns how many messages this node's subscribers would get.
-  [[nodiscard]] size_t receivers(Kind kind, std::string_view channel) const;
   size_t send(const Subscribers& subscribers, std::initializer_list<std::string_view> parts);
 
   Runtime& runtime_;

@@ -297,6 +297,8 @@ std::string Executor::inline_attachments(std::string_view content,
 
 void Executor::serve_blocked_clients() { exec_.waiting().serve(); }
 
+bool Executor::has_room_for_messages() const { return shared_.message_gate().has_room(); }
+
 void Executor::publish_committed() { shared_.message_gate().release(); }
 
 void Executor::on_takeover(PartitionIndex partition, member::Continuity continuity) {

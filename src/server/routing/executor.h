@@ -64,6 +64,7 @@ class Executor final : public member::Executor {
   void note_write_level(Level level) override { write_level_ = level; }
 
   void serve_blocked_clients() override;
+  [[nodiscard]] bool has_room_for_messages() const override;
   void publish_committed() override;
   void on_takeover(PartitionIndex partition, member::Continuity continuity) override;
   [[nodiscard]] member::Requester requester() const override;

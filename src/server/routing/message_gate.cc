@@ -20,6 +20,12 @@ namespace {
 // The new primary is asked about this many groups of a partition at a time.
 constexpr size_t kAskedGroupsMax = 256;
 
+// A congested link gets this much more before the gate waits for it. The link would drop messages
+// at 64 MiB. The gate waits no sooner, because replies then overtake their messages.
+constexpr size_t kGateBurstBytesMax = size_t{40} << 20;
+// A message counts as at least this much, because a link also limits the number of messages.
+constexpr size_t kGateBurstShareMin = 1024;
+
 size_t gated_bytes(const PubSub::Message& message) {
   return sizeof(message) + message.channel.size() + message.text.size();
 }
@@ -35,15 +41,7 @@ bool MessageGate::hold(DbIndex db, const Caller* caller, PubSub::Message& messag
       QUORIS_PLANTED("server: a message does not wait for its write")) {
     return false;
   }
-  if (bytes_ >= kBytesMax) {
-    if (now_us() < next_warning_us_) return true;
-    next_warning_us_ = now_us() + kWaitMaxUs;
-    runtime_.log().write(LogLevel::warning,
-                         "dropping messages and keyspace events: {} MiB of them wait for their "
-                         "writes to commit. Check the replicas, or publish less in one command",
-                         kBytesMax >> 20);
-    return true;
-  }
+  if (is_stalled_) return true;
   // A write at ONE is answered without a quorum, and its message must not fall behind the reply.
   const bool needs_quorum = caller == nullptr || caller->consistency.write != Level::one;
   const State state = needs_quorum ? State::waiting : State::committed;
@@ -54,9 +52,22 @@ bool MessageGate::hold(DbIndex db, const Caller* caller, PubSub::Message& messag
     if (!queue.empty()) close(partition, queue.back());
     queue.push_back({.position = position, .since_us = now_us(), .state = state});
   }
+  // Only a full gate asks, because a client may still subscribe before the write commits.
+  if (bytes_ >= bytes_max_ && !may_have_subscriber(message)) return true;
   bytes_ += gated_bytes(message);
   queue.back().messages.push_back(std::move(message));
   return true;
+}
+
+bool MessageGate::may_have_subscriber(const PubSub::Message& message) const {
+  const member::Member& cluster = *runtime_.cluster();
+  const member::MessageAudience::Channel channel{
+      .name = message.channel, .is_shard = message.kind == PubSub::Kind::shard_channel};
+  const auto needs_message = [&, now = now_us()](const topology::Member& member) {
+    return member.number != cluster.number() && !audience_.may_skip(member.number, channel, now);
+  };
+  return pubsub_.receivers(message.kind, message.channel) > 0 ||
+         std::ranges::any_of(cluster.map().members, needs_message);
 }
 
 void MessageGate::end_request(DbIndex db, bool needs_change) {
@@ -93,20 +104,47 @@ void MessageGate::release() {
     release(next->first, next->second);
     next = next->second.empty() ? queues_.erase(next) : std::next(next);
   }
+  check_stall();
+}
+
+void MessageGate::check_stall() {
+  if (bytes_ < bytes_max_) {
+    full_since_us_.reset();
+    is_stalled_ = false;
+    return;
+  }
+  if (!full_since_us_) full_since_us_ = now_us();
+  if (is_stalled_ || now_us() < *full_since_us_ + kFullMaxUs) return;
+  is_stalled_ = true;
+  runtime_.log().write(LogLevel::warning,
+                       "dropping messages and keyspace events: {} MiB of them have waited {} s for "
+                       "their writes to commit. Check the replicas",
+                       bytes_ >> 20, kFullMaxUs / kUsPerSecond);
+}
+
+bool MessageGate::empty_group(Group& group) {
+  for (; group.released < group.messages.size(); ++group.released) {
+    if (group.state == State::committed) {
+      if (!runtime_.replication()->has_congested_link()) burst_bytes_ = 0;
+      if (burst_bytes_ >= kGateBurstBytesMax) return false;
+      burst_bytes_ += std::max(gated_bytes(group.messages[group.released]), kGateBurstShareMin);
+    }
+    const PubSub::Message message = std::move(group.messages[group.released]);
+    bytes_ -= gated_bytes(message);
+    if (group.state == State::committed) pubsub_.publish(message);
+  }
+  return true;
 }
 
 void MessageGate::release(PartitionIndex partition, Queue& queue) {
   close(partition, queue.back());
   for (; !queue.empty(); queue.pop_front()) {
-    const Group& group = queue.front();
-    const bool is_committed = group.state == State::committed ||
-                              runtime_.replication()->is_committed(partition, group.position);
-    if (!is_committed && group.state != State::lost && now_us() < group.since_us + kWaitMaxUs)
-      break;
-    for (const PubSub::Message& message : group.messages) {
-      bytes_ -= gated_bytes(message);
-      if (is_committed) pubsub_.publish(message);
+    Group& group = queue.front();
+    if (runtime_.replication()->is_committed(partition, group.position)) {
+      group.state = State::committed;
     }
+    const bool is_decided = group.state == State::committed || group.state == State::lost;
+    if ((!is_decided && now_us() < group.since_us + kWaitMaxUs) || !empty_group(group)) break;
   }
   const Epoch epoch = runtime_.cluster()->map().partitions[raw(partition)].epoch;
   for (size_t i = 0; i < std::min(queue.size(), kAskedGroupsMax); ++i) {

@@ -4,16 +4,20 @@
 // epoch ends first, the new primary says whether a write has survived. Its retry then doesn't run,
 // so this node publishes. Otherwise this node drops the message, and the retry publishes it.
 //
-// Limits: kBytesMax and kWaitMaxUs. Messages beyond them are dropped.
+// Limits: the gate is *full* at kBytesMax. New writes then wait, so only the running request and
+// expiring keys add to it. A gate that is full for kFullMaxUs is *stalled*: it lets writes run, and
+// drops their messages. A message is also dropped if its write takes longer than kWaitMaxUs.
 // docs/protocol.md, "Messages".
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/table_sizes.h"
+#include "cluster/member/contract/message_audience.h"
 #include "cluster/member/contract/stats.h"
 #include "server/exec/pubsub.h"
 
@@ -25,10 +29,18 @@ class Storage;
 class MessageGate final : public PubSub::Gate {
  public:
   static constexpr size_t kBytesMax = size_t{64} << 20;
+  static constexpr uint64_t kFullMaxUs = 10'000'000;
   static constexpr uint64_t kWaitMaxUs = 60'000'000;
 
-  MessageGate(Runtime& runtime, Storage& storage, PubSub& pubsub)
-      : runtime_(runtime), storage_(storage), pubsub_(pubsub) {}
+  MessageGate(Runtime& runtime, Storage& storage, PubSub& pubsub,
+              const member::MessageAudience& audience)
+      : runtime_(runtime), storage_(storage), pubsub_(pubsub), audience_(audience) {}
+
+  // Returns false if writes have to wait.
+  [[nodiscard]] bool has_room() const { return bytes_ < bytes_max_ || is_stalled_; }
+
+  // For tests.
+  void set_limit(size_t bytes) { bytes_max_ = bytes; }
 
   [[nodiscard]] bool hold(DbIndex db, const Caller* caller, PubSub::Message& message) override;
   void end_request(DbIndex db, bool needs_change) override;
@@ -48,6 +60,7 @@ class MessageGate final : public PubSub::Gate {
     State state = State::waiting;
     bool is_open = true;  // its change may not have been counted yet
     std::vector<PubSub::Message> messages = {};
+    size_t released = 0;  // how many of them have left
   };
 
   using Queue = std::deque<Group>;
@@ -55,15 +68,23 @@ class MessageGate final : public PubSub::Gate {
   void close(PartitionIndex partition, Group& group);
   void write_empty_change(DbIndex db);
   void release(PartitionIndex partition, Queue& queue);
+  // Publishes or drops the group's messages. Returns false if the rest has to wait for a link.
+  [[nodiscard]] bool empty_group(Group& group);
+  [[nodiscard]] bool may_have_subscriber(const PubSub::Message& message) const;
+  void check_stall();
   void ask_new_primary(PartitionIndex partition, Group& group);
   [[nodiscard]] uint64_t now_us() const;
 
   Runtime& runtime_;
   Storage& storage_;
   PubSub& pubsub_;
+  const member::MessageAudience& audience_;
   std::map<PartitionIndex, Queue> queues_;  // none is empty
   size_t bytes_ = 0;
-  uint64_t next_warning_us_ = 0;
+  size_t bytes_max_ = kBytesMax;
+  size_t burst_bytes_ = 0;  // published since a link became congested
+  std::optional<uint64_t> full_since_us_;
+  bool is_stalled_ = false;
 };
 
 }  // namespace quoris::server

@@ -34,7 +34,7 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
       backpressure_(connections.replies(), replication_),
       node_queries_(runtime, replication_),
       subscribers_(runtime, node_queries_, exec.pubsub()),
-      message_gate_(runtime, storage, exec.pubsub()),
+      message_gate_(runtime, storage, exec.pubsub(), message_filter_),
       scripts_(runtime, node_queries_, exec.scripts()),
       key_merge_(runtime, storage, cluster, replication_),
       spools_(std::make_unique<SpoolService>(runtime, storage, exec)) {}
