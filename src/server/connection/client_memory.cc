@@ -38,7 +38,15 @@ void ClientMemory::count(Session& session) {
   // A follower can't be evicted, so other clients would be closed for its buffer.
   const size_t memory = session.is_follower ? 0 : session.memory();
   total_ += memory - std::exchange(session.counted_memory, memory);
-  if (total_ >= limit_) evict();
+  if (limit_ != 0 && total_ >= limit_) evict();
+}
+
+uint64_t ClientMemory::total() const {
+  constexpr size_t kSummedSessionsMax = 256;
+  if (connections_.clients().count() > kSummedSessionsMax) return total_;
+  uint64_t bytes = 0;
+  for (const Session* session : connections_.clients().all()) bytes += session->memory();
+  return bytes;
 }
 
 void ClientMemory::evict() {

@@ -25,13 +25,18 @@ class ClientMemory {
     if (limit_ != 0) count(session);
   }
 
+  // Like note(), but also without a limit. Called for each session once a second.
+  void count(Session& session);
+
+  // Returns what all sessions hold. With many sessions, it is up to a second old.
+  [[nodiscard]] uint64_t total() const;
+
   // The session is about to end: what it held doesn't count any more.
   void forget(const Session& session);
 
   void settings_changed();
 
  private:
-  void count(Session& session);
   void evict();
 
   Runtime& runtime_;

@@ -134,7 +134,7 @@ void Clients::destroy(Session& session) {
   connections_.owner().on_close(session);
   if (session.is_blocked()) {
     if (session.blocked().release) session.blocked().release();
-    runtime_.env().timers.cancel(session.blocked().timer);
+    stop_timeout(session.blocked());
     --blocked_;
   }
   connections_.client_pause().forget(session);
@@ -161,7 +161,7 @@ void Clients::tick() {
 void Clients::check(Session& session) {
   if (session.closes_now()) return;
   connections_.replies().check_limit(session);
-  connections_.client_memory().note(session);
+  connections_.client_memory().count(session);
   LastingStats& stats = runtime_.stats().lasting;
   const int64_t now_s = runtime_.now_us() / 1'000'000;
   stats.recent_input.note(session.reader().memory(), now_s);
@@ -192,21 +192,29 @@ void Clients::block(Session& session, int64_t timeout_ms,
   if (timeout_ms <= 0) return;
   const SessionId id = session.id();
   const uint64_t timeout_us = static_cast<uint64_t>(timeout_ms) * 1000;
+  ++blocked_with_timeout_;
   blocked.timer = runtime_.env().timers.schedule(timeout_us, [this, id] {
     runtime_.refresh_time();
     Session* waiting = find(id);
     if (waiting == nullptr || !waiting->is_blocked()) return;
     waiting->blocked().timer = TimerId{0};
+    --blocked_with_timeout_;
     if (waiting->blocked().before_timeout) waiting->blocked().before_timeout();
     interrupt(*waiting, UnblockReason::timeout);
   });
+}
+
+void Clients::stop_timeout(Blocked& blocked) {
+  if (blocked.timer == TimerId{0}) return;
+  runtime_.env().timers.cancel(std::exchange(blocked.timer, TimerId{0}));
+  --blocked_with_timeout_;
 }
 
 void Clients::unblock(Session& session, UnblockReason reason) {
   QUORIS_ASSERT(session.is_blocked());
   const std::unique_ptr<Blocked> blocked = session.end_wait();
   --blocked_;
-  runtime_.env().timers.cancel(blocked->timer);
+  stop_timeout(*blocked);
   ByteChain dropped;
   resp::ReplyWriter reply(blocked->muted ? dropped : session.out(), session.protocol);
   blocked->on_end(reply, reason);

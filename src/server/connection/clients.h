@@ -103,6 +103,8 @@ class Clients final : public StreamAcceptor {
   // Number of blocked clients, those that CLIENT PAUSE holds back included.
   [[nodiscard]] size_t blocked_count() const;
 
+  [[nodiscard]] size_t blocked_with_timeout() const { return blocked_with_timeout_; }
+
   // --- MONITOR ----------------------------------------------------------------------------------
   void add_monitor(Session& session);
   void remove_monitor(Session& session);
@@ -144,6 +146,7 @@ class Clients final : public StreamAcceptor {
 
   void destroy(Session& session);
   void check(Session& session);
+  void stop_timeout(Blocked& blocked);
   void feed_monitor(Session& session, std::string_view line);
   // Closes each connection when all that came over it is answered. False: none is left.
   [[nodiscard]] bool close_answered();
@@ -157,6 +160,7 @@ class Clients final : public StreamAcceptor {
   std::vector<Session*> monitors_;
   RemoteMonitors remote_monitors_;
   size_t blocked_ = 0;
+  size_t blocked_with_timeout_ = 0;
   uint64_t next_id_ = 1;
   SessionId checked_{0};           // the last session that tick() has checked
   uint64_t dismissed_by_ns_ = 0;   // clients are waited for until then; 0: is_dismissing() is false

@@ -209,10 +209,6 @@ class Session final : public StreamHandler, public Caller {
   [[nodiscard]] const command::Command& blocked_command() const { return *last_command; }
 
   // The session is blocked with a timeout.
-  [[nodiscard]] bool is_blocked_with_timeout() const {
-    return blocked_ && blocked_->timer != TimerId{0};
-  }
-
   // What its blocked command will answer is not wanted. REQUIRES: is_blocked().
   [[nodiscard]] bool is_blocked_muted() const { return blocked_->muted; }
 

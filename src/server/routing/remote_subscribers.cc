@@ -1,6 +1,7 @@
 #include "server/routing/remote_subscribers.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/field_codec.h"
 #include "base/text.h"
@@ -42,8 +43,9 @@ void RemoteSubscribers::note_local_change(PubSub::Kind kind, std::string_view na
     return note_change({.key = std::string(kLongNamesKey),
                         .value = has_long_name ? encode_fields(uint64_t{1}) : std::string()});
   }
-  note_change({.key = subscription_key(kind, name),
-               .value = count == 0 ? std::string() : encode_fields(count)});
+  std::string key = subscription_key(kind, name);
+  classify_pattern(key);
+  note_change({.key = std::move(key), .value = count == 0 ? std::string() : encode_fields(count)});
 }
 
 void RemoteSubscribers::list(std::string_view begin, const Visit& visit) const {
@@ -69,14 +71,30 @@ void RemoteSubscribers::apply(NodeNumber owner, const Entry& entry) {
     nodes_[owner].erase(entry.key);
     if (nodes_[owner].empty()) nodes_.erase(owner);
   }
+  classify_pattern(entry.key);
 }
 
 void RemoteSubscribers::erase(NodeNumber owner, std::string_view begin, std::string_view end) {
   const auto node = nodes_.find(owner);
   if (node == nodes_.end() || (!end.empty() && end < begin)) return;
   Counts& counts = node->second;
-  counts.erase(counts.lower_bound(begin), end.empty() ? counts.end() : counts.lower_bound(end));
+  const auto last = end.empty() ? counts.end() : counts.lower_bound(end);
+  for (auto next = counts.lower_bound(begin); next != last;) {
+    classify_pattern(counts.extract(next++).key());
+  }
   if (counts.empty()) nodes_.erase(node);
+}
+
+void RemoteSubscribers::classify_pattern(std::string_view key) {
+  constexpr PubSub::Kind kPattern = PubSub::Kind::pattern;
+  if (!key.starts_with(static_cast<char>(kPattern))) return;
+  const std::string_view pattern = key.substr(1);
+  if (local_.subscribers(kPattern, pattern) == 0 && subscribers(kPattern, pattern) > 0) {
+    remote_only_patterns_.emplace(pattern);
+  } else if (const auto found = remote_only_patterns_.find(pattern);
+             found != remote_only_patterns_.end()) {
+    remote_only_patterns_.erase(found);
+  }
 }
 
 // --- counts -------------------------------------------------------------------------------------
@@ -111,8 +129,8 @@ uint64_t RemoteSubscribers::receivers(PubSub::Kind kind, std::string_view channe
   return total;
 }
 
-void RemoteSubscribers::add_names(PubSub::Kind kind, std::set<std::string_view>& names) const {
-  for_each(kind, [&names](std::string_view name, uint64_t /*count*/) { names.insert(name); });
+void RemoteSubscribers::add_names(PubSub::Kind kind, std::vector<std::string_view>& names) const {
+  for_each(kind, [&names](std::string_view name, uint64_t /*count*/) { names.push_back(name); });
 }
 
 bool RemoteSubscribers::matches(NodeNumber node, PubSub::Kind kind,

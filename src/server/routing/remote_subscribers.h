@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/exec/pubsub.h"
 #include "server/routing/shared_table.h"
@@ -27,8 +28,12 @@ class RemoteSubscribers final : public SharedTable {
   [[nodiscard]] uint64_t subscribers(PubSub::Kind kind, std::string_view name) const;
   // Like subscribers(), but also counts the patterns that match a channel.
   [[nodiscard]] uint64_t receivers(PubSub::Kind kind, std::string_view channel) const;
-  // Adds the names that have subscribers. The views are valid until the node's next turn.
-  void add_names(PubSub::Kind kind, std::set<std::string_view>& names) const;
+  // Appends the names that have subscribers, once for each node. The views are valid until the
+  // node's next turn.
+  void add_names(PubSub::Kind kind, std::vector<std::string_view>& names) const;
+
+  // Returns how many patterns have subscribers only on other nodes.
+  [[nodiscard]] size_t remote_only_patterns() const { return remote_only_patterns_.size(); }
 
   // Returns true if the node's entries show a subscriber that may get the channel's messages.
   [[nodiscard]] bool matches(NodeNumber node, PubSub::Kind kind, std::string_view channel) const;
@@ -44,12 +49,16 @@ class RemoteSubscribers final : public SharedTable {
   void apply(NodeNumber owner, const Entry& entry) override;
   void erase(NodeNumber owner, std::string_view begin, std::string_view end) override;
 
+  // Updates `remote_only_patterns_` after a change of the entry with this key, on any node.
+  void classify_pattern(std::string_view key);
+
   // Calls `use` with each name of this kind and its count on one node.
   template <class Use>
   void for_each(PubSub::Kind kind, const Use& use) const;
 
   const PubSub& local_;
   std::map<NodeNumber, Counts> nodes_;  // only nodes that have subscribers
+  std::set<std::string, std::less<>> remote_only_patterns_;
 };
 
 }  // namespace quoris::server

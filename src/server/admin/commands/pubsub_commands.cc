@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -153,13 +152,26 @@ struct Subscribed {
   const PubSub* local = nullptr;
   const RemoteSubscribers* remote = nullptr;
 
-  [[nodiscard]] std::set<std::string_view> names(PubSub::Kind kind) const {
-    std::set<std::string_view> all;
+  // Returns the names in order. A pattern selects among them.
+  [[nodiscard]] std::vector<std::string_view> names(PubSub::Kind kind,
+                                                    const std::string* pattern) const {
+    std::vector<std::string_view> all;
     if (local != nullptr) {
-      for (const auto& [name, subscribers] : local->channels(kind)) all.insert(all.end(), name);
+      for (const auto& [name, subscribers] : local->channels(kind)) all.emplace_back(name);
     }
     if (remote != nullptr) remote->add_names(kind, all);
+    if (pattern != nullptr) {
+      std::erase_if(all, [&](std::string_view name) { return !glob_match(*pattern, name); });
+    }
+    if (remote == nullptr) return all;
+    if (!std::ranges::is_sorted(all)) std::ranges::sort(all);
+    all.erase(std::unique(all.begin(), all.end()), all.end());
     return all;
+  }
+
+  [[nodiscard]] size_t patterns() const {
+    return (local != nullptr ? local->channels(PubSub::Kind::pattern).size() : 0) +
+           (remote != nullptr ? remote->remote_only_patterns() : 0);
   }
 
   [[nodiscard]] uint64_t count(PubSub::Kind kind, std::string_view name) const {
@@ -173,10 +185,7 @@ using PubsubWriter = void (*)(resp::ReplyWriter& reply, const Subscribed& subscr
 
 void write_channels(resp::ReplyWriter& reply, const Subscribed& subscribed, PubSub::Kind kind,
                     const std::vector<std::string>& pattern) {
-  std::set<std::string_view> names = subscribed.names(kind);
-  if (!pattern.empty()) {
-    std::erase_if(names, [&](std::string_view name) { return !glob_match(pattern[0], name); });
-  }
+  const auto names = subscribed.names(kind, pattern.empty() ? nullptr : &pattern.front());
   reply.array(names.size());
   for (const std::string_view name : names) reply.bulk(name);
 }
@@ -190,9 +199,9 @@ void write_subscriber_counts(resp::ReplyWriter& reply, const Subscribed& subscri
   }
 }
 
-void write_name_count(resp::ReplyWriter& reply, const Subscribed& subscribed, PubSub::Kind kind,
-                      const std::vector<std::string>& /*arguments*/) {
-  reply.integer(static_cast<int64_t>(subscribed.names(kind).size()));
+void write_pattern_count(resp::ReplyWriter& reply, const Subscribed& subscribed,
+                         PubSub::Kind /*kind*/, const std::vector<std::string>& /*arguments*/) {
+  reply.integer(static_cast<int64_t>(subscribed.patterns()));
 }
 
 void report_subscribers(NodeContext& context, PubSub::Kind kind, PubsubWriter write) {
@@ -273,7 +282,7 @@ void handle_pubsub_numsub(NodeContext& context) {
 }
 
 void handle_pubsub_numpat(NodeContext& context) {
-  report_subscribers(context, PubSub::Kind::pattern, &write_name_count);
+  report_subscribers(context, PubSub::Kind::pattern, &write_pattern_count);
 }
 
 void handle_pubsub_shardchannels(NodeContext& context) {

@@ -64,10 +64,6 @@ void write_server(Modules& node, ClientPort port, InfoWriter& out) {
 
 void write_clients(Modules& node, InfoWriter& out) {
   const LastingStats& lasting = node.runtime.stats().lasting;
-  size_t with_timeout = 0;
-  for (const Session* session : node.connections.clients().all()) {
-    if (session->is_blocked_with_timeout()) ++with_timeout;
-  }
   out.add("connected_clients", node.connections.clients().count());
   out.add("cluster_connections", channel_of(node).connections);
   out.add("maxclients", node.runtime.values().maxclients);
@@ -75,7 +71,7 @@ void write_clients(Modules& node, InfoWriter& out) {
   out.add("client_recent_max_output_buffer", lasting.recent_output.max(now_s(node)));
   out.add("blocked_clients", node.connections.clients().blocked_count());
   out.add("tracking_clients", node.exec.tracking().clients());
-  out.add("clients_in_timeout_table", with_timeout);
+  out.add("clients_in_timeout_table", node.connections.clients().blocked_with_timeout());
   const Pause pause =
       std::max(node.runtime.pause(), node.runtime.is_paused() ? Pause::write : Pause::none);
   out.add("paused_actions", pause == Pause::none    ? "none"

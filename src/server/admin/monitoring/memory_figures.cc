@@ -77,8 +77,7 @@ MemoryFigures memory_figures(Modules& node) {
   LastingStats& lasting = node.runtime.stats().lasting;
   lasting.note_memory(figures.used);
   figures.peak = lasting.peak_memory;
-  for (const Session* session : node.connections.clients().all())
-    figures.clients += session->memory();
+  figures.clients = node.connections.client_memory().total();
   figures.clients_count = node.connections.clients().count();
   figures.lazily_pending = node.storage.store().lazy_pending();
 
