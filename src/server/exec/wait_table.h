@@ -17,15 +17,15 @@
 
 namespace quoris::server {
 
-// Returns the positions of the awaited keys, which are views of the arguments and never copies.
+// Returns the positions of the awaited keys, which are views of the arguments, in their order.
 [[nodiscard]] inline std::vector<uint32_t> awaited_positions(
     const command::WaitRequest& request, std::span<const std::string_view> arguments) {
   std::vector<uint32_t> positions;
-  for (uint32_t i = 0; i < arguments.size(); ++i) {
-    const auto is_argument = [&](std::string_view key) {
-      return key.data() == arguments[i].data() && key.size() == arguments[i].size();
-    };
-    if (std::ranges::any_of(request.keys, is_argument)) positions.push_back(i);
+  for (uint32_t i = 0; i < arguments.size() && positions.size() < request.keys.size(); ++i) {
+    const std::string_view key = request.keys[positions.size()];
+    if (key.data() == arguments[i].data() && key.size() == arguments[i].size()) {
+      positions.push_back(i);
+    }
   }
   return positions;
 }
