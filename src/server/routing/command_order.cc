@@ -65,6 +65,10 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
              : Sequencing::if_replicated;
 }
 
+bool may_pop_in_place(const Session& session) {
+  return session.input_end() > session.next_command() + 1 && !session.is_leaving();
+}
+
 Work work_of(Session& session, const command::Command* command) {
   // The REPLICAOF link's stamps keep its order. Waiting would make it fall behind its source.
   if (session.policy.orders_itself) return Work::command;

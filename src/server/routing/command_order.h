@@ -1,9 +1,11 @@
 // What a client's command means for the order of its connection (cluster/member/contract/order.h).
 #pragma once
 
+#include <algorithm>
 #include <span>
 #include <string_view>
 
+#include "base/text.h"
 #include "cluster/member/contract/order.h"
 #include "command/table.h"
 #include "server/exec/planned_key.h"
@@ -23,6 +25,21 @@ struct Transaction;
   return command.first_key != 0 && command.first_key == command.last_key &&
          !command.has(command::movablekeys);
 }
+
+// Returns true if the command blocks its client when it finds nothing. XREAD and XREADGROUP do so
+// only with BLOCK. A key or group of that name gives a false positive, which is harmless.
+[[nodiscard]] inline bool may_block(const command::Command& command,
+                                    std::span<const std::string_view> arguments) {
+  if (!command.has(command::blocking)) [[likely]]
+    return false;
+  return command.spec->group != command::CommandGroup::stream ||
+         std::ranges::any_of(
+             arguments, [](std::string_view word) { return equals_ignoring_case(word, "BLOCK"); });
+}
+
+// Returns true if a blocking command should be tried in place, because it would delay the next
+// command by a round trip. A client that has hung up needs the deadline of a pop.
+[[nodiscard]] bool may_pop_in_place(const Session& session);
 
 // Returns the row of the order table that decides when the session may take up this command.
 // `command` is null if it is unknown.

@@ -85,6 +85,7 @@ class Driver {
   // --- the bookkeeping of a request, which Segments does for several commands at once
   void begin_writes(Session& session, uint32_t writes);
   void end_request(SessionId id, uint32_t writes, member::Outcome outcome);
+  [[nodiscard]] bool has_left(SessionId id) const;
   [[nodiscard]] uint64_t elapsed_ns(uint64_t began_ns);
   [[nodiscard]] std::string_view error_reply(member::Outcome outcome, SessionId id) const;
 

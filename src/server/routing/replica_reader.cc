@@ -82,7 +82,7 @@ bool ReplicaReader::is_suitable(const command::Command& command) {
   if (!known) [[unlikely]] {
     const command::CommandSpec& spec = *command.spec;
     known = command.has(command::readonly) && !command.may_change_data() &&
-            !command.has(command::blocking | command::noscript) && spec.handler != nullptr &&
+            !command.has(command::noscript) && spec.handler != nullptr &&
             command::takes_keys(command) && !reads_unnamed_keys(command) &&
             !depends_on_node(command);
   }
@@ -130,7 +130,7 @@ const ReadBarriers::Entry* ReplicaReader::prepare(Session& session, const comman
                                                   Arguments arguments, PlannedKey key) {
   if (is_lone_read_at_only_primary(parts_, session)) return nullptr;
   if (!parts_.runtime.values().replica_reads || !is_suitable(command) || !is_suitable(session) ||
-      !find_keys(command, arguments, key)) {
+      may_block(command, arguments) || !find_keys(command, arguments, key)) {
     return nullptr;
   }
   // A primary answers the other levels without a round trip.

@@ -73,11 +73,13 @@ Route choose_route(const command::Command& command, const ConnectionPolicy& poli
                              policy.levels.read >= Level::quorum && policy.has_transactions;
     return is_snapshot ? Route::snapshot : Route::split;
   }
-  const bool blocks = command.spec->has(command::blocking);
+  const bool blocks = placement.may_block;
   if (needs_sequencer(policy, spread)) return blocks ? Route::blocking : Route::sequencer;
   if (spread == KeySpread::several_slots || spread == KeySpread::patterns) return Route::cross_slot;
   if (placement.is_moved) return Route::moved;
-  if (blocks) return Route::blocking;
+  if (blocks) {
+    return placement.is_primary && placement.may_pop_in_place ? Route::in_place : Route::blocking;
+  }
   if (is_local) return Route::local_replica;
   return placement.is_primary ? Route::in_place : Route::primary;
 }

@@ -246,6 +246,12 @@ Route Router::route_data(Session& session, const command::Command& command, Argu
         break;
       case Route::in_place:
       case Route::primary:
+        if (placement.may_block) [[unlikely]] {
+          const auto work = request_work(session, placement.partition, command, arguments, key);
+          if (run_in_place(session, work, command, arguments, key, reply)) return route;
+          placement.may_pop_in_place = false;
+          break;
+        }
         return send_whole(route, placement.partition, session, command, arguments, key, reply);
       case Route::sequencer:
         return send_whole(route, sequencer(), session, command, arguments, key, reply);
@@ -494,6 +500,8 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
                           requests.read_role(placement.partition) != member::ReadRole::none;
   placement.is_primary = requests.is_primary(placement.partition);
   placement.is_cut_off = replication_.is_cut_off();
+  placement.may_block = may_block(command, arguments);
+  placement.may_pop_in_place = placement.may_block && may_pop_in_place(session);
   if (policy.routes_itself && !placement.is_primary && placement.spread <= KeySpread::one_slot) {
     placement.is_moved = !is_replica_read(session, command, placement.partition) &&
                          remote_primary(session, placement.partition);

@@ -101,6 +101,22 @@ TEST_CASE("route: commands that can be split by key", "[server]") {
   });
 }
 
+TEST_CASE("route: blocking commands", "[server]") {
+  constexpr KeyPlacement kPipelined{
+      .is_primary = true, .may_block = true, .may_pop_in_place = true};
+  check_rows({
+      {"BLPOP", kDefault, kPipelined, "in place"},
+      {"BLPOP", kDefault, {.is_primary = true, .may_block = true}, "blocking"},
+      {"BLPOP", kDefault, {.may_block = true, .may_pop_in_place = true}, "blocking"},
+      {"BLPOP", kDefault, {.spread = several_slots, .may_block = true}, "blocking"},
+      {"BLPOP", kSlots, {.spread = one_slot, .is_moved = true, .may_block = true}, "moved"},
+      {"XREAD", kDefault, {.has_replica = true, .may_block = true}, "blocking"},
+      {"XREAD", kDefault, {.has_replica = true}, "local replica"},
+      {"XREAD", kDefault, {.spread = several_slots}, "sequencer"},
+      {"XREADGROUP", kDefault, {}, "primary"},
+  });
+}
+
 TEST_CASE("route: other commands with several keys or none", "[server]") {
   check_rows({
       {"RENAME", kDefault, {.spread = one_slot}, "primary"},
@@ -108,8 +124,6 @@ TEST_CASE("route: other commands with several keys or none", "[server]") {
       {"RENAME", kSlots, {.spread = several_slots}, "cross slot"},
       {"SORT", kDefault, {.spread = patterns}, "sequencer"},
       {"SORT", kSlots, {.spread = patterns}, "cross slot"},
-      {"BLPOP", kDefault, {.spread = several_slots}, "blocking"},
-      {"BLPOP", kSlots, {.spread = one_slot, .is_moved = true}, "moved"},
       {"EVAL", kDefault, {.spread = no_keys}, "sequencer"},
       {"EVAL", kDefault, {.spread = malformed}, "primary"},
       {"EVAL", kDebugged, {.spread = no_keys, .is_primary = true}, "in place"},

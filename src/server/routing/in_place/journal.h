@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,6 +30,8 @@ class SegmentJournal {
     size_t reply_begin = 0;
     size_t reply_end = 0;
     uint32_t content_end = 0;  // set by the journal
+    // This node, if the command may block. Its retry is then a RemoteRequestKind::blocking.
+    std::optional<NodeNumber> waiting_node = {};
     Level write = Level::quorum;
     WriteRank rank = WriteRank::none;
     WriteRank lower_rank = WriteRank::none;

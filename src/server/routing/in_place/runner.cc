@@ -7,6 +7,7 @@
 #include "base/fault_point.h"
 #include "base/large_bytes.h"
 #include "base/units.h"
+#include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
@@ -40,7 +41,7 @@ bool may_have_segments(const Session& session) {
 }
 
 bool may_be_segment_entry(const command::Command& command) {
-  return command.spec->handler != nullptr && !command.has(command::blocking) &&
+  return command.spec->handler != nullptr &&
          command.spec->routing != command::Routing::node_local &&
          (command.first_key != 0 || command::takes_keys(command)) && !needs_rules(command);
 }
@@ -67,12 +68,19 @@ bool has_only_queue_replies(Session& session) {
          session.output().awaiting.empty();
 }
 
+struct TrialBlocker final : command::Blocker {
+  void wait(const command::WaitRequest& /*request*/) override { must_wait = true; }
+
+  bool must_wait = false;
+};
+
 }  // namespace
 
 InPlaceRunner::InPlaceRunner(const Parts& parts, RequestOf request_of)
     : parts_(parts),
       request_of_(std::move(request_of)),
-      segments_(parts.replies, parts.driver, parts.shared) {}
+      segments_(parts.replies, parts.driver, parts.shared),
+      tried_(parts.runtime) {}
 
 // --- which commands -----------------------------------------------------------------------------
 
@@ -96,7 +104,8 @@ bool InPlaceRunner::try_append(const Call& call) {
           ? raw(call.key.db) == raw(partition)
           : parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
   const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
-  if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments)) {
+  if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments) ||
+      (may_block(command, call.arguments) && !may_pop_in_place(session))) {
     segments_.close();
     return false;
   }
@@ -104,9 +113,8 @@ bool InPlaceRunner::try_append(const Call& call) {
       .partition = partition,
       .order = {.rank = rank_of(session, command), .is_strict = session.strict_order}};
   const auto run = admit_next(session, work, write_level(session.consistency));
-  if (!run) return false;
+  if (!run || !run_entry(call, work, *run)) return false;
   if (command.has(command::readonly)) ++appended_reads_;
-  run_entry(call, work, *run);
   return true;
 }
 
@@ -118,13 +126,11 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
     return false;
   }
   if (script != 0 && parts_.replication.requests().is_redirected(script)) return false;
+  const bool is_entry = may_have_segments(session) && may_be_segment_entry(call.command);
+  if (!is_entry && may_block(call.command, call.arguments)) return false;
   const auto run = admit(session, work, write_level(session.consistency));
   if (!run) return false;
-  if (!may_have_segments(session) || !may_be_segment_entry(call.command)) {
-    return run_alone(call, work, *run, script, reply.out());
-  }
-  run_entry(call, work, *run);
-  return true;
+  return is_entry ? run_entry(call, work, *run) : run_alone(call, work, *run, script, reply.out());
 }
 
 bool InPlaceRunner::may_run_queue(Session& session) const {
@@ -236,7 +242,28 @@ void InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChai
   dispatcher.run_for(caller, *session.transaction(), watched, writer);
 }
 
-void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
+// A failed try may have removed expired keys, or created a consumer. So would the next attempt.
+bool InPlaceRunner::try_execute(const Call& call, PartitionIndex partition, ByteChain& out) {
+  LocalCaller caller(call.session, parts_.replication.keyspace(partition, call.session.db));
+  TrialBlocker blocker;
+  caller.blocker = &blocker;
+  resp::ReplyWriter writer(out, call.session.protocol);
+  Dispatcher& dispatcher = parts_.exec.dispatcher();
+  store::KeyspaceStats& stats = parts_.runtime.stats().keyspace;
+  const store::KeyspaceStats before = stats;
+  HeldStats* const outer = dispatcher.reporter().hold_in(&tried_);
+  dispatcher.run_for(caller, call.command, call.arguments, writer, call.key);
+  dispatcher.reporter().hold_in(outer);
+  if (blocker.must_wait) {
+    tried_.drop_all();
+    stats.hits = before.hits;
+    stats.misses = before.misses;
+  }
+  tried_.release();
+  return !blocker.must_wait;
+}
+
+bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                               const member::LocalRun& run) {
   Session& session = call.session;
   ByteChain& out = session.out();
@@ -248,11 +275,19 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
   const uint64_t began_ns = parts_.exec.dispatcher().clock_ns();
   size_t begin = out.size();
   ByteChain apart;
-  execute(call, work.partition, is_apart ? apart : out);
+  std::optional<NodeNumber> waiting_node;
+  if (!may_block(call.command, call.arguments)) [[likely]] {
+    execute(call, work.partition, is_apart ? apart : out);
+  } else if (try_execute(call, work.partition, is_apart ? apart : out)) {
+    waiting_node = parts_.runtime.cluster()->number();
+  } else {
+    segments_.close();
+    return false;
+  }
   record_local_write(parts_.runtime, session, work.partition, run);
   if (!is_appended && settle_now(session, work.partition, run, began_ns)) {
     if (is_apart) out.splice(std::move(apart));
-    return;
+    return true;
   }
   const member::RunResult result = parts_.replication.requests().result_of(work.partition, run);
   const bool is_first = !is_appended || !segments_.fits(result);
@@ -268,6 +303,7 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                  .after = result.count,
                  .reply_begin = begin,
                  .reply_end = out.size(),
+                 .waiting_node = waiting_node,
                  .write = run.write,
                  .rank = work.order.rank,
                  .lower_rank = work.order.lower_rank,
@@ -275,6 +311,7 @@ void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                  .is_exec = call.command.has(command::runs_queue),
                  .may_retry = !has_blocked(began_ns)},
                 result, call.arguments);
+  return true;
 }
 
 void InPlaceRunner::begin_segment(const Call& call, const member::OrderedWork& work,
