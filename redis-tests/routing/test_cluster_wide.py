@@ -1,5 +1,5 @@
 """A cluster as one server to its operator: MONITOR CLUSTER, SLOWLOG ... CLUSTER, CLIENT PAUSE,
-CLUSTER CONFIG and cluster-client-mode single. Beside release 0.1.0: test_older_release.py."""
+CLUSTER CONFIG and cluster-client-mode single."""
 
 import http.client
 import os

@@ -1,5 +1,5 @@
 """The slots ports: cluster-aware clients go straight to primaries and replicas, while plain clients
-use the usual port. Beside an older release: test_older_release.py."""
+use the usual port."""
 
 import contextlib
 import json

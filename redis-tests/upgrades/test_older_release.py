@@ -1,6 +1,6 @@
-"""Rolling upgrades, downgrades and mixed clusters, with one class per supported earlier release.
+"""Rolling upgrades, downgrades and mixed clusters, for each supported earlier release.
 
-    scripts/older-release 0.3.0 && redis-tests/run -k From030
+    scripts/older-release 0.4.0 && redis-tests/run -k From040
 """
 
 import hashlib
@@ -11,14 +11,13 @@ import unittest
 
 from support.cluster import DOWN_S, JOIN_S, KNOWN_S, key_at
 from support.datasets.contents import contents
-from support.datasets.json_data import change_values, create_values, dump_payload, json_value
+from support.datasets.json_data import change_values, create_values
 from support.datasets.stored_data import fill_with_types
 from support.datasets.stream_data import STREAM_WRITES
 from support.fixtures.counters import Ends
 from support.fixtures.replicaof import PATIENCE_S, MovingTest, info_of
-from support.fixtures.slots_ports import (add_with_slots_ports, check_direct_routing, listed_ports,
-                                          wait_listed)
 from support.fixtures.transactions import repeating, run_multi
+from support.following import RawFollower
 from support.harness import QUORIS, ROOT, quoris_is_oracle, start_quoris
 
 KEYS = 240
@@ -35,8 +34,10 @@ def data_of(server, pattern="key:*"):
         return contents(client, DATABASES, pattern)
 
 
-class AnyRelease:
-    """The tests for every release. `older` is the server of release VERSION."""
+class AnyLayout:
+    """For every release and layout. `older` is the server of release VERSION."""
+
+    PARTITIONS = None
 
     @classmethod
     def setUpClass(cls):
@@ -46,18 +47,22 @@ class AnyRelease:
                                     f" {cls.VERSION} in a clone with the full git history")
 
     def fill(self, client):
-        """Creates keys of every type that the release has."""
+        """Creates keys of every type."""
         for database in DATABASES:
             client.call("SELECT", database)
             fill_with_types(client, 0, KEYS // len(DATABASES), "both")
+        create_values(client, "key:")
+        change_values(client, "key:")
 
     def writes(self, number):
         """One command per type, without its key. Each number leaves its own trace in the value."""
         return [("APPEND", f"{number},"), ("RPUSH", number), ("HINCRBY", number, 1),
-                ("SADD", number), ("ZINCRBY", 1, number), ("XADD", number, "field", "value")]
+                ("SADD", number), ("ZINCRBY", 1, number), ("XADD", number, "field", "value"),
+                ("JSON.MERGE", "$", f'{{"{number}":1}}'), ("BF.ADD", number)]
 
-    def older_cluster(self, count, *arguments):
-        cluster = self.cluster(0, *arguments)
+    def older_cluster(self, count, partitions=None):
+        partitions = partitions or self.PARTITIONS
+        cluster = self.cluster(0, *(("--partitions", str(partitions)) if partitions else ()))
         for node in [cluster.add() for _ in range(count)]:
             node.binary = self.older
             node.begin()
@@ -70,7 +75,8 @@ class AnyRelease:
     def wait_in_service(self, cluster, node):
         cluster.wait_agreed(len(cluster.nodes))
         cluster.wait_settled()
-        cluster.wait(lambda: self.leads(cluster, node), "it leads again", JOIN_S)
+        if self.PARTITIONS:
+            cluster.wait(lambda: self.leads(cluster, node), "it leads again", JOIN_S)
 
     def check_same(self, nodes, wanted, pattern="key:*"):
         for node in nodes:
@@ -140,6 +146,12 @@ class AnyRelease:
         self.end_count(cluster, counters)
         self.check_same(cluster.nodes, wanted)
 
+
+class AnyRelease(AnyLayout):
+    """For every release, in a sharded cluster."""
+
+    PARTITIONS = 512
+
     def test_either_takes_over_from_the_other(self):
         cluster = self.older_cluster(3)
         newer = cluster.nodes[0]
@@ -191,7 +203,7 @@ class AnyRelease:
                     else:
                         self.assertEqual(client.call(*command), count)
 
-    def test_an_upgrade_moves_no_replica_until_asked_and_can_be_undone(self):
+    def test_an_upgrade_moves_no_replica_and_can_be_undone(self):
         cluster = self.cluster(0, "--partitions", "16")
         for host in "1123":
             node = cluster.add()
@@ -215,7 +227,8 @@ class AnyRelease:
             node.environment["QUORIS_HOST_ID"] = f"host-{node.host}"
             self.restart_as(cluster, node, QUORIS)
         self.assertEqual(placement(), before)
-        self.check_spreading(cluster, first)
+        cluster.wait(lambda: first.ask("CLUSTER", "PLAN")["survives-host-loss"] == "yes",
+                     "the hosts are known", JOIN_S)
 
     def test_transactions_work_at_every_step_of_an_upgrade(self):
         cluster = self.older_cluster(5)
@@ -232,7 +245,7 @@ class AnyRelease:
                 self.assertNotIn("malformed message", node.output())
 
     def test_a_follower_of_redis_is_upgraded_without_a_full_sync(self):
-        source, cluster = self.source(), self.older_cluster(3, "--partitions", "8")
+        source, cluster = self.source(), self.older_cluster(3, partitions=8)
         self.follow(cluster.nodes[0], source)
         keys = [f"key:{number}" for number in range(20)]
         with source.client() as client:
@@ -247,23 +260,6 @@ class AnyRelease:
         self.switch(cluster.nodes[2])
         with cluster.nodes[2].client() as client:
             self.assertEqual(client.call("MGET", *keys), [b"400"] * len(keys))
-
-    def test_an_older_log_that_may_show_a_swap_is_not_trusted(self):
-        cluster = self.older_cluster(1, "--partitions", "1")
-        node = cluster.nodes[0]
-        both = [("MULTI",), ("FLUSHDB",), ("SELECT", 1), ("FLUSHDB",), ("EXEC",)]
-        for commands, status, text in (([("FLUSHDB",)], 0, "flush of database 0"),
-                                       (both, 0, "may have been a SWAPDB"),
-                                       ([("SWAPDB", 0, 1)], 1, "flushed or swapped")):
-            with node.client() as client:
-                client.pipeline([("SET", "key", 1), *commands])
-            node.terminate()
-            done = subprocess.run([QUORIS, "restore", node.data, "--before-flush", "--dry-run"],
-                                  capture_output=True, text=True)
-            self.assertIn(text, done.stdout + done.stderr)
-            self.assertEqual(done.returncode, status)
-            node.begin()
-            cluster.wait_takes_transactions()
 
     def test_an_export_has_the_keys_of_older_primaries(self):
         cluster = self.older_cluster(2)
@@ -297,130 +293,77 @@ class AnyRelease:
                 self.assertEqual(contents(client), wanted)
 
 
+class From040(AnyRelease, MovingTest, Ends):
+    VERSION = "0.4.0"
+
+
+class UnsplitFrom040(AnyLayout, Ends):
+    """The default cluster, which starts with one partition."""
+
+    VERSION = "0.4.0"
+
+    def test_a_mixed_cluster_splits(self):
+        cluster = self.older_cluster(3)
+        older, _, newer = cluster.nodes
+        self.restart_as(cluster, newer, QUORIS)
+        with newer.client() as client:
+            self.fill(client)
+        wanted = data_of(older)
+        cluster.wait(lambda: newer.ask("CLUSTER", "SPLIT"), "it splits", JOIN_S)
+        cluster.wait(lambda: all((self.leads(cluster, node) or 0) > 1 for node in cluster.nodes),
+                     "every node leads partitions", 2 * JOIN_S)
+        cluster.wait_settled()
+        self.check_same(cluster.nodes, wanted)
+
+    def test_a_follower_resumes_at_every_step_of_an_upgrade(self):
+        cluster = self.older_cluster(3)
+        follower = RawFollower(cluster.nodes[0])
+        self.addCleanup(follower.close)
+        self.assertEqual(follower.psync(), "+FULLRESYNC")
+        follower.snapshot()
+        for node in cluster.nodes:
+            previous = follower
+            previous.close()
+            self.restart_as(cluster, node, QUORIS)
+            node.call("SET", "key", node.name)
+            follower = RawFollower(node)
+            self.addCleanup(follower.close)
+            self.assertEqual(follower.psync(like=previous), "+CONTINUE")
+            self.assertEqual(follower.next_write(), [b"SET", b"key", node.name.encode()])
+
+
 class From030(AnyRelease, MovingTest, Ends):
     VERSION = "0.3.0"
 
-    def check_spreading(self, cluster, first):
+    def test_hosts_are_unknown_while_a_member_cannot_identify_its_own(self):
+        cluster = self.older_cluster(3)
+        first, _, last = cluster.nodes
+
         def wait_for(answer):
             cluster.wait(lambda: first.ask("CLUSTER", "PLAN")["survives-host-loss"] == answer,
                          f"the answer is {answer}", JOIN_S)
 
+        for node in cluster.nodes:
+            node.environment["QUORIS_HOST_ID"] = f"host-{node.name}"
+            self.restart_as(cluster, node, QUORIS)
         wait_for("yes")
-        del cluster.nodes[-1].environment["QUORIS_HOST_ID"]
-        self.restart_as(cluster, cluster.nodes[-1], self.older)
+        del last.environment["QUORIS_HOST_ID"]
+        self.restart_as(cluster, last, self.older)
         wait_for("unknown")
 
-    def fill(self, client):
-        super().fill(client)
-        create_values(client, "key:")
-        change_values(client, "key:")
-
-    def writes(self, number):
-        return [*super().writes(number), ("JSON.MERGE", "$", f'{{"{number}":1}}'),
-                ("BF.ADD", number)]
-
-
-class From020(AnyRelease, MovingTest, Ends):
-    VERSION = "0.2.0"
-
-    def check_spreading(self, cluster, first):
-        self.assertEqual(first.ask("CONFIG", "GET", "spread-replicas"), {"spread-replicas": "no"})
-        first.call("CONFIG", "SET", "spread-replicas", "yes")
-        cluster.wait(lambda: first.ask("CLUSTER", "PLAN")["survives-host-loss"] == "yes",
-                     "replicas are spread over hosts", JOIN_S)
-
-    def test_an_older_seed_is_joined_but_never_counts_as_empty(self):
-        cluster = self.cluster(0, "--bootstrap-expect", "2")
-        new, old = sorted((cluster.add(), cluster.add()), key=lambda node: node.cluster_address)
-        new.seeds = old.seeds = [new.cluster_address, old.cluster_address]
-        old.binary, old.arguments = self.older, []
-        new.begin()
-        old.begin()
-        cluster.wait(lambda: "runs an older release" in new.output(), "the reason", 2 * JOIN_S)
-        self.assertNotIn("cluster: created", new.output())
-        old.kill()
-        old.wipe()
-        old.seeds = []
-        old.begin()
-        cluster.wait_agreed(2, 2 * JOIN_S)
-
-    def test_an_older_member_is_reached_through_the_slots_ports_of_others(self):
-        cluster = self.older_cluster(1)
-        new = [add_with_slots_ports(cluster) for _ in range(2)]
-        for node in new:
+    def test_an_older_log_that_may_show_a_swap_is_not_trusted(self):
+        cluster = self.older_cluster(1, partitions=1)
+        node = cluster.nodes[0]
+        both = [("MULTI",), ("FLUSHDB",), ("SELECT", 1), ("FLUSHDB",), ("EXEC",)]
+        for commands, status, text in (([("FLUSHDB",)], 0, "flush of database 0"),
+                                       (both, 0, "may have been a SWAPDB"),
+                                       ([("SWAPDB", 0, 1)], 1, "flushed or swapped")):
+            with node.client() as client:
+                client.pipeline([("SET", "key", 1), *commands])
+            node.terminate()
+            done = subprocess.run([QUORIS, "restore", node.data, "--before-flush", "--dry-run"],
+                                  capture_output=True, text=True)
+            self.assertIn(text, done.stdout + done.stderr)
+            self.assertEqual(done.returncode, status)
             node.begin()
-        self.wait_in_service(cluster, new[0])
-        wait_listed(cluster, new)
-        check_direct_routing(self, new)
-        downgraded = new.pop()
-        downgraded.terminate()
-        downgraded.binary, downgraded.arguments = self.older, []
-        downgraded.begin()
-        self.wait_in_service(cluster, downgraded)
-        cluster.wait(lambda: listed_ports(new[0].slots_port) == ({new[0].slots_port}, set()),
-                     "the downgraded member is no longer listed", JOIN_S)
-        check_direct_routing(self, new)
-
-    def test_rename_mutations_wait_for_the_last_upgrade_and_then_exclude_older_nodes(self):
-        cluster = self.older_cluster(2)
-        first, last = cluster.nodes
-
-        def rename_large_list(tag):
-            first.call("RPUSH", f"{{{tag}}}old", *["x" * 1000] * 500)
-            first.call("RENAME", f"{{{tag}}}old", tag)
-            self.assertEqual(last.ask("LLEN", tag), 500)
-
-        self.restart_as(cluster, first, QUORIS)
-        rename_large_list(next(tag for tag in range(100) if cluster.primary_of(tag) is first))
-        for node, binary in ((first, self.older), (first, QUORIS), (last, QUORIS)):
-            self.restart_as(cluster, node, binary)
-        rename_large_list("upgraded")
-
-        newcomer = cluster.add()
-        newcomer.binary = self.older
-        newcomer.begin()
-        cluster.wait(lambda: "data format 6" in newcomer.output(), "it is refused", JOIN_S)
-        self.assertEqual(last.terminate(), 0)
-        last.binary = self.older
-        self.assertIn("format 6", last.run_to_the_end()[1])
-
-    def test_json_and_bloom_wait_for_the_last_upgrade_and_then_exclude_older_nodes(self):
-        cluster = self.older_cluster(2)
-        first, last = cluster.nodes
-        self.restart_as(cluster, first, QUORIS)
-        payload = dump_payload(json_value(b"[]", 3))
-        for key in range(8):
-            for words in (("JSON.SET", key, "$", 1), ("JSON.MSET", key, "$", 1, "other", "$", 2),
-                          ("BF.ADD", key, 1), ("RESTORE", key, 0, payload),
-                          ("EVAL", "return redis.call('JSON.SET', KEYS[1], '$', 1)", 1, key)):
-                for node in cluster.nodes:
-                    self.assertRegex(node.reply(*words), "^-", words)
-        own = next(key for key in range(100) if cluster.primary_of(key) is first)
-        self.assertIn("until all nodes are upgraded", first.reply("JSON.SET", own, "$", 1))
-        self.assertEqual(first.ask("DBSIZE"), 0)
-
-        for node, binary in ((first, self.older), (first, QUORIS), (last, QUORIS)):
-            self.restart_as(cluster, node, binary)
-        cluster.wait(lambda: first.ask("JSON.SET", "k", "$", 1), "it is accepted", KNOWN_S)
-        newcomer = cluster.add()
-        newcomer.binary = self.older
-        newcomer.begin()
-        cluster.wait(lambda: "format 7" in newcomer.output(), "it is refused", JOIN_S)
-        self.assertEqual(last.terminate(), 0)
-        last.binary = self.older
-        self.assertIn("format 7", last.run_to_the_end()[1])
-
-    def test_only_the_first_document_or_filter_closes_the_way_back(self):
-        for write in (("JSON.SET", "k", "$", 1), ("BF.ADD", "k", 1)):
-            self.server = start_quoris("--appendonly", "yes", "--appendfsync", "always")
-            self.addCleanup(self.server.stop)
-            with self.server.client() as client:
-                for line in ("SET a 1", "JSON.GET k", "JSON.SET k $ {", "JSON.SET k $ 1 XX",
-                             "JSON.DEL k", "BF.EXISTS k 1", "BF.INSERT k NOCREATE ITEMS 1"):
-                    client.ask(*line.split())
-            for program in (self.older, QUORIS):
-                self.assertTrue(self.restart_standalone(program), self.server.output())
-            with self.server.client() as client:
-                client.call(*write)
-            self.assertFalse(self.restart_standalone(self.older))
-            self.assertIn("format 7", self.server.output())
+            cluster.wait_takes_transactions()

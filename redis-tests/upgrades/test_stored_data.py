@@ -93,6 +93,16 @@ class StoredData(ClusterTest):
     def test_members_of_format_4_with_numbered_databases(self):
         self.check_shared("format4-shared", range(16))
 
+    def test_members_whose_map_names_release_0_2_0_get_all_features(self):
+        cluster = self.check_shared("format4-shared", range(16))
+        for node in cluster.nodes:
+            node.call("JSON.SET", node.name, "$", 1)
+            node.call("ACL", "SETUSER", node.name, "strict-order=yes")
+        own = cluster.nodes[0].info("server")["quoris_version"]
+        cluster.wait(lambda: {member["version"] for node in cluster.nodes
+                              for member in node.members().values()} == {own},
+                     "the map names this release", JOIN_S)
+
     def test_members_of_format_4_finish_a_committed_transaction(self):
         cluster = self.check_shared("format4-transaction", range(16))
         for field in ("prepare_records", "commit_records", "losses"):
