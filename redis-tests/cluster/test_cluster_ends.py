@@ -10,7 +10,8 @@ import signal
 import time
 import unittest
 
-from support.cluster import JOIN_S, SHARDED, Stolen
+from support.cluster import JOIN_S, SHARDED
+from support.deadline import Stolen
 from support.fixtures.counters import KEYS, Ends
 from support.harness import quoris_is_oracle, wait_until
 from support.power_cut import PowerCut

@@ -4,7 +4,7 @@ import time
 import unittest
 
 from support.applications import outages
-from support.cluster import HARD_LIMIT_S
+from support.deadline import HARD_LIMIT_S
 from support.harness import quoris_is_oracle
 
 MORE_JOBS = 300

@@ -9,11 +9,11 @@ promised within some time, and adds to it what the machine has taken away.
 import os
 import shutil
 import signal
-import subprocess
 import time
 import unittest
 
 from support import namespaces
+from support.deadline import Deadline
 from support.harness import BETWEEN_LOOKS_S, QUORIS, STOP_DEADLINE_S, Server, need_quoris
 from support.ports import free_port as steady_port
 from support.resp import Client, Closed, Refused
@@ -35,7 +35,6 @@ KNOWN_S = 5.0  # from a start until each node knows what programs the others run
 SHARDED = ("--partitions", "512")
 
 VOTERS_MAX = 7
-HARD_LIMIT_S = 60.0  # whatever the machine has taken
 LOG_LINES = 25  # of each node, when something fails
 
 TRANSACTION_GAUGES = ("transaction_queued", "transaction_locked_keys",
@@ -51,40 +50,6 @@ def voters_for(members):
         return members
     most = min(members, VOTERS_MAX)
     return most - (most % 2 == 0)
-
-
-def threads_waited_s(pid):
-    """How long a process's threads could have run but others had the processors."""
-    total_ns = 0
-    try:
-        for task in os.listdir(f"/proc/{pid}/task"):
-            with open(f"/proc/{pid}/task/{task}/schedstat", encoding="ascii") as file:
-                total_ns += int(file.read().split()[1])
-    except (FileNotFoundError, ProcessLookupError):
-        pass
-    return total_ns / 1e9
-
-
-def disk_waited_s():
-    """How long anybody waited for a disk; 0 where the kernel doesn't count it."""
-    try:
-        with open("/proc/pressure/io", encoding="ascii") as file:
-            return int(file.readline().split("total=")[1]) / 1e6
-    except (OSError, IndexError):
-        return 0.0
-
-
-class Stolen:
-    """What the machine takes from these processes and this one from now on."""
-
-    def __init__(self, pids):
-        self.before = {pid: threads_waited_s(pid) for pid in [*pids, os.getpid()]}
-        self.disk = disk_waited_s()
-
-    def so_far_s(self, pids):
-        now = {pid: threads_waited_s(pid) for pid in [*pids, os.getpid()]}
-        taken = sum(max(waited - self.before.get(pid, 0.0), 0.0) for pid, waited in now.items())
-        return taken + disk_waited_s() - self.disk
 
 
 def text(value):
@@ -140,12 +105,10 @@ class Node(Server):
         return self.wait_for_the_end(within_s), self.output()
 
     def wait_for_the_end(self, within_s=STOP_DEADLINE_S):
-        try:
-            status = self.process.wait(within_s)
-        except subprocess.TimeoutExpired:
-            raise AssertionError(f"{self.name} has not ended:\n{self.tail()}") from None
+        if not self.ends_within(within_s):
+            raise AssertionError(f"{self.name} has not ended:\n{self.tail()}")
         self._forget()
-        return status
+        return self.process.returncode
 
     def _forget(self):
         super().kill()
@@ -356,7 +319,7 @@ class Cluster:
         """Polls until `holds()`; its value. An error reply means "not yet", as it does to a client
         that tries again. Fails when that takes longer than promised, not counting what the machine
         has taken away; also when a node ends that nobody has stopped."""
-        stolen, begin = Stolen(self.pids()), time.monotonic()
+        deadline = Deadline(promised_s, self.pids)
         while True:
             refusal = ""
             try:
@@ -369,12 +332,8 @@ class Cluster:
             if dead:
                 raise AssertionError(f"{dead[0].name} has ended (status "
                                      f"{dead[0].process.returncode})\n{self.describe()}")
-            took_s = time.monotonic() - begin
-            if took_s > promised_s:
-                taken_s = stolen.so_far_s(self.pids())
-                if took_s - taken_s > promised_s or took_s > HARD_LIMIT_S:
-                    raise AssertionError(f"{what}{refusal}: not in {took_s:.2f} s, of which the "
-                                         f"machine took {taken_s:.2f} s\n{self.describe()}")
+            if deadline.has_passed():
+                raise AssertionError(f"{what}{refusal}: {deadline}\n{self.describe()}")
             time.sleep(between_s)
 
     def wait_agreed(self, members, promised_s=RETURN_S, among=None):

@@ -15,6 +15,7 @@ import tempfile
 import time
 import unittest
 
+from support.deadline import Deadline
 from support.ports import free_port
 from support.resp import Client, Closed
 
@@ -43,15 +44,20 @@ def clean_environment():
     return {name: value for name, value in os.environ.items() if not name.startswith("QUORIS_")}
 
 
+def running_pids():
+    return [server.pid for server in list(_running)]
+
+
 def wait_until(holds, what, deadline_s=10.0):
-    """Polls until `holds()` is true; its value. Fails with `what` after the deadline."""
-    end = time.monotonic() + deadline_s
+    """Polls until `holds()` is true; its value. Fails with `what` after the deadline, not counting
+    what the machine has taken from this process and its servers."""
+    deadline = Deadline(deadline_s, running_pids)
     while True:
         value = holds()
         if value:
             return value
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {deadline_s} s: {what}")
+        if deadline.has_passed():
+            raise AssertionError(f"{what}: {deadline}")
         time.sleep(BETWEEN_LOOKS_S)
 
 
@@ -147,13 +153,19 @@ class Server:
             self.process.wait()
         _running.discard(self)
 
+    def ends_within(self, within_s):
+        deadline = Deadline(within_s, running_pids)
+        while self.process.poll() is None:
+            if deadline.has_passed():
+                return False
+            time.sleep(BETWEEN_LOOKS_S)
+        return True
+
     def stop(self):
         """By SIGTERM; the exit status, if it ever ran. Removes the directory."""
         if self.running:
             self.process.send_signal(signal.SIGTERM)
-            try:
-                self.process.wait(STOP_DEADLINE_S)
-            except subprocess.TimeoutExpired:
+            if not self.ends_within(STOP_DEADLINE_S):
                 self.kill()
         _running.discard(self)
         shutil.rmtree(self.folder, ignore_errors=True)

@@ -13,7 +13,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from support import namespaces, node_packages
-from support.cluster import HARD_LIMIT_S, SHARDED, Cluster
+from support.cluster import SHARDED, Cluster
+from support.deadline import HARD_LIMIT_S
 from support.resp import encode
 
 ZONES = "aabbcc"
