@@ -3,6 +3,7 @@
 import fcntl
 import functools
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -10,6 +11,7 @@ from support.harness import ROOT
 
 SCRIPTS = os.path.join(ROOT, "redis-tests/support/applications/node")
 INSTALLED = os.path.join(ROOT, "build/node")
+MANIFESTS = ("package.json", "package-lock.json")
 INSTALL_DEADLINE_S = 120
 RUN_DEADLINE_S = 60
 
@@ -33,25 +35,29 @@ def install():
         return install_alone()
 
 
+def marker_of(name):
+    return os.path.join(INSTALLED, f"installed-{name}")
+
+
 def install_alone():
-    wanted = os.path.join(SCRIPTS, "package.json")
-    marker = os.path.join(INSTALLED, "installed.json")
-    if same_file(wanted, marker):
+    if all(same_file(os.path.join(SCRIPTS, name), marker_of(name)) for name in MANIFESTS):
         return None
-    shutil.copy(wanted, os.path.join(INSTALLED, "package.json"))
+    for name in MANIFESTS:
+        shutil.copy(os.path.join(SCRIPTS, name), INSTALLED)
+        pathlib.Path(marker_of(name)).unlink(missing_ok=True)
     try:
         done = subprocess.run(
-            ["npm", "install", "--loglevel=error", "--no-package-lock", "--no-audit",
-             "--no-fund", "--ignore-scripts",
+            ["npm", "ci", "--loglevel=error", "--no-audit", "--no-fund", "--ignore-scripts",
              "--fetch-retries=1", "--fetch-retry-mintimeout=1000", "--fetch-timeout=10000"],
             cwd=INSTALLED, capture_output=True, text=True, timeout=INSTALL_DEADLINE_S, check=False)
     except subprocess.TimeoutExpired:
-        return f"npm install took longer than {INSTALL_DEADLINE_S} s"
+        return f"npm ci took longer than {INSTALL_DEADLINE_S} s"
     if done.returncode != 0:
         # The first lines name the error; what follows is advice.
         lines = [line.removeprefix("npm error").strip() for line in done.stderr.splitlines()]
-        return "npm install failed: " + "; ".join(filter(None, lines[:3]))[:300]
-    shutil.copy(wanted, marker)
+        return "npm ci failed: " + "; ".join(filter(None, lines[:3]))[:300]
+    for name in MANIFESTS:
+        shutil.copy(os.path.join(SCRIPTS, name), marker_of(name))
     return None
 
 
