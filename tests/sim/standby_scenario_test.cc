@@ -12,7 +12,7 @@ TEST_CASE("standby scenario: it fails only with a planted bug", "[sim]") {
                         {.checker = "standby"});
 }
 
-TEST_CASE("standby scenario: 100 failovers within the sites need no full sync", "[sim][.long]") {
+TEST_CASE("standby scenario: 100 failovers within the sites need no full sync", "[sim]") {
   const SimReport report =
       run_simulation(options_of({"--search", "--scenario", "standby-failovers"}), 1);
   INFO(complaints_of(report));

@@ -105,8 +105,8 @@ TEST_CASE("merkle: one differing key costs a few hashes", "[data]") {
   CHECK(two_segments + 126 * (per_segment + 300) < 100'000);
 }
 
-// Hidden, because it builds two stores of five million keys.
-TEST_CASE("merkle: one differing key among five million costs under 100 KB", "[.full-size]") {
+// Only in scripts/test --full, because it builds two stores of five million keys.
+TEST_CASE("merkle: one differing key among five million costs under 100 KB", "[data]") {
   const size_t bytes = traffic_for_one_key(5'000'000);
   CHECK(bytes < 100'000);
 }

@@ -358,7 +358,7 @@ TEST_CASE("planted: a restart that forgets the silence is found", "[raft]") {
   require_found_by(bug, restarted_nodes_are_quiet);
 }
 
-TEST_CASE("planted: how many random seeds find each", "[.long]") {
+TEST_CASE("planted: how many random seeds find each", "[raft]") {
   for (const char* bug :
        {"raft: a vote is sent before it is durable", "raft: an older term's entry is committed",
         "raft: an ack doesn't wait for the disk", "raft: a leader counts what its disk lacks",

@@ -1,6 +1,6 @@
 // Whole clusters through random disasters: see simulated_cluster.h for what is checked.
 //
-// A slice of the seeds by default; [.long] has more: raft_tests "[.long]".
+// Most tests run a few seeds; "many seeds" runs thousands, in scripts/test --full.
 
 #include <catch2/catch.hpp>
 
@@ -69,7 +69,7 @@ TEST_CASE("simulation: the same seed gives the same run, another one another", "
   REQUIRE(hash_of(4) != hash_of(5));
 }
 
-TEST_CASE("simulation: many seeds", "[.long]") {
+TEST_CASE("simulation: many seeds", "[raft]") {
   for (uint64_t first = 1; first <= 5000; first += 100) {
     (void)run_seeds(first, first + 99, 3, false);
     (void)run_seeds(first, first + 99, 5, false);

@@ -56,7 +56,7 @@ TEST_CASE("follower outage: failovers and the split need no full copy", "[sim][s
   check_outage(400);
 }
 
-TEST_CASE("follower outage: ten minutes need no full copy", "[sim][stories][.long]") {
+TEST_CASE("follower outage: ten minutes need no full copy", "[sim][stories]") {
   check_outage(6'000);
 }
 

@@ -142,8 +142,7 @@ TEST_CASE("dictionary: it stays right when many keys share a hash", "[dictionary
   run_against_model(Hashes::few, 2000, 23);
 }
 
-TEST_CASE("dictionary: random operations agree with a model at a million items",
-          "[dictionary][.long]") {
+TEST_CASE("dictionary: random operations agree with a model at a million items", "[dictionary]") {
   run_against_model(Hashes::good, 1'000'000, 24);
 }
 

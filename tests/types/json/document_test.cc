@@ -203,7 +203,7 @@ TEST_CASE("json document: random edits, undo and frozen views agree with a model
   }
 }
 
-TEST_CASE("json document: many more seeds agree with a model", "[.json_slow]") {
+TEST_CASE("json document: many more seeds agree with a model", "[json]") {
   for (uint64_t seed = 5; seed <= 200; ++seed) {
     INFO("seed " << seed);
     check_against_model(seed);
