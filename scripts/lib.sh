@@ -15,11 +15,15 @@ if is_debian_12; then boost_package=libboost1.81-dev; fi
 build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
   libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev "$boost_package"
   nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs)
-unit_packages=(ccache catch2 libhiredis-dev mold)
+catch2_package=catch2
+unit_packages=(ccache "$catch2_package" libhiredis-dev mold)
+# The modules whose unit tests the smoke tier of scripts/test runs.
+smoke_modules=(resp store persistence)
 
+smoke_packages=(python3 debian-archive-keyring)
 # iproute2, iptables: for networks of our own. debootstrap: a bare Debian for the package.
 # tzdata: for Celery.
-test_packages=(git curl openssl python3 tzdata iproute2 iptables debootstrap debian-archive-keyring)
+test_packages=("${smoke_packages[@]}" git curl openssl tzdata iproute2 iptables debootstrap)
 # Never installed: scripts/peers unpacks Debian 12's versions, with their interpreter.
 pinned_python_packages=(python3-redis python3-rq python3-celery python3-yaml python3-pytest
   python3-pytest-xdist python3-pytest-subtests)
@@ -126,4 +130,9 @@ build_preset() {
   # Huge pages for its heap make the compiler faster.
   configure "$preset" && GLIBC_TUNABLES=glibc.malloc.hugetlb=1 \
     cmake --build "$root/build/$preset" -j "$jobs" --target "$@"
+}
+
+# Adds the unit tests' targets to build/release. The server's objects stay up to date.
+configure_release_tests() {
+  configure release && cmake -DQUORIS_TEST_TARGETS=ON "$root/build/release"
 }

@@ -14,6 +14,12 @@ jobs:
     with:
       options: --full
 
+  # The other jobs trust the committed lint cache, which ignores included headers.
+  threads-and-lint:
+    uses: ./.github/workflows/test.yml
+    with:
+      options: --only unit --tsan --only tidy --all-tidy
+
   search:
     runs-on: ubuntu-24.04
     timeout-minutes: 100

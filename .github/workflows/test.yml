@@ -20,7 +20,7 @@ jobs:
       matrix:
         debian: [12, 13]
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.options && 300 || 90 }}
+    timeout-minutes: ${{ inputs.options && 360 || 90 }}
     container:
       image: debian:${{ matrix.debian }}
       # Some tests create network and mount namespaces.
@@ -47,9 +47,9 @@ jobs:
           path: /cache
           key: debian${{ matrix.debian }}-${{ github.run_id }}
           restore-keys: debian${{ matrix.debian }}-
-      - run: .ci/run ${OPTIONS:+"$OPTIONS"}
+      - run: echo "$OPTIONS" | xargs .ci/run
       - uses: actions/upload-artifact@v4
         if: failure() || cancelled()
         with:
-          name: test-logs-debian${{ matrix.debian }}
+          name: test-logs-debian${{ matrix.debian }}${{ inputs.options }}
           path: build/test-logs

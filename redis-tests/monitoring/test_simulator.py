@@ -71,6 +71,14 @@ class Show:
         return self.process.returncode
 
 
+class FixedSeeds(unittest.TestCase):
+    def test_the_first_seeds_of_the_search_keep_every_guarantee(self) -> None:
+        for seed in range(1, 9):
+            with self.subTest(seed=seed):
+                done = simulate("--search", "--seed", str(seed), "--time", "10s")
+                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+
 class Search(unittest.TestCase):
     def test_it_sums_every_excuse_over_its_seeds(self) -> None:
         options = ("--nodes", "1", "--time", "10s", "--faults", "kill", "--scenario", "none")

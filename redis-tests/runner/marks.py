@@ -4,6 +4,18 @@ import fnmatch
 import pathlib
 
 MARKS = {
+    # They must pass on a busy machine, and need only Python and Debian 12's redis-server.
+    "smoke": (
+        "test_backup.OfAMember.test_a_copy_is_sound_*",
+        "test_cases.*",
+        "test_continuous_backup.Standalone.test_random_writes_*",
+        "test_failover.OnlyPrimary.*",
+        "test_psync.OnePartition.test_a_copy_under_writes_*",
+        "test_restore.OfOneNode.test_all_types_*",
+        "test_simulator.FixedSeeds.*",
+        "test_split.UnderLoad.test_a_fourth_node_*",
+        "test_stored_data.*",
+    ),
     "serial": (
         # Bounds on elapsed time or on CPU time.
         "test_backup_transactions.Recover.test_a_prepared_part_*",

@@ -7,7 +7,7 @@ import sys
 import tempfile
 import unittest
 
-from runner.marks import MARKS, matches, name_of
+from runner.marks import MARKS, marks_of, matches, name_of
 from runner.skips import ALLOWED_SKIPS, is_allowed_skip
 from support.harness import TESTS
 from support.oracles import FALLBACK
@@ -53,7 +53,8 @@ class Skips(unittest.TestCase):
 """
 # Appended to the runner's files, or new.
 FILES = {
-    "runner/marks.py": 'MARKS = {"serial": ["*.test_alone"], "slow": ["*.test_slow"]}',
+    "runner/marks.py": """MARKS = {"serial": ["*.test_alone"], "slow": ["*.test_slow"],
+        "smoke": ["test_sample.Sample.test_alone", "test_sample.Sample.test_in_a_worker"]}""",
     "runner/skips.py": 'ALLOWED_SKIPS = {"no net*": ["test_skips.Skips.test_listed*"]}',
     "good/test_sample.py": SAMPLE,
     "bad/test_broken.py": "import nothing_of_this_name",
@@ -88,6 +89,9 @@ class Runner(unittest.TestCase):
         self.assertEqual(self.run_samples("--jobs", "2", "--quick", "good", "bad"),
                          (1, "2 passed, 3 failed, 4 skipped"))
 
+    def test_smoke_runs_only_its_tests_and_imports_only_their_files(self):
+        self.assertEqual(self.run_samples("--jobs", "2", "--smoke"), (0, "2 passed, 0 failed"))
+
     def test_selection_by_name_and_file(self):
         for name in ("test_sample.py", "good", "redis-tests/good/test_sample.py"):
             self.assertEqual(self.run_samples("-k", "Sample.test_alone", name),
@@ -110,3 +114,5 @@ class Runner(unittest.TestCase):
         stale = [pattern for patterns in (*MARKS.values(), *ALLOWED_SKIPS.values())
                  for pattern in patterns if not any(matches(name, [pattern]) for name in names)]
         self.assertEqual(stale, [])
+        self.assertEqual([name for name in names if {"smoke", "slow"} <= set(marks_of(name))], [],
+                         "--all must include the smoke tests")

@@ -31,7 +31,7 @@ def why_not():
     if os.geteuid() != 0:
         return "debootstrap and chroot need root"
     if not shutil.which("debootstrap"):
-        return "debootstrap is not on the PATH: scripts/test installs it"
+        return "debootstrap is not on the PATH: scripts/test --all installs it"
     return None
 
 

@@ -25,7 +25,7 @@ def need_library():
     """The newest one that was built."""
     libraries = sorted(glob.glob(LIBRARIES), key=os.path.getmtime)
     if not libraries:
-        raise unittest.SkipTest("power_cut.so is not built: scripts/test builds it")
+        raise unittest.SkipTest("power_cut.so is not built: scripts/test --all builds it")
     return libraries[-1]
 
 
