@@ -170,6 +170,16 @@ class ThreeNodes(Pools):
         self.second.call("PUBLISH", "news", text)
         self.assertTrue(heard(subscriber, 1) == [text])
 
+    def test_a_message_behind_70_mb_of_others_is_delivered(self):
+        listeners = [self.subscriber(node, "news") for node in self.nodes]
+        pages = ("redis.call('INCR', KEYS[1]) "
+                 "for i = 1, 700 do redis.call('PUBLISH', 'page', ARGV[2]) end ")
+        client = self.connect(self.first)
+        client.call("EVAL", PUBLISH, 1, "edition", "begun")
+        client.call("EVAL", pages + PUBLISH, 1, "edition", "done", "x" * 100_000)
+        for listener in listeners:
+            self.assertEqual(heard(listener, 2), ["begun", "done"])
+
     # --- scripts, users and settings ------------------------------------------------------------
 
     def test_scripts_functions_and_users_are_on_all_nodes_at_the_reply(self):

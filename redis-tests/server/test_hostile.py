@@ -143,6 +143,24 @@ class Frames(Hostile):
         self.assertEqual(self.client.ask("EXISTS", *["k"] * count).value, 0)
         self.assertLess(self.server.cpu_s() - before, 20)
 
+    @unittest.skipIf(quoris_is_oracle(), "Redis moves complete arguments out of its buffer")
+    def test_the_buffer_of_a_long_command_grows_in_few_steps(self):
+        connection, piece, capacities = self.connect(), b"$100\r\n%s\r\n" % (b"x" * 100) * 1000, []
+        number = connection.call("CLIENT", "ID")
+        connection.send_raw(b"*40002\r\n$5\r\nRPUSH\r\n$4\r\nlong\r\n")
+
+        def buffer():
+            line = self.client.call("CLIENT", "LIST", "ID", number).decode()
+            fields = dict(field.split("=", 1) for field in line.split())
+            return int(fields["qbuf"]), int(fields["qbuf-free"])
+        for sent in range(1, 40):
+            connection.send_raw(piece)
+            wait_until(lambda size=sent * len(piece): buffer()[0] >= size, "the piece is read")
+            capacities.append(sum(buffer()))
+        connection.send_raw(piece)
+        self.assertEqual(connection.read().value, 40000)
+        self.assertLess(len(set(capacities)), 20)
+
     def test_a_pipeline_of_200000_commands_in_one_write(self):
         count = 200000
         connection = self.connect()

@@ -112,6 +112,35 @@ TEST_CASE(
   CHECK(reader.memory() == 0);
 }
 
+TEST_CASE("request reader: many arguments or commands are moved only a few times", "[resp]") {
+  const size_t size = GENERATE(10, 100, 5'000, 100'000);
+  const size_t count = 3'000'000 / (size + 20);
+  Words words(count, std::string(size, 'x'));
+  std::string bytes;
+  if (GENERATE(true, false)) {
+    bytes = encode(words);
+  } else {
+    for (const std::string& word : words) bytes += encode({word});
+  }
+  RequestReader reader;
+  size_t moved = 0;
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const size_t in_use = reader.buffered();
+    const size_t capacity = in_use + reader.free_space();
+    REQUIRE(read_from(reader, rest) == ReadStatus::ok);
+    if (reader.buffered() + reader.free_space() != capacity) moved += in_use;
+  }
+  CHECK(moved < 4 * bytes.size());
+  CHECK(reader.free_space() < bytes.size() * 6 / 10);
+}
+
+TEST_CASE("request reader: spare room does not push a command over the limit", "[resp]") {
+  const std::string bytes = encode(Words(GENERATE(range(70, 100, 3)), std::string(40'000, 'x')));
+  RequestReader reader;
+  CHECK(reader.feed(bytes, {.buffer_max = bytes.size() + 20'000}) == ReadStatus::ok);
+  CHECK(reader.commands().size() == 1);
+}
+
 TEST_CASE("request reader: a pipeline of 100k commands is read whole and dropped piece by piece",
           "[resp]") {
   std::string bytes;

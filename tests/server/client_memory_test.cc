@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 #include <string>
+#include <vector>
 
 #include "tests/server/node_fixture.h"
 
@@ -57,6 +58,24 @@ TEST_CASE("maxmemory-clients: a limit that is set later holds for those who are 
   REQUIRE(node.set("maxmemory-clients", "0"));
   begin_request(spared, 0);
   CHECK(node.node().runtime().stats().evicted_clients == 1);
+}
+
+TEST_CASE("client memory: the total of many clients is kept, and not summed on demand",
+          "[server]") {
+  TestNode node;
+  std::vector<TestClient> clients;
+  clients.reserve(300);
+  while (clients.size() < 300) clients.push_back(node.connect());
+  const ClientMemory& memory = node.node().connections().client_memory();
+  const auto total_after_a_second = [&] {
+    for (int i = 0; i < 12; ++i) node.advance_ms(100);
+    return memory.total();
+  };
+  const uint64_t idle = total_after_a_second();
+  CHECK(idle >= 300 * sizeof(Session));
+  begin_request(clients.front(), kMiB);
+  CHECK(memory.total() < idle + kMiB);
+  CHECK(total_after_a_second() >= idle + kMiB);
 }
 
 }  // namespace

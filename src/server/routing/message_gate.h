@@ -39,6 +39,8 @@ class MessageGate final : public PubSub::Gate {
   // Returns false if writes have to wait.
   [[nodiscard]] bool has_room() const { return bytes_ < bytes_max_ || is_stalled_; }
 
+  [[nodiscard]] size_t bytes() const { return bytes_; }
+
   // For tests.
   void set_limit(size_t bytes) { bytes_max_ = bytes; }
 

@@ -57,6 +57,56 @@ TEST_CASE("blocked clients: a pop at the master is answered after its commit", "
   CHECK(producer.ask("LLEN q") == ":2 :1");
 }
 
+TEST_CASE("blocked clients: commands that need not wait share their round trips", "[server]") {
+  struct Case {
+    std::string unit;
+    size_t nodes;  // those that keep the pipeline; the first is the master
+  };
+
+  const std::string group_read = "XADD s * f v;XREADGROUP GROUP g c ";
+  const std::vector<Case> cases = {{"RPUSH q job;BLPOP other q 0;", 1},
+                                   {"RPUSH q job;BRPOP q 0;", 1},
+                                   {"RPUSH q job;BLMPOP 0 1 q LEFT;", 1},
+                                   {"RPUSH q job;BLMOVE q done LEFT LEFT 0;", 1},
+                                   {"RPUSH q job;BRPOPLPUSH q done 0;", 1},
+                                   {"ZADD z 1 job;BZPOPMIN z 0;", 1},
+                                   {"ZADD z 1 job;BZPOPMAX z 0;", 1},
+                                   {"ZADD z 1 job;BZMPOP 0 1 z MIN;", 1},
+                                   {group_read + "BLOCK 0 STREAMS s >;", 1},
+                                   {"XREAD COUNT 1 BLOCK 0 STREAMS s 0;", 1},
+                                   {"MULTI;BLPOP q 0;EXEC;", 2},
+                                   {group_read + "STREAMS s >;", 2},
+                                   {"XREAD COUNT 1 STREAMS s 0;", 2}};
+  ThreeMembers members(0, 1, "0.4.0");
+  REQUIRE(InlineClient(members, 0).ask("XGROUP CREATE s g $ MKSTREAM") == "+OK");
+  for (const Case& one : cases) {
+    for (size_t node = 0; node < one.nodes; ++node) {
+      CAPTURE(node, one.unit);
+      std::string pipeline;
+      for (int i = 0; i < 50; ++i) pipeline += one.unit;
+      // In this fixture a round trip takes 2 ms.
+      const std::string replies = InlineClient(members, node).ask(pipeline + "PING", 8);
+      CHECK(replies.ends_with("+PONG"));
+      CHECK_FALSE(has(replies, " -"));
+    }
+  }
+}
+
+TEST_CASE("blocked clients: a pipelined pop that finds nothing holds the rest", "[server]") {
+  ThreeMembers members(0, static_cast<uint16_t>(GENERATE(1, 8)), "0.4.0");
+  const std::string queue = members.key_led_by(0);
+  const std::string pop = "BLPOP " + queue + " 0;";
+  InlineClient worker(members, 0);
+  InlineClient producer(members, 0);
+  const std::string replies = worker.ask("RPUSH " + queue + " one;" + pop + pop + "SET step 2");
+  CHECK(replies.starts_with(":1 *2"));
+  CHECK(replies.ends_with("one"));
+  CHECK(producer.ask("EXISTS step") == ":0");
+  CHECK(has(producer.ask("INFO commandstats"), "cmdstat_blpop:calls=2,"));
+  producer.ask("RPUSH " + queue + " two");
+  CHECK(worker.received().ends_with("two +OK"));
+}
+
 TEST_CASE("blocked clients: a delayed pop takes no job for a worker that has gone", "[server]") {
   fails_with("server: a delayed pop takes a later job");
   ThreeMembers members(0, static_cast<uint16_t>(GENERATE(1, 8)), "0.4.0");

@@ -46,6 +46,48 @@ TEST_CASE("message gate: the retry of a script that only publishes does not run"
   CHECK(subscriber.received().empty());
 }
 
+TEST_CASE("message gate: a full gate makes writes wait, and drops nothing", "[server]") {
+  ThreeMembers members(0, 1, "0.4.0");
+  MessageGate& gate = members.machine(0).node().shared_data()->message_gate();
+  gate.set_limit(1'000);
+  InlineClient subscriber(members, 0);
+  subscriber.ask("CONSISTENCY ANY;SUBSCRIBE page", 1'500);
+  InlineClient publisher(members, 0);
+  InlineClient writer(members, 0);
+  members.world.isolate(0);
+  publisher.send(R"(EVAL "for i = 1, 100 do redis.call('PUBLISH', 'page', i) end" 0)");
+  CHECK(writer.ask("SET k v", 150).empty());
+  CHECK_FALSE(has(members.ask(0, {"INFO", "commandstats"}), "cmdstat_set:"));
+
+  SECTION("the replicas answer") {
+    members.world.mend();
+    members.run(2'000);
+    CHECK(writer.received() == "+OK");
+    CHECK(std::ranges::count(subscriber.received(), '*') == 100);
+  }
+  SECTION("they stay away") {
+    CHECK_FALSE(gate.has_room());
+    members.run(MessageGate::kFullMaxUs / 1'000);
+    CHECK(gate.has_room());
+  }
+}
+
+TEST_CASE("message gate: a full gate holds no message without a subscriber", "[server]") {
+  ThreeMembers members(0, 1, "0.4.0");
+  MessageGate& gate = members.machine(0).node().shared_data()->message_gate();
+  gate.set_limit(1'000);
+  InlineClient subscriber(members, 1);
+  subscriber.ask("SUBSCRIBE done", 1'500);
+  InlineClient publisher(members, 0);
+  publisher.ask("PUBLISH lease x");
+  publisher.send(R"lua(EVAL "for i = 1, 1000 do redis.call('PUBLISH', 'page', i) end )lua"
+                 R"lua(redis.call('PUBLISH', 'done', 'x')" 0)lua");
+  CHECK(gate.bytes() > 1'000);
+  CHECK(gate.bytes() < 2'000);
+  members.run(40);
+  CHECK(subscriber.received() == "*3 $7 message $4 done $1 x");
+}
+
 TEST_CASE("message gate: messages and MULTI blocks share their round trips", "[server]") {
   ThreeMembers members(0, 1, "0.4.0");
   for (const size_t node : {0, 1}) {

@@ -102,6 +102,26 @@ TEST_CASE("segments: a retry has its database and its watched versions", "[sim][
   }
 }
 
+TEST_CASE("segments: the retry of a blocking pop takes one element or fails", "[sim][stories]") {
+  const auto fail_over = [](const std::string& jobs, bool hangs_up) {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect(kPrimaryX);
+    Connection& other = cluster.connect();
+    other.ask("RPUSH x " + jobs);
+    const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+    client.send_pipeline({"BLPOP x 0", "EXISTS a"});
+    if (hangs_up) client.hang_up();
+    cluster.set_primary("x", kReplica1);
+    other.expect("LPOP x", "first");
+    cluster.release(change);
+    const std::string replies = hangs_up ? "" : client.replies();
+    return replies + "; " + other.ask("LLEN x");
+  };
+  CHECK(fail_over("first second third", false) == "x second, 0; 1");
+  CHECK(fail_over("first", false) == "-NOPRIMARY, 0; 0");
+  CHECK(fail_over("first second third", true) == "; 2");
+}
+
 TEST_CASE("segments: no reply leaves before its own condition is met", "[sim][stories]") {
   const auto waits = [](ScriptedCluster& cluster, const Hold& hold, const std::string& levels,
                         const std::vector<std::string>& commands) {
