@@ -20,9 +20,10 @@ using store::Type;
 
 // By their ordinals.
 constexpr auto kKindNames = std::to_array<std::string_view>(
-    {"none", "put_string", "remove", "expire", "set_expiry", "append", "set_range", "flush", "swap",
-     "put_collection", "set_elements", "remove_elements", "list_insert", "list_erase", "list_set",
-     "list_remove", "set_field_times", "rename", "split"});
+    {"none",         "put_string",      "remove",      "expire",     "set_expiry",
+     "append",       "set_range",       "flush",       "swap",       "put_collection",
+     "set_elements", "remove_elements", "list_insert", "list_erase", "list_set",
+     "list_remove",  "set_field_times", "rename",      "split",      "move_key"});
 
 bool is_collection_kind(MutationKind kind) {
   return kind >= MutationKind::put_collection && kind <= MutationKind::set_field_times;
@@ -92,7 +93,7 @@ std::string mutation_json(LogPosition frame, size_t batch, const Mutation& mutat
              mutation.kind == MutationKind::set_expiry) {
     json += fmt::format(R"(,"expire_at_ms":{})", mutation.expire_at_ms);
   }
-  if (mutation.kind == MutationKind::swap) {
+  if (mutation.kind == MutationKind::swap || mutation.kind == MutationKind::move_key) {
     json += fmt::format(R"(,"other_db":{})", raw(mutation.other_db));
   }
   if (mutation.offset != 0) json += fmt::format(R"(,"offset":{})", mutation.offset);
@@ -100,7 +101,7 @@ std::string mutation_json(LogPosition frame, size_t batch, const Mutation& mutat
   if (has_key(mutation.kind)) json += R"(,"key":)" + json_string(mutation.key);
   if (mutation.kind == MutationKind::put_string && mutation.encoding == store::Encoding::integer) {
     json += fmt::format(R"(,"value":"{}")", mutation.integer);
-  } else if (mutation.kind == MutationKind::rename) {
+  } else if (store::is_rename(mutation.kind)) {
     json += R"(,"from":)" + json_string(mutation.value);
   } else if (is_collection_kind(mutation.kind)) {
     if (mutation.kind != MutationKind::list_erase) json += R"(,"elements":)" + value_json(mutation);

@@ -38,14 +38,14 @@ constexpr unsigned kTypeBits = 4;
 
 // The parts that a kind has.
 constexpr uint8_t kForm = 1;  // type and encoding
-constexpr uint8_t kSwapped = 2;
+constexpr uint8_t kSecondDb = 2;
 constexpr uint8_t kOffset = 4;
 constexpr uint8_t kCount = 8;
 constexpr uint8_t kKey = 16;
 constexpr uint8_t kValue = 32;
 constexpr uint8_t kBase = 64;
 
-constexpr size_t kKinds = 19;
+constexpr size_t kKinds = 20;
 
 constexpr std::array<uint8_t, kKinds> kParts = [] {
   std::array<uint8_t, kKinds> parts{};
@@ -60,7 +60,7 @@ constexpr std::array<uint8_t, kKinds> kParts = [] {
   of(MutationKind::append) = kDelta | kValue;
   of(MutationKind::set_range) = kDelta | kOffset | kValue;
   of(MutationKind::flush) = 0;
-  of(MutationKind::swap) = kSwapped;
+  of(MutationKind::swap) = kSecondDb;
   of(MutationKind::put_collection) = kForm | kKey | kValue;
   of(MutationKind::set_elements) = kForm | kDelta | kValue;
   of(MutationKind::remove_elements) = kForm | kDelta | kValue;
@@ -71,6 +71,7 @@ constexpr std::array<uint8_t, kKinds> kParts = [] {
   of(MutationKind::set_field_times) = kForm | kDelta | kValue;
   of(MutationKind::rename) = kKey | kBase | kValue;
   of(MutationKind::split) = kCount;
+  of(MutationKind::move_key) = kSecondDb | kKey | kBase | kValue;
   return parts;
 }();
 
@@ -195,7 +196,7 @@ class Decoder {
 
   [[nodiscard]] bool body(uint8_t parts, Mutation& out) {
     if ((parts & kForm) != 0 && !form(out)) return false;
-    if ((parts & kSwapped) != 0 && !db_index(out.other_db)) return false;
+    if ((parts & kSecondDb) != 0 && !db_index(out.other_db)) return false;
     if ((parts & kOffset) != 0 && !varint(out.offset)) return false;
     if ((parts & kCount) != 0 && !varint(out.count)) return false;
     if ((parts & kKey) != 0 && !bytes(out.key)) return false;
@@ -323,7 +324,7 @@ char* MutationEncoder::encode_body(const Mutation& mutation, char* out) const {
     *out++ = static_cast<char>(static_cast<uint8_t>(mutation.type) |
                                static_cast<uint8_t>(mutation.encoding) << kTypeBits);
   }
-  if ((parts & kSwapped) != 0) out = put_varint(out, raw(mutation.other_db));
+  if ((parts & kSecondDb) != 0) out = put_varint(out, raw(mutation.other_db));
   if ((parts & kOffset) != 0) out = put_varint(out, mutation.offset);
   if ((parts & kCount) != 0) out = put_varint(out, mutation.count);
   if ((parts & kKey) != 0) out = put_bytes(out, mutation.key);

@@ -23,7 +23,7 @@ bool has_live_key(store::Keyspace& keyspace, int64_t now_ms) {
 
 Result<std::vector<DbIndex>> other_databases(Disk& disk, const DataDirectory& directory,
                                              size_t databases, int64_t now_ms) {
-  // Without the first one, which is the largest as a rule; with it if SWAPDB has moved it.
+  // Without the first one, which is the largest as a rule; with it after a SWAPDB or a MOVE.
   for (std::optional<DbIndex> left_out = kFirstDb;; left_out.reset()) {
     store::Store store(databases, directory.identity().secret, NodeNumber{0});
     Recovery recovery(disk, store,

@@ -214,6 +214,10 @@ Status Recovery::replay_chunk(const LogChunk& chunk) {
 }
 
 bool Recovery::is_left_out(const store::Mutation& mutation) {
+  if (mutation.kind == store::MutationKind::move_key && mutation.other_db == options_.left_out) {
+    needs_left_out_ = true;
+  }
+  if (needs_left_out_) return true;
   if (mutation.kind == store::MutationKind::flush || mutation.kind == store::MutationKind::split) {
     return false;
   }

@@ -101,8 +101,11 @@ class Recovery {
   // REQUIRES: step() said true.
   [[nodiscard]] const Report& report() const { return report_; }
 
-  // Where SWAPDB has brought the database that was left out.
-  [[nodiscard]] std::optional<DbIndex> left_out() const { return options_.left_out; }
+  // Where SWAPDB has brought the database that was left out. Empty if MOVE took a key out of it:
+  // the other databases are then incomplete.
+  [[nodiscard]] std::optional<DbIndex> left_out() const {
+    return needs_left_out_ ? std::nullopt : options_.left_out;
+  }
 
  private:
   enum class Phase : uint8_t { choosing, loading, beginning_log, replaying, through };
@@ -136,6 +139,7 @@ class Recovery {
   std::vector<store::Mutation> mutations_;
   std::unique_ptr<LogScan> scan_;
   bool in_snapshot_ = false;
+  bool needs_left_out_ = false;
   Report report_;
 };
 

@@ -140,6 +140,11 @@ void Member::note_module_types() {
                 bus::kVersionOfThirdRelease);
 }
 
+void Member::note_key_moves() {
+  note_new_data(key_moves_, topology::kKeyMovesSetting, "data format 11",
+                bus::kVersionOfFifthRelease);
+}
+
 void Member::note_new_data(NewData& data, std::string_view setting, std::string_view what,
                            uint16_t bus_version) {
   if (!std::exchange(data.is_held, true)) control_->admission().need_version(bus_version, what);

@@ -51,6 +51,8 @@ Release first_release_with(Feature feature) {
     case Feature::splitting:
     case Feature::journal:
       return {.major_number = 0, .minor_number = 4};
+    case Feature::key_moves:
+      return {.major_number = 0, .minor_number = 5};
   }
   return {};
 }

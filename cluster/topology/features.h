@@ -32,6 +32,7 @@ enum class Feature : uint8_t {
   swap_records,       // SWAPDB replicates a record instead of the keys
   splitting,          // one partition can split into the cluster's capacity
   journal,            // store::DataFormat::journal, and all requests and messages about followers
+  key_moves,          // store::DataFormat::key_moves
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but
@@ -43,6 +44,10 @@ inline constexpr std::string_view kModuleTypesSetting = "module-types";
 
 // The same, once a user of the map has had the rule strict-order.
 inline constexpr std::string_view kOrderRulesSetting = "acl-strict-order";
+
+// Is set, for good, once a member has stored a move_key mutation. Releases before 0.5.0 cannot
+// connect from then on.
+inline constexpr std::string_view kKeyMovesSetting = "key-moves";
 
 // Mirrors the journal's state: "rendering", "following" or "off", and a number that is never used
 // again. Once it is set, releases before 0.4.0 cannot connect.

@@ -53,7 +53,9 @@ class Upgrade(ClusterTest):
                 client.call("SELECT", db)
                 client.call("FLUSHDB")
             client.call("SELECT", 0)
-            client.call("SET", "newest", "x" * 1000)
+            client.call("SET", "newest", "x" * 2000)
+            for words in ("MOVE", "newest", 1), ("SELECT", 1), ("MOVE", "newest", 0):
+                client.call(*words)
             wanted = contents(client)
         alone.kill()
         self.assertGreater(len(wanted), 250)

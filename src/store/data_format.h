@@ -15,10 +15,11 @@ enum class DataFormat : uint8_t {
   renames = 6,      // the log may hold rename mutations
   modules = 7,      // there may be JSON documents and Bloom filters
   // 8 is the format of a staged resync, which no store needs.
-  growable = 9,  // keyspaces follow the capacity, and log and snapshots may hold split mutations
-  journal = 10,  // there may be a journal (journal/stored_journal.h)
+  growable = 9,    // keyspaces follow the capacity, and log and snapshots may hold split mutations
+  journal = 10,    // there may be a journal (journal/stored_journal.h)
+  key_moves = 11,  // the log may hold move_key mutations
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::journal;
+inline constexpr DataFormat kNewestFormat = DataFormat::key_moves;
 
 }  // namespace quoris::store

@@ -53,7 +53,13 @@ enum class MutationKind : uint8_t {
   // remove of that key follows, so that listeners see each changed key in `key` (write/renames.h).
   rename = 17,
   split = 18,  // one partition becomes `count` partitions, key empty (write/split.h)
+  // A rename whose source is in the database `other_db`.
+  move_key = 19,
 };
+
+[[nodiscard]] constexpr bool is_rename(MutationKind kind) {
+  return kind == MutationKind::rename || kind == MutationKind::move_key;
+}
 
 // Kinds that change what is there; the others say all that the key is afterwards.
 [[nodiscard]] constexpr bool is_delta(MutationKind kind) {
@@ -66,6 +72,7 @@ enum class MutationKind : uint8_t {
     case MutationKind::swap:
     case MutationKind::rename:
     case MutationKind::split:
+    case MutationKind::move_key:
       return false;
     case MutationKind::set_expiry:
     case MutationKind::append:
@@ -85,7 +92,7 @@ enum class MutationKind : uint8_t {
 struct Mutation {
   MutationKind kind = MutationKind::put_string;
   DbIndex db{0};
-  DbIndex other_db{0};                // swap
+  DbIndex other_db{0};                // swap, move_key
   Type type = Type::string;           // of a collection
   Encoding encoding = Encoding::raw;  // put_string and collections
   Version base_version = kNoVersion;  // the key's version before; none: it was not there
@@ -97,6 +104,11 @@ struct Mutation {
   std::string_view key;
   std::string_view value;
 };
+
+// The database of a rename's source.
+[[nodiscard]] constexpr DbIndex source_db(const Mutation& rename) {
+  return rename.kind == MutationKind::move_key ? rename.other_db : rename.db;
+}
 
 class CommandText;
 

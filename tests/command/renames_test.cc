@@ -5,6 +5,7 @@
 #include "store/snapshot/replay.h"
 #include "store/snapshot/store_walk.h"
 #include "store/write/outbox.h"
+#include "store/write/undo_log.h"
 #include "tests/command/store_difference.h"
 #include "tests/command/write_generators.h"
 
@@ -45,7 +46,7 @@ Store empty_store() { return {Bench::kDatabases, HashSecret{3}, NodeNumber{2}}; 
 
 struct Primary final : store::BatchListener {
   explicit Primary(uint64_t seed) : draw(seed), bench(&outbox, seed) {
-    bench.store.set_rename_gate([](DbIndex) { return true; });
+    bench.store.set_rename_gate([](DbIndex, store::MutationKind) { return true; });
     bench.store.limits().hash_max_packed_fields = bench.store.limits().zset_max_packed_members = 2;
     outbox.add_listener(*this);
   }
@@ -69,6 +70,7 @@ struct Primary final : store::BatchListener {
       const auto& generator = generators[draw.below(generators.size())];
       draw.favour(generator.family);
       if (draw.one_in(3)) bench.run({"RENAME", draw.key(), draw.key()});
+      if (draw.one_in(3)) bench.run({"MOVE", draw.key(), draw.one_in(2) ? "0" : "1"});
       if (!generator.name.starts_with("FLUSH") || draw.one_in(4)) bench.run(generator.make(draw));
     }
     outbox.end();
@@ -126,6 +128,45 @@ TEST_CASE("renames: a replica, the log, and a snapshot with the log give equal s
   }
   CHECK(renames > 5 * kSeeds);
   CHECK(expanded > 5 * kSeeds);
+}
+
+TEST_CASE("renames: a long string stays where it is through RENAME, MOVE and their undo",
+          "[command]") {
+  Primary primary(1);
+  Bench& bench = primary.bench;
+  const auto bytes_in = [](Store& store, uint16_t db, std::string_view key) {
+    store::Keyspace& keyspace = store.db(DbIndex{db});
+    const store::Entry* const entry = keyspace.find(keyspace.hashed(key));
+    REQUIRE(entry != nullptr);
+    return static_cast<const void*>(entry->string().bytes.data());
+  };
+  const auto run = [&](const char* line) {
+    primary.outbox.begin();
+    bench(line);
+    primary.outbox.end();
+  };
+  run("SETRANGE a 100000 x");
+  const void* const at_primary = bytes_in(bench.store, 0, "a");
+  const void* const at_replica = bytes_in(primary.replica, 0, "a");
+  const size_t logged = primary.logged();
+  run("RENAME a longer-name");
+  run("MOVE longer-name 1");
+  CHECK(bytes_in(bench.store, 1, "longer-name") == at_primary);
+  CHECK(bytes_in(primary.replica, 1, "longer-name") == at_replica);
+  for (const Mutation& mutation : primary.log.outbox.open_batch().subspan(logged)) {
+    CHECK(mutation.value.size() < 100);
+  }
+
+  store::UndoLog undo(bench.store);
+  undo.begin(size_t{1} << 10);
+  primary.outbox.begin();
+  bench.db = DbIndex{1};
+  CHECK(bench("RENAME longer-name b") == "+OK");
+  CHECK(bench("MOVE b 2") == ":1");
+  REQUIRE(undo.is_active());
+  undo.roll_back(store::UndoLog::kStart);
+  CHECK(bytes_in(bench.store, 1, "longer-name") == at_primary);
+  CHECK(testing::difference(bench.store, primary.replica).value_or("").empty());
 }
 
 TEST_CASE("renames: an outdated source is damage, which a repair salvages", "[command]") {

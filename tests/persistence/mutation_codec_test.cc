@@ -71,7 +71,7 @@ TEST_CASE("mutation codec: a batch copied from within a payload equals one encod
 
 TEST_CASE("mutation codec: mutations of every kind come back as they were", "[persistence]") {
   const std::vector<Mutation> samples = sample_mutations();
-  constexpr auto kLast = static_cast<size_t>(MutationKind::split);
+  constexpr auto kLast = static_cast<size_t>(MutationKind::move_key);
   std::vector<bool> seen(kLast + 1);
   for (const Mutation& each : samples) {
     seen[static_cast<size_t>(each.kind)] = true;
@@ -132,7 +132,7 @@ TEST_CASE("mutation codec: what no encoder writes is refused", "[persistence]") 
   REQUIRE(refused("\x00"s));                               // a batch of nothing
   REQUIRE(refused("\x7f\x02\x02\x01k"s));                  // more mutations than bytes
   REQUIRE(refused("\x01\x00\x02\x01k"s));                  // no kind
-  REQUIRE(refused("\x01\x00\x13\x02\x01k"s));              // a kind that comes later
+  REQUIRE(refused("\x01\x00\x14\x02\x01k"s));              // a kind that comes later
   REQUIRE(refused("\x01\x00\x10\x02\x34\x01k\x00"s));      // times of a hash without any
   REQUIRE(refused("\x01\x09\x02\x62\x01k\x00"s));          // times of a set
   REQUIRE(refused("\x01\x02\x01\x01k"s));                  // a version below zero

@@ -65,6 +65,11 @@ inline std::vector<Mutation> sample_mutations() {
        .value = {}});
   add({.kind = MutationKind::append, .base_version = before, .key = "a", .value = "more"});
   add({.kind = MutationKind::rename, .base_version = before, .key = "to", .value = "from"});
+  add({.kind = MutationKind::move_key,
+       .other_db = DbIndex{3},
+       .base_version = before,
+       .key = "k",
+       .value = "k"});
   add({.kind = MutationKind::split, .count = 512, .key = {}, .value = {}});
   add({.kind = MutationKind::append, .key = "a", .value = "first"});
   add({.kind = MutationKind::set_range,

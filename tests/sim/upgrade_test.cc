@@ -46,6 +46,16 @@ TEST_CASE("upgrade: an older member gets nothing that its release does not know"
   }
 }
 
+TEST_CASE("upgrade: move_key mutations need their gate", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  SimOptions options = options_of({"--shared", "--upgrade-from", "0.4.0", "--scenario", "renames",
+                                   "--faults", "none", "--time", "10s", "--partitions", "4",
+                                   "--replication-factor", "2", "--clients", "1"});
+  options.plant = "upgrade: an older member gets move_key mutations";
+  CHECK(seed_that_finds(options, {.checker = "releases", .words = "mutation kind 19"},
+                        {.count = 10}));
+}
+
 TEST_CASE("upgrade: a feature may be off only until all nodes are upgraded", "[sim]") {
   constexpr uint64_t kEndUs = 8'000'000;
   for (const Release& release : older_releases()) {

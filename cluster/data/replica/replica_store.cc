@@ -225,6 +225,8 @@ std::optional<std::span<const Mutation>> ReplicaStore::read(PartitionIndex parti
     return layout_.partition_of(mutation.db) != partition ||
            raw(mutation.db) >= store_.databases() ||
            (mutation.kind == MutationKind::swap && !is_valid_swap(mutation)) ||
+           (mutation.kind == MutationKind::move_key &&
+            layout_.partition_of(mutation.other_db) != partition) ||
            mutation.version > kVersionMax || mutation.kind == MutationKind::split;
   };
   if (std::ranges::any_of(mutations_, is_odd)) return std::nullopt;

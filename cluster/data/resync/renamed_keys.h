@@ -20,7 +20,7 @@ class RenamedKeys {
 
   // Returns true if the mutation is a rename, or changes a value that came from one.
   bool note(const store::Mutation& mutation) {
-    if (mutation.kind == store::MutationKind::rename) {
+    if (store::is_rename(mutation.kind)) {
       keys_.emplace(mutation.db, mutation.key);
       return true;
     }

@@ -9,7 +9,8 @@ transaction, `producers` that of a node with idempotent producers, `renames` tha
 log has rename mutations, `json` that of a node with JSON documents and Bloom filters,
 `installation` that of a member that was killed while it installed a resync from a file,
 `unsplit` and `split` those of a growable cluster before and after its split, `journal` and
-`journals` those of a node and of a sharded cluster that have a follower.
+`journals` those of a node and of a sharded cluster that have a follower, `key_moves` that of a node
+whose log has move_key mutations.
 It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
@@ -304,21 +305,45 @@ def make_producers(program, name):
         server.stop()
 
 
+GROWING_WRITES = [("APPEND",), ("RPUSH",), ("SADD",), ("ZADD", 1), ("HSET", "f"),
+                  ("XADD", "*", "f")]
+
+
 def make_renames(program, name):
     """A large value of each type is in the snapshot. The log renames it twice and changes it."""
     server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
-    writes = [("APPEND",), ("RPUSH",), ("SADD",), ("ZADD", 1), ("HSET", "f"), ("XADD", "*", "f")]
     try:
         client = server.client()
-        for command, *words in writes:
+        for command, *words in GROWING_WRITES:
             client.call(command, command, *words, "large" * 60_000)
         client.call("PEXPIREAT", "SADD", FAR_MS)
         client.call("SET", "renamed:ZADD", "replaced", "PXAT", FAR_MS)
         save(client)
-        for command, *words in writes:
+        for command, *words in GROWING_WRITES:
             client.call("RENAME", command, "spare")
             client.call("RENAME", "spare", f"renamed:{command}")
             client.call(command, f"renamed:{command}", *words, "changed")
+        pack_killed(server, name, contents(client))
+    finally:
+        server.stop()
+
+
+def make_key_moves(program, name):
+    """A large value of each type is in the snapshot. The log moves it twice and changes it."""
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    try:
+        client = server.client()
+        for command, *words in GROWING_WRITES:
+            client.call(command, command, *words, "large" * 1000)
+        client.call("PEXPIREAT", "SADD", FAR_MS)
+        save(client)
+        for command, *words in GROWING_WRITES:
+            client.call("MOVE", command, 2)
+            client.call("SELECT", 2)
+            client.call("MOVE", command, 1)
+            client.call("SELECT", 1)
+            client.call(command, command, *words, "changed")
+            client.call("SELECT", 0)
         pack_killed(server, name, contents(client))
     finally:
         server.stop()
@@ -381,7 +406,7 @@ def make_journals(program, name):
 MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_transaction,
           "producers": make_producers, "renames": make_renames, "json": make_json,
           "installation": make_installation, "unsplit": make_growable,
-          "journal": make_journal, "journals": make_journals,
+          "journal": make_journal, "journals": make_journals, "key_moves": make_key_moves,
           "split": functools.partial(make_growable, splits=True)}
 
 if __name__ == "__main__":

@@ -34,11 +34,13 @@ Parsed<CopyOptions> parse_copy_options(DataContext& context) {
   return options;
 }
 
-// A string lies in its key's entry, so a new name copies it. Returns false after an error reply.
-bool require_memory_to_move(DataContext& context, const store::Entry& entry, bool changes_db) {
+// A string lies in its key's entry, so a new name may copy it. Returns false after an error reply.
+bool require_memory_to_move(DataContext& context, const store::Entry& entry, DbIndex to_db,
+                            const store::HashedKey& to) {
+  const bool copies = !store::Keyspace::renames_in_place(entry, to.bytes.size());
   const bool logs_value =
-      changes_db || !store::emits_rename(context.store(), context.writer().db(), entry);
-  return context.require_memory({.allocated = entry.own_memory(),
+      !store::emits_rename(context.store(), entry, context.writer().db(), to_db);
+  return context.require_memory({.allocated = copies ? entry.own_memory() : 0,
                                  .logged = logs_value ? serialized_size(context, entry) : 0});
 }
 
@@ -102,7 +104,7 @@ void handle_rename(DataContext& context) {
   const store::HashedKey to = context.key(2);
   const store::Entry* const entry = context.find_for_write(from);
   if (entry == nullptr) return context.reply().error(errors::kNoSuchKey);
-  if (!require_memory_to_move(context, *entry, false)) return;
+  if (!require_memory_to_move(context, *entry, context.writer().db(), to)) return;
   if (from.bytes != to.bytes) rename(context, from, to, false);
   context.reply().ok();
 }
@@ -112,7 +114,7 @@ void handle_renamenx(DataContext& context) {
   const store::HashedKey to = context.key(2);
   const store::Entry* const entry = context.find_for_write(from);
   if (entry == nullptr) return context.reply().error(errors::kNoSuchKey);
-  if (!require_memory_to_move(context, *entry, false)) return;
+  if (!require_memory_to_move(context, *entry, context.writer().db(), to)) return;
   const bool done = from.bytes != to.bytes && rename(context, from, to, true);
   context.reply().integer(done ? 1 : 0);
 }
@@ -159,7 +161,7 @@ void handle_move(DataContext& context) {
   if (entry == nullptr || target.find_for_write(key) != nullptr) {
     return context.reply().integer(0);
   }
-  if (!require_memory_to_move(context, *entry, true)) return;
+  if (!require_memory_to_move(context, *entry, *to_db, key)) return;
   context.writer().move(key, *entry, target, key);
   context.notify(store::EventClass::generic, "move_from", key.bytes);
   target.notify(store::EventClass::generic, "move_to", key.bytes);

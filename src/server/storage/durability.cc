@@ -175,6 +175,8 @@ void Durability::end_loading() {
   if (!status) return fail_start(status.error());
   if (is_logged) saving_.ensure_restore_point();
   storage_.store().need_format(directory_->format());
+  // A directory of a later format may hold a journal too.
+  storage_.store().need_format(std::min(directory_->format(), store::DataFormat::journal));
   storage_.owner().data_is_ready();
   if (runtime_.replication() == nullptr || !log_) return;
   storage_.outbox().end_turn();

@@ -1,5 +1,5 @@
-// Scenario: a large list grows while it is renamed again and again. It always has exactly one name,
-// keeps its expiry, and loses no element.
+// Scenario: a large list grows while it is renamed again and again, and moved to another database and
+// back. It always has exactly one name, keeps its expiry, and loses no element.
 //
 // Frequent snapshots and a short backlog make the rename mutations meet snapshot walks and resyncs.
 #include <fmt/format.h>
@@ -34,6 +34,12 @@ for round = 0, random % 2 do
   redis.call('RENAME', KEYS[at], KEYS[to])
   at = to
   if round == 0 then redis.call('RPUSH', KEYS[at], ARGV[1]) end
+end
+if random % 5 == 0 then
+  redis.call('MOVE', KEYS[at], 1)
+  redis.call('SELECT', 1)
+  redis.call('MOVE', KEYS[at], 0)
+  redis.call('SELECT', 0)
 end
 redis.call('SET', KEYS[1] .. ':' .. random, string.rep('y', 1000))
 )";

@@ -264,14 +264,6 @@ void Keyspace::begin_field_times(Entry& entry) {
   entry.set_type(Type::hash, Encoding::timed_large);
 }
 
-std::unique_ptr<LargeValue> Keyspace::take_large(Entry& entry) {
-  QUORIS_ASSERT(entry.is_large());
-  std::unique_ptr<LargeValue> value(&entry.large());
-  index_.account_large_bytes(entry, 0 - value->memory());
-  entry.set_type(Type::string, Encoding::raw);
-  return value;
-}
-
 // What is small is freed at once.
 void Keyspace::doom(std::unique_ptr<LargeValue> value) {
   constexpr size_t kFreedAtOnce = 64;
@@ -398,6 +390,15 @@ void Keyspace::attach(Entry* entry) {
   index_.replace(key.hash, *present, *entry);
   destroy(present);
   mark_due(key, *entry);
+}
+
+Entry& Keyspace::transfer(const HashedKey& key, Entry& entry, const Destination& to) {
+  detach(key, entry);
+  Entry* const moved = with_key(&entry, to.key.bytes);
+  moved->version_ = to.version;
+  moved->set_access(to.access);
+  to.keyspace.attach(moved);
+  return *moved;
 }
 
 bool Keyspace::renames_in_place(const Entry& entry, size_t key_length) {

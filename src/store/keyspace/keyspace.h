@@ -133,9 +133,6 @@ class Keyspace {
   // The entry was found to be due, and stays: says when it is due again.
   void mark_due(const HashedKey& key, const Entry& entry);
 
-  // RENAME: what is left is to be removed at once. REQUIRES: is_large().
-  [[nodiscard]] std::unique_ptr<LargeValue> take_large(Entry& entry);
-
   void set_version(Entry& entry, Version version) {
     index_.account_version(entry, version);
     entry.version_ = version;
@@ -153,6 +150,19 @@ class Keyspace {
   // zero), with slack for more to come, and stamps it. May move the entry.
   // REQUIRES: type is string, size <= kLengthMax, size >= the present size.
   Entry& resize_string(const HashedKey& key, Entry& entry, size_t size, Version version);
+
+  struct Destination {
+    Keyspace& keyspace;  // may be this one
+    const HashedKey& key;
+    Version version;
+    uint32_t access;
+  };
+
+  // Gives the entry another key, in place of whatever that key holds. The value and the expiry
+  // stay. Unless renames_in_place(), the entry is copied, but never a large value.
+  // REQUIRES: the two keys or keyspaces differ, and no key points into an entry.
+  Entry& transfer(const HashedKey& key, Entry& entry, const Destination& to);
+  [[nodiscard]] static bool renames_in_place(const Entry& entry, size_t key_length);
 
   // False if it was not there. `key` may point into the entry. A large value is put aside.
   bool remove(const HashedKey& key);
@@ -177,11 +187,6 @@ class Keyspace {
   // Inserts a detached entry, in place of whatever its key holds.
   void attach(Entry* entry);
   void discard(Entry* detached);
-
-  // Gives a detached entry another key, for attach() in any keyspace. All else stays, the version
-  // included. Unless renames_in_place(), the entry is freed and a copy of it is returned.
-  [[nodiscard]] static Entry* with_key(Entry* detached, std::string_view key);
-  [[nodiscard]] static bool renames_in_place(const Entry& entry, size_t key_length);
 
   // The bytes of an entry. REQUIRES: !is_large().
   [[nodiscard]] static std::string_view image_of(const Entry& entry);
@@ -254,6 +259,8 @@ class Keyspace {
   [[nodiscard]] static Entry* rebuild(const Entry& entry, const EntryLayout& layout,
                                       std::string_view key, size_t slack = 0,
                                       bool has_zeros = false);
+
+  [[nodiscard]] static Entry* with_key(Entry* detached, std::string_view key);
 
   [[nodiscard]] static Entry* as_entry(void* item) { return static_cast<Entry*>(item); }
 

@@ -83,6 +83,7 @@ class KeyRenderer {
       }
       case MutationKind::put_collection:
       case MutationKind::rename:
+      case MutationKind::move_key:
         break;
       case MutationKind::split:
         return;

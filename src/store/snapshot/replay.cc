@@ -143,9 +143,9 @@ void Replay::prefetch(std::span<const Mutation> mutations) {
 }
 
 void Replay::salvage(const Mutation& mutation) {
-  if (mutation.kind != MutationKind::rename) return;
-  Keyspace& db = store_.db(mutation.db);
-  const Entry* const source = db.find(db.hashed(mutation.value));
+  Keyspace* const db = is_rename(mutation.kind) ? store_.find(source_db(mutation)) : nullptr;
+  if (db == nullptr) return;
+  const Entry* const source = db->find(db->hashed(mutation.value));
   if (source == nullptr) return;
   Mutation outdated = mutation;
   outdated.version = outdated.base_version = source->version();

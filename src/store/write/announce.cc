@@ -57,8 +57,8 @@ void announce(Store& store, const HashedKey& key, const Mutation& mutation) {
     store.before_change(mutation.db, key, change);
   };
   Keyspace& db = store.db(mutation.db);
-  if (mutation.kind == MutationKind::rename) {
-    store.before_change(mutation.db, db.hashed(mutation.value));
+  if (is_rename(mutation.kind) && store.find(source_db(mutation)) != nullptr) {
+    store.before_change(source_db(mutation), db.hashed(mutation.value));
   }
   const Entry* const entry = db.find(key);
   if (entry == nullptr || !is_delta(mutation.kind)) return tell({});

@@ -14,55 +14,46 @@ namespace quoris::store {
 
 namespace {
 
-// Smaller values are emitted whole. That takes little time, and keeps the data directory in a
-// format that older releases can read.
-constexpr size_t kRenamedBytesMin = size_t{256} << 10;
+// Smaller values are emitted whole, which costs about the same, and needs no special treatment in a
+// snapshot or a resync.
+constexpr size_t kRenamedBytesMin = 1024;
 
 // A large value is emitted in pieces of this size. Each piece repeats the key.
 constexpr size_t kValuePieceBytes = size_t{128} << 10;
 
 bool writes_value(MutationKind kind) {
   return is_delta(kind) || kind == MutationKind::put_string ||
-         kind == MutationKind::put_collection || kind == MutationKind::rename;
+         kind == MutationKind::put_collection || is_rename(kind);
 }
 
 }  // namespace
 
-bool emits_rename(const Store& store, DbIndex db, const Entry& entry) {
+bool emits_rename(const Store& store, const Entry& entry, DbIndex from, DbIndex to) {
   const size_t bytes_min =
       QUORIS_LIMIT("store: small values use rename mutations", kRenamedBytesMin, size_t{0});
-  return entry.memory() >= bytes_min && store.allows_renames(db);
+  return entry.memory() >= bytes_min && store.allows_rename(from, rename_kind(from, to));
 }
 
 bool has_rename(std::span<const Mutation> batch) {
-  return std::ranges::find(batch, MutationKind::rename, &Mutation::kind) != batch.end();
+  return std::ranges::any_of(batch, is_rename, &Mutation::kind);
 }
 
 bool apply_rename(Store& store, Keyspace& db, const HashedKey& key, Entry* present,
                   const Mutation& mutation) {
-  const HashedKey from = db.hashed(mutation.value);
-  Entry* const source = db.find(from);
+  Keyspace* const source_keyspace = store.find(source_db(mutation));
+  if (source_keyspace == nullptr) return false;
+  const HashedKey from = source_keyspace->hashed(mutation.value);
+  Entry* const source = source_keyspace->find(from);
   if (source == nullptr || source == present || source->version() != mutation.base_version) {
     return false;
   }
-  store.need_format(DataFormat::renames);
-  const Type type = source->type();
-  const Encoding encoding = source->encoding();
-  const int64_t expire_at_ms =
-      QUORIS_PLANTED("store: a rename drops the expiry") ? kNoExpiry : source->expire_at_ms();
+  store.need_format(rename_format(mutation.kind));
   const uint32_t access = access_of_applied(store, mutation.version, present);
-  if (source->is_large()) {
-    db.put_large(key, type, db.take_large(*source), mutation.version, expire_at_ms, access, present,
-                 encoding);
-  } else if (type == Type::string) {
-    const StringView value = source->string();
-    db.put_string(key, {.encoding = encoding, .integer = value.integer, .bytes = value.bytes},
-                  mutation.version, expire_at_ms, access, present);
-  } else {
-    db.put_block(key, {.type = type, .encoding = encoding, .block = source->block()},
-                 mutation.version, expire_at_ms, access, present);
+  Entry& moved = source_keyspace->transfer(
+      from, *source, {.keyspace = db, .key = key, .version = mutation.version, .access = access});
+  if (QUORIS_PLANTED("store: a rename drops the expiry")) {
+    db.set_expiry(key, moved, kNoExpiry, mutation.version);
   }
-  db.remove(from);
   return true;
 }
 
@@ -73,7 +64,7 @@ ExpandedBatch::ExpandedBatch(Store& store, std::span<const Mutation> batch)
   std::map<DbIndex, std::set<std::string_view>> targets;
   for (const Mutation& mutation : batch) {
     std::set<std::string_view>& keys = targets[mutation.db];
-    if (mutation.kind == MutationKind::rename) keys.insert(mutation.key);
+    if (is_rename(mutation.kind)) keys.insert(mutation.key);
     if (mutation.kind == MutationKind::swap) keys.swap(targets[mutation.other_db]);
     if (!writes_value(mutation.kind) || !keys.contains(mutation.key))
       mutations_.push_back(mutation);

@@ -1,4 +1,4 @@
-// Rename mutations: RENAME of a large value without the value's bytes in the log or on the network.
+// Rename mutations: RENAME and MOVE without the value's bytes in the log or on the network.
 //
 // A rename is the only mutation that reads one key and writes another. So it is valid only in a
 // store whose keys are all as of the same moment. That doesn't hold while the log is replayed over
@@ -14,8 +14,17 @@
 
 namespace quoris::store {
 
-// Returns true if RENAME of this entry is to emit a rename mutation instead of the value.
-[[nodiscard]] bool emits_rename(const Store& store, DbIndex db, const Entry& entry);
+[[nodiscard]] constexpr MutationKind rename_kind(DbIndex from, DbIndex to) {
+  return from == to ? MutationKind::rename : MutationKind::move_key;
+}
+
+// The data format that a log with this kind of rename needs.
+[[nodiscard]] constexpr DataFormat rename_format(MutationKind kind) {
+  return kind == MutationKind::move_key ? DataFormat::key_moves : DataFormat::renames;
+}
+
+// Returns true if RENAME or MOVE of this entry is to emit a rename mutation instead of the value.
+[[nodiscard]] bool emits_rename(const Store& store, const Entry& entry, DbIndex from, DbIndex to);
 
 [[nodiscard]] bool has_rename(std::span<const Mutation> batch);
 

@@ -23,11 +23,6 @@ constexpr size_t kCopiedStringMax = 1024;
 // A buffer that held more is freed at the commit.
 constexpr size_t kKeptUndoBytes = size_t{64} * 1024;
 
-bool is_copied_whole(const Entry& entry) {
-  if (entry.type() != Type::string) return !entry.is_large();
-  return entry.string().bytes.size() <= kCopiedStringMax;
-}
-
 template <class Buffer>
 void clear_undo_buffer(Buffer& buffer) {
   buffer.clear();
@@ -134,6 +129,11 @@ bool UndoLog::put_item(const StringView& item) {
 }
 
 // --- whole keys ---------------------------------------------------------------------------------
+
+bool UndoLog::is_copied_whole(const Entry& entry) {
+  if (entry.type() != Type::string) return !entry.is_large();
+  return entry.string().bytes.size() <= kCopiedStringMax;
+}
 
 // A large value never becomes small in place. So if a small entry was written after the savepoint,
 // the latest record of its key restores that key completely, whatever happens to it from now on.

@@ -57,6 +57,9 @@ class UndoLog {
   // Keeps all changes that were not rolled back, and deactivates the log if it is active.
   void commit();
 
+  // Returns true for a small entry, of which the log saves an image before its first change.
+  [[nodiscard]] static bool is_copied_whole(const Entry& entry);
+
   // Bytes that the log holds, including detached values.
   [[nodiscard]] size_t memory() const {
     return records_.size() * sizeof(Record) + bytes_.size() + detached_memory_;
@@ -70,7 +73,7 @@ class UndoLog {
     absent,
     image,          // the entry's allocation size and its bytes
     detached,       // the last of detached_
-    moved,          // Moved, then the key that now holds the large value
+    moved,          // Moved, then the key that now holds the entry
     flushed,        // the last of flushed_
     swapped,        // the other database and its version
     exchanged,      // the same, for a swap that a running walk does not follow
@@ -95,12 +98,10 @@ class UndoLog {
     Version version = kNoVersion;
   };
 
-  // The header of an entry whose large value went to another key.
+  // The header of an entry that went to another key.
   struct Moved {
     Version version = kNoVersion;
-    int64_t expire_at_ms = kNoExpiry;
     uint32_t access = 0;
-    Encoding encoding = Encoding::large;
     DbIndex target_db{0};
   };
 

@@ -80,12 +80,14 @@ void UndoLog::undo_swap(const Record& record, Payload payload) {
 void UndoLog::undo_move(const Record& record, const HashedKey& key, Payload payload) {
   const auto moved = payload.take<Moved>();
   Keyspace& target = store_.db(moved.target_db);
-  Entry* const holder = target.find(target.hashed(payload.rest()));
+  const HashedKey target_key = target.hashed(payload.rest());
+  Entry* const holder = target.find(target_key);
   QUORIS_ASSERT(holder != nullptr);
-  const Type type = holder->type();
-  Keyspace& source = store_.db(record.db);
-  source.put_large(key, type, target.take_large(*holder), moved.version, moved.expire_at_ms,
-                   moved.access, source.find(key), moved.encoding);
+  target.transfer(target_key, *holder,
+                  {.keyspace = store_.db(record.db),
+                   .key = key,
+                   .version = moved.version,
+                   .access = moved.access});
 }
 
 void UndoLog::undo_in_place(const Record& record, const HashedKey& key, Payload payload) {

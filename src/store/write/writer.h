@@ -265,7 +265,7 @@ class Writer {
   Entry& put(const HashedKey& key, std::string_view block, const RecordPut& put);
   Entry& put(const HashedKey& key, std::unique_ptr<RecordValue> value, const RecordPut& put);
 
-  // RENAME, MOVE: as target.copy(entry, to), and `from` is gone; a large value changes hands. One
+  // RENAME, MOVE: as target.copy(entry, to), and `from` is gone; a large value is not copied. One
   // change to count. `target` is this writer or one from in().
   void move(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to);
 
@@ -373,7 +373,7 @@ class Writer {
   void emit_change(const Change& change, Entry& entry, Version version, Mutation mutation);
   void note_element(std::string_view element);
   void note_element(const StringView& element);
-  // Emits a collection that was put as a whole, in pieces.
+  // Emits a value that was put as a whole; a collection goes in pieces.
   void emit_whole(Entry& entry, Version base);
   // Emits a flush, then stamps and emits every entry.
   void rewrite_all();
@@ -382,7 +382,7 @@ class Writer {
   // Does the work of swap_in_partition().
   void exchange_keys(DbIndex other_db);
   // Does the work of move(), and emits a rename.
-  void move_by_record(const HashedKey& from, Entry& entry, const HashedKey& to);
+  void move_by_record(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to);
   // Does the work of move(), and emits the whole value.
   void move_value(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to);
   void notify_replaced(const HashedKey& key);

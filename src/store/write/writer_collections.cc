@@ -315,6 +315,17 @@ size_t Writer::zset_remove(const HashedKey& key, Entry& entry,
 
 // Only a sink needs the elements; the first piece puts, the others add.
 void Writer::emit_whole(Entry& entry, Version base) {
+  if (entry.type() == Type::string) {
+    const StringView value = entry.string();
+    return emit({.kind = MutationKind::put_string,
+                 .encoding = entry.encoding(),
+                 .base_version = base,
+                 .version = entry.version(),
+                 .expire_at_ms = entry.expire_at_ms(),
+                 .integer = value.integer,
+                 .key = entry.key(),
+                 .value = value.bytes});
+  }
   tell_waiters(entry);
   if (sink_ == nullptr) return;
   if (text() != nullptr) render_value(store_, db_, entry, base != kNoVersion, *text());
@@ -402,10 +413,10 @@ void Writer::move(const HashedKey& from, Entry& entry, Writer& target, const Has
       text() != nullptr &&
       (target.db_ == db_ || (from.bytes == to.bytes && target.keyspace_.find(to) == nullptr));
   Substitution substitution(has_command ? text() : nullptr, db_);
-  if (sink_ == nullptr || &target != this || !emits_rename(store_, db_, entry)) {
+  if (sink_ == nullptr || !emits_rename(store_, entry, db_, target.db_)) {
     move_value(from, entry, target, to);
   } else {
-    move_by_record(from, entry, to);
+    move_by_record(from, entry, target, to);
   }
   CommandText* const out = substitution.finish();
   if (out == nullptr) return;
@@ -413,17 +424,21 @@ void Writer::move(const HashedKey& from, Entry& entry, Writer& target, const Has
   out->command({"MOVE", from.bytes, std::to_string(raw(out->number_of(target.db_)))});
 }
 
-void Writer::move_by_record(const HashedKey& from, Entry& entry, const HashedKey& to) {
-  store_.need_format(DataFormat::renames);
+void Writer::move_by_record(const HashedKey& from, Entry& entry, Writer& target,
+                            const HashedKey& to) {
+  const MutationKind kind = rename_kind(db_, target.db_);
+  store_.need_format(rename_format(kind));
   const Version base = entry.version();
   MutationSink* const sink = std::exchange(sink_, nullptr);
-  move_value(from, entry, *this, to);
-  sink_ = sink;
-  emit({.kind = MutationKind::rename,
-        .base_version = base,
-        .version = keyspace_.find(to)->version(),
-        .key = to.bytes,
-        .value = from.bytes});
+  target.sink_ = nullptr;
+  move_value(from, entry, target, to);
+  sink_ = target.sink_ = sink;
+  target.emit({.kind = kind,
+               .other_db = kind == MutationKind::move_key ? db_ : DbIndex{0},
+               .base_version = base,
+               .version = target.keyspace_.find(to)->version(),
+               .key = to.bytes,
+               .value = from.bytes});
   emit({.kind = MutationKind::remove,
         .base_version = base,
         .version = stamp(),
@@ -432,28 +447,30 @@ void Writer::move_by_record(const HashedKey& from, Entry& entry, const HashedKey
 }
 
 void Writer::move_value(const HashedKey& from, Entry& entry, Writer& target, const HashedKey& to) {
-  if (!entry.is_large()) {
+  if (UndoLog::is_copied_whole(entry)) {
     target.copy(entry, to);
     if (remove(from)) --stats_.changes;
     return;
   }
   store_.before_change(db_, from);
-  const Type type = entry.type();
-  const UndoLog::Moved moved{.version = entry.version(),
-                             .expire_at_ms = entry.expire_at_ms(),
-                             .access = entry.access(),
-                             .encoding = entry.encoding(),
-                             .target_db = target.db_};
+  const UndoLog::Moved moved{
+      .version = entry.version(), .access = entry.access(), .target_db = target.db_};
   tell_of_end(&entry);
-  std::unique_ptr<LargeValue> value = keyspace_.take_large(entry);
   emit({.kind = MutationKind::remove,
         .base_version = entry.version(),
         .version = stamp(),
-        .key = entry.key(),
+        .key = from.bytes,
         .value = {}});
-  keyspace_.remove(from, entry);
-  target.notify_replaced(to);
-  target.put_large(to, type, std::move(value), moved.expire_at_ms, moved.encoding);
+  Entry* const present = target.find_live(to);
+  const Version base = present == nullptr ? kNoVersion : present->version();
+  target.tell_of_end(present);
+  const uint32_t access = access_of_new(present);
+  static_cast<void>(target.replaced(to, present));
+  Entry& arrived = keyspace_.transfer(
+      from, entry, {.keyspace = target.keyspace_, .key = to, .version = stamp(), .access = access});
+  ++stats_.changes;
+  target.notify(EventClass::new_key, "new", to.bytes);
+  target.emit_whole(arrived, base);
   if (undo_log() != nullptr) [[unlikely]]
     undo_log()->save_move(db_, from.bytes, moved, to.bytes);
 }

@@ -66,18 +66,7 @@ void Writer::rewrite_all() {
     if (undo_log() != nullptr)
       undo_log()->save_expiry({db_, keyspace_.hashed(entry.key()), &entry});
     keyspace_.set_version(entry, stamp());
-    if (entry.type() != Type::string) {
-      emit_whole(entry, kNoVersion);
-      return true;
-    }
-    const StringView value = entry.string();
-    emit({.kind = MutationKind::put_string,
-          .encoding = entry.encoding(),
-          .version = entry.version(),
-          .expire_at_ms = entry.expire_at_ms(),
-          .integer = value.integer,
-          .key = entry.key(),
-          .value = value.bytes});
+    emit_whole(entry, kNoVersion);
     return true;
   });
 }

@@ -1,4 +1,4 @@
-// RENAME of a large value logs and replicates only the two names, where that is safe.
+// RENAME and MOVE of a large value log and replicate only the two names, where that is safe.
 #include <catch2/catch.hpp>
 
 #include "cluster/data/replicator.h"
@@ -10,6 +10,8 @@ namespace {
 constexpr size_t kValueBytes = 300'000;
 constexpr std::string_view kFill =
     "for i = 1, 300 do redis.call('HSET', KEYS[1], i, string.rep('v', 1000)) end return 1";
+constexpr std::string_view kLengthInThirdDatabase =
+    "redis.call('SELECT', 3) return redis.call('HLEN', KEYS[1])";
 
 uint64_t logged(DurableMachine& machine) {
   return raw(machine.node().storage().durability().log()->appended());
@@ -36,6 +38,41 @@ TEST_CASE("large rename: a restart finds the value, whenever a snapshot began", 
   REQUIRE(machine.start());
   CHECK(machine.ask({"HLEN", "last"}) == ":300\r\n");
   CHECK(machine.ask({"DBSIZE"}) == ":1\r\n");
+}
+
+TEST_CASE("large rename: MOVE logs the value only during a snapshot", "[server]") {
+  const bool is_saving = GENERATE(false, true);
+  DurableMachine machine;
+  REQUIRE(machine.start());
+  REQUIRE(machine.ask({"EVAL", kFill, "1", "k"}) == ":1\r\n");
+  const uint64_t before = logged(machine);
+  DurableMachine::Client client = machine.connect();
+  if (is_saving) machine.send(client, {"BGSAVE"});
+  machine.send(client, {"MOVE", "k", "3"});
+  machine.advance_ms(500);
+  CHECK((logged(machine) - before) / kValueBytes == (is_saving ? 1 : 0));
+  machine.kill();
+  REQUIRE(machine.start());
+  CHECK(machine.node().storage().store().format() == store::DataFormat::key_moves);
+  CHECK(machine.ask({"DBSIZE"}) == ":0\r\n");
+  CHECK(machine.ask({"EVAL", kLengthInThirdDatabase, "1", "k"}) == ":300\r\n");
+}
+
+TEST_CASE("large rename: replicas follow MOVE without the value", "[server]") {
+  ThreeMembers members;
+  const std::string key = members.key_led_by(1);
+  REQUIRE(members.ask(0, {"EVAL", kFill, "1", key}) == ":1\r\n");
+  members.run(50);
+  const uint64_t before = logged(members.machine(2));
+  REQUIRE(members.ask(0, {"MOVE", key, "3"}) == ":1\r\n");
+  members.run(50);
+  CHECK(logged(members.machine(2)) - before < 1'000);
+  members.check_replicas();
+  members.kill(2);
+  static_cast<void>(members.begin_life(2));
+  members.run(3'000);
+  members.check_replicas();
+  CHECK(members.ask(2, {"EVAL", kLengthInThirdDatabase, "1", key}) == ":300\r\n");
 }
 
 TEST_CASE("large rename: replicas follow it, also one that resyncs meanwhile", "[server]") {

@@ -300,9 +300,12 @@ TEST_CASE("keyspace: a long value stays in place when its expiry or its key chan
     for (const size_t length : {size_t{0}, room, size_t{1}, room + 1}) {
       const std::string name(length, 'n');
       CHECK(Keyspace::renames_in_place(*entry, length) == (length <= room));
-      keyspace.detach(keyspace.hashed(entry->key()), *entry);
-      entry = Keyspace::with_key(entry, name);
-      keyspace.attach(entry);
+      const std::string old_name(entry->key());
+      entry = &keyspace.transfer(keyspace.hashed(old_name), *entry,
+                                 {.keyspace = keyspace,
+                                  .key = keyspace.hashed(name),
+                                  .version = entry->version(),
+                                  .access = 0});
       CHECK((entry->string().bytes.data() == address) == (length <= room));
       CHECK(keyspace.find(keyspace.hashed(name)) == entry);
       CHECK(entry->expire_at_ms() == kNowMs + 1);
