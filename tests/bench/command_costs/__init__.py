@@ -1,0 +1,1 @@
+"""The parts of `scripts/bench costs`. README.md describes the notation of the rows."""

@@ -1,0 +1,117 @@
+"""Reads the rows and the reasons for commands without one. README.md describes the notation."""
+
+import dataclasses
+import pathlib
+import re
+
+FOLDER = pathlib.Path(__file__).parent
+GROWTH = 10  # the large size over the usual one
+TAGS = {"linear", "creates", "all-nodes"}
+
+HEADER = re.compile(r"== (.+): (elements|bytes|arguments) ([\d, ]+)")
+TAG = re.compile(r" +#([a-z-]+)$")
+CHOICE = re.compile(r"\(([^()]*\|[^()]*)\)")
+PREFIX = re.compile(r"^(each|other|clients|blocked): ")
+CONTAINERS = {"CLIENT", "FUNCTION", "JSON.DEBUG", "MEMORY", "OBJECT", "PUBSUB", "SCRIPT", "XGROUP",
+              "XINFO"}
+
+
+@dataclasses.dataclass(frozen=True)
+class Dataset:
+    name: str
+    dimension: str
+    size: int
+    setup: tuple
+
+    def __str__(self):
+        return f"{self.name}, {self.size} {self.dimension}"
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    dataset: Dataset
+    text: str
+    command: str  # as COMMAND LIST names it
+    preparation: tuple
+    steps: tuple
+    tags: frozenset
+
+    def __str__(self):
+        return f"{self.dataset}: {self.text}"
+
+
+def lines_of(text):
+    """Drops comments, and joins each indented line to the line above."""
+    lines = re.sub(r"\n +", " ", text).splitlines()
+    return [line for line in lines if line and not line.startswith("#")]
+
+
+def split_tags(line):
+    tags = set()
+    while found := TAG.search(line):
+        tags.add(found[1])
+        line = line[:found.start()]
+    if tags - TAGS:
+        raise ValueError(f"unknown tag: {line}")
+    return line, frozenset(tags)
+
+
+def alternatives(line):
+    """One line for each position in its (a|b) groups, which advance together."""
+    counts = {group.count("|") + 1 for group in CHOICE.findall(line)} or {1}
+    if len(counts) > 1:
+        raise ValueError(f"groups of different lengths: {line}")
+    return [CHOICE.sub(lambda group, at=at: group[1].split("|")[at], line).strip()
+            for at in range(counts.pop())]
+
+
+def steps_of(text):
+    return tuple(text.split(" ; ")) if text else ()
+
+
+def command_of(step):
+    words = PREFIX.sub("", step).split()
+    return "|".join(words[:2 if words[0] in CONTAINERS else 1]).lower()
+
+
+def commands_of(row):
+    """The commands that a server needs for the row's data and operation."""
+    return {command_of(step) for step in (*row.dataset.setup, *row.preparation, *row.steps)}
+
+
+def make_row(dataset, text, tags):
+    preparation, _, measured = text.rpartition(" => ")
+    steps = steps_of(measured)
+    subject = next((step[1:] for step in steps if step.startswith("*")), steps[0])
+    return Row(dataset, text, command_of(subject), steps_of(preparation),
+               tuple(step.removeprefix("*") for step in steps), tags)
+
+
+def parse_section(header, lines):
+    header, common_tags = split_tags(header)
+    name, dimension, sizes = HEADER.fullmatch(header).groups()
+    setup = tuple(step for line in lines if line.startswith("+ ") for step in steps_of(line[2:]))
+    tagged = [split_tags(line) for line in lines if not line.startswith("+ ")]
+    return [make_row(Dataset(name, dimension, int(size), setup), text, tags | common_tags)
+            for size in sizes.split(",") for line, tags in tagged for text in alternatives(line)]
+
+
+def parse_rows(text):
+    sections = []
+    for line in lines_of(text):
+        if line.startswith("== "):
+            sections.append((line, []))
+        else:
+            sections[-1][1].append(line)
+    return [row for header, lines in sections for row in parse_section(header, lines)]
+
+
+def all_rows():
+    return [row for path in sorted(FOLDER.glob("rows/*.txt"))
+            for row in parse_rows(path.read_text())]
+
+
+def reasons():
+    """Maps a command, or a container with all its subcommands, to the reason it has no row."""
+    pairs = (line.split(": ") for line in lines_of((FOLDER / "unmeasured.txt").read_text()))
+    return {name: reason for reason, names in pairs for name in names.split()}
