@@ -22,7 +22,7 @@ namespace quoris::data {
 namespace {
 
 // The buffer for encoding changes is freed when it has grown past this.
-constexpr size_t kEncodedKept = size_t{64} << 10;
+constexpr size_t kEncodedKept = kLargeItemBytes;
 
 // While answers are handled, the request of the answer this far ahead is prefetched.
 constexpr size_t kAnswersAhead = 4;
