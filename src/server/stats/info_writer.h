@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 #include "base/append_format.h"
 #include "server/stats/aliased_name.h"
@@ -21,7 +22,14 @@ class InfoWriter {
 
   template <class T>
   void add(std::string_view name, const T& value) {
-    append_format(out_, "{}:{}\r\n", name, value);
+    if constexpr (std::is_convertible_v<T, std::string_view>) {
+      add_text(name, value);
+    } else if constexpr (std::is_integral_v<T> && sizeof(T) >= sizeof(int)) {
+      const fmt::format_int digits(value);
+      add_text(name, {digits.data(), digits.size()});
+    } else {
+      append_format(out_, "{}:{}\r\n", name, value);
+    }
   }
 
   template <class T>
@@ -56,6 +64,11 @@ class InfoWriter {
   }
 
  private:
+  [[gnu::noinline]] void add_text(std::string_view name, std::string_view value) {
+    out_.append(name).push_back(':');
+    out_.append(value).append("\r\n");
+  }
+
   std::string& out_;
 };
 

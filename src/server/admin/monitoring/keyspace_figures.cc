@@ -12,9 +12,9 @@
 namespace quoris::server {
 namespace {
 
-// Entries looked at for the mean TTL: some ten microseconds, and an error of a few percent.
-constexpr size_t kSample = 500;
-constexpr size_t kSampleStep = 50;
+int64_t mean_ttl_ms(const store::Keyspace& keyspace, int64_t now_ms) {
+  return std::max(keyspace.mean_expire_at_ms(), now_ms) - now_ms;
+}
 
 }  // namespace
 
@@ -99,29 +99,9 @@ std::vector<ShownDatabase> shown_databases(Modules& node) {
     shown.push_back({.number = raw(db),
                      .totals = {.keys = keyspace.size(),
                                 .expiring = keyspace.expiring(),
-                                .mean_ttl_ms = mean_ttl_ms(node, db)}});
+                                .mean_ttl_ms = mean_ttl_ms(keyspace, node.runtime.now_ms())}});
   }
   return shown;
-}
-
-int64_t mean_ttl_ms(Modules& node, DbIndex db) {
-  store::Keyspace& keyspace = node.storage.store().db(db);
-  if (keyspace.expiring() == 0) return 0;
-  size_t looked_at = 0;
-  int64_t found = 0;
-  double sum_ms = 0;
-  const auto visit = [&](const store::Entry& entry) {
-    ++looked_at;
-    if (!entry.has_expiry()) return;
-    ++found;
-    sum_ms +=
-        static_cast<double>(std::max<int64_t>(entry.expire_at_ms() - node.runtime.now_ms(), 0));
-  };
-  uint64_t cursor = 0;
-  do {
-    cursor = keyspace.scan(cursor, kSampleStep, visit);
-  } while (cursor != 0 && looked_at < kSample);
-  return found == 0 ? 0 : static_cast<int64_t>(sum_ms / static_cast<double>(found));
 }
 
 }  // namespace quoris::server

@@ -55,8 +55,4 @@ struct KeyCounts {
 // Those that have keys of this node's.
 [[nodiscard]] std::vector<ShownDatabase> shown_databases(Modules& node);
 
-// Mean of the remaining lifetimes of the keys with an expiry, from a sample of the database's
-// keys of bounded size; 0 when the sample has none.
-[[nodiscard]] int64_t mean_ttl_ms(Modules& node, DbIndex db);
-
 }  // namespace quoris::server
