@@ -50,6 +50,20 @@ constexpr unsigned kRanges = 8;
 constexpr unsigned kRangesRoom = 7;
 constexpr size_t kItemsPerCount = 32;
 
+// The density of hashes around an item is measured over so many neighbours, which is accurate to
+// 9 %. A segment is crowded if that density is half above its average; chance does not do that.
+constexpr size_t kDensityNeighbours = 128;
+constexpr size_t kCrowdedNumerator = 3;
+constexpr size_t kCrowdedDenominator = 2;
+// One in so many long probes measures it.
+constexpr uint32_t kLongProbesPerCheck = 16;
+// A probe below so many buckets is never long.
+constexpr unsigned kLongProbeMin = 8;
+// A smaller table has no run that is worth more memory.
+constexpr size_t kCrowdedItemsMin = 512;
+// A crowded segment that expects so many items is split.
+constexpr size_t kSplitItemsMin = 2900;
+
 void* allocate_lines(size_t bytes) {
   void* memory = std::aligned_alloc(kCacheLine, bytes);
   QUORIS_ASSERT(memory != nullptr);
@@ -185,14 +199,17 @@ void Dictionary::write_run(size_t index, const Segment& segment) {
   std::fill_n(directory_ + index, run_length(segment.depth()), segment);
 }
 
-// Puts an item into the first free slot from its home on; returns the bucket. The caller counts.
+// Puts an item into the first free slot from its home on; returns how many buckets on that is.
+// The caller counts.
 unsigned Dictionary::place(Segment& segment, uint32_t fraction, const void* item, uint32_t due) {
   const unsigned count = segment.bucket_count();
   const unsigned home = home_of(fraction, count);
   unsigned index = home;
   for (unsigned distance = 0; distance < count; ++distance) {
     Bucket& bucket = segment.buckets[index];
-    for (unsigned slot = 0; slot < kSlotsPerBucket; ++slot) {
+    // A free slot has the tag 0.
+    for (uint64_t bits = match_tags(bucket.meta, 0); bits != 0; bits &= bits - 1) {
+      const unsigned slot = static_cast<unsigned>(std::countr_zero(bits)) / kTagBits;
       if (bucket.slots[slot] != 0) continue;
       bucket.slots[slot] = (uint64_t{fraction >> kTagBits} << kPointerBits) | pointer_bits(item);
       bucket.set_tag(slot, fraction & 0xFFU);
@@ -203,7 +220,7 @@ unsigned Dictionary::place(Segment& segment, uint32_t fraction, const void* item
         bucket_due = std::min(bucket_due, due);
         segment.due = std::min(segment.due, due);
       }
-      return index;
+      return distance;
     }
     if (++index == count) index = 0;
   }
@@ -238,12 +255,17 @@ void Dictionary::insert(uint64_t hash, void* item, uint32_t due) {
     index = canonical(index_of(hash));
   }
   Segment& segment = directory_[index];
-  place(segment, fraction_of(hash, segment.depth()), item, due);
+  const uint32_t fraction = fraction_of(hash, segment.depth());
+  const unsigned distance = place(segment, fraction, item, due);
   ++segment.used;
   ++size_;
   earliest_ = std::min(earliest_, due);
   earliest_since_pass_ = std::min(earliest_since_pass_, due);
   take_index_ = std::min(take_index_, index);
+  if (distance >= kLongProbeMin && fraction % kLongProbesPerCheck == 0 &&
+      is_long_probe(segment, distance)) {
+    grow_if_crowded(hash);
+  }
 }
 
 Dictionary::Place Dictionary::place_of(uint64_t hash, const void* item) const {
@@ -405,7 +427,7 @@ void Dictionary::make_room(size_t index) {
   if (is_empty_segment(segment)) {
     rebuild(index, kBucketCounts.front());
   } else if (segment.bucket_count() == kBucketCountMax) {
-    split(index);
+    split(index, {});
   } else {
     rebuild(index,
             *std::upper_bound(kBucketCounts.begin(), kBucketCounts.end(), segment.bucket_count()));
@@ -426,7 +448,7 @@ void Dictionary::rebuild(size_t index, unsigned bucket_count) {
   free_buckets(old);
 }
 
-void Dictionary::split(size_t index) {
+void Dictionary::split(size_t index, const Demand& demand) {
   QUORIS_ASSERT(directory_[index].depth() < kDepthMax);
   if (directory_[index].depth() == depth_) {
     double_directory();
@@ -457,12 +479,12 @@ void Dictionary::split(size_t index) {
   }
   segments_of_depth_[depth] += 2;
   segments_of_depth_[depth - 1] -= 1;
-  Segment halves[2] = {
-      make_segment(depth, bucket_count_for(index, depth,
-                                           (count - upper_count) * kRoomForSplit / kRoomScale)),
-      make_segment(depth,
-                   bucket_count_for(middle, depth, upper_count * kRoomForSplit / kRoomScale)),
-  };
+  size_t wanted[2] = {(count - upper_count) * kRoomForSplit / kRoomScale,
+                      upper_count * kRoomForSplit / kRoomScale};
+  size_t& demanded = wanted[fraction_of(demand.hash, depth - 1) >> (kFractionBits - 1)];
+  demanded = std::max(demanded, demand.items);
+  Segment halves[2] = {make_segment(depth, bucket_count_for(index, depth, wanted[0])),
+                       make_segment(depth, bucket_count_for(middle, depth, wanted[1]))};
   for (size_t i = 0; i < std::min(kPrefetchAhead, count); ++i)
     prefetch_head(items[i].item, traits_->head);
   for (size_t i = 0; i < count; ++i) {
@@ -476,6 +498,58 @@ void Dictionary::split(size_t index) {
   write_run(index, halves[0]);
   write_run(middle, halves[1]);
   free_buckets(old);
+}
+
+// Whether the probe passed half of the items, or more slots than evenly spread hashes explain: at
+// the load a, a run of n slots has a probability near exp(-n (1 - a)^2 / 2) (Knuth, TAOCP 6.4).
+bool Dictionary::is_long_probe(const Segment& segment, unsigned distance) noexcept {
+  constexpr uint64_t kUnlikely = 6;
+  const uint64_t slots = uint64_t{segment.bucket_count()} * kSlotsPerBucket;
+  const uint64_t spare = slots - segment.used;
+  const uint64_t passed = uint64_t{distance} * kSlotsPerBucket;
+  return 2 * passed >= segment.used || passed * spare * spare >= kUnlikely * slots * slots;
+}
+
+// How many items the segment would have if hashes were everywhere as dense as on the denser side
+// of `fraction`. REQUIRES: it has more than kDensityNeighbours items.
+size_t Dictionary::items_at_density(const Segment& segment, uint32_t fraction) {
+  constexpr uint32_t kFractions = uint32_t{1} << kFractionBits;
+  // How far above `fraction` each item is, wrapping as probes do.
+  std::array<uint32_t, kBucketCountMax * kSlotsPerBucket> offsets{};
+  uint32_t* end = offsets.data();
+  for (unsigned at = 0; at < segment.bucket_count(); ++at) {
+    const Bucket& bucket = segment.buckets[at];
+    for (unsigned slot = 0; slot < kSlotsPerBucket; ++slot) {
+      if (bucket.slots[slot] != 0) *end++ = (bucket.fraction(slot) - fraction) % kFractions;
+    }
+  }
+  std::nth_element(offsets.data(), offsets.data() + kDensityNeighbours, end);
+  const uint32_t above = offsets[kDensityNeighbours];
+  std::nth_element(offsets.data(), end - kDensityNeighbours, end);
+  const uint32_t below = kFractions - *(end - kDensityNeighbours);
+  return kDensityNeighbours * kFractions / std::max(std::min(above, below), 1U);
+}
+
+// Gives the segment of `hash` the size that the density of hashes there calls for. The items that
+// would fill it may never come, so the spare slots and the directory stay in proportion to size().
+void Dictionary::grow_if_crowded(uint64_t hash) {
+  size_t index = canonical(index_of(hash));
+  const size_t used = directory_[index].used;
+  if (size_ < kCrowdedItemsMin || used <= kDensityNeighbours) return;
+  if (slots_ > 2 * size_ + kBucketCountMax * kSlotsPerBucket) return;
+  unsigned depth = directory_[index].depth();
+  size_t wanted = items_at_density(directory_[index], fraction_of(hash, depth));
+  if (wanted * kCrowdedDenominator < used * kCrowdedNumerator) return;
+  const auto splits = static_cast<unsigned>(std::bit_width(wanted / kSplitItemsMin));
+  if (depth + splits > kDepthMax) return;
+  if (size_t{1} << (depth + splits) > std::max(size_, directory_size())) return;
+  for (const unsigned last = depth + splits; depth < last; ++depth) {
+    wanted /= 2;
+    split(index, {.hash = hash, .items = wanted});
+    index = canonical(index_of(hash));
+  }
+  const unsigned bucket_count = bucket_count_for(index, depth, wanted);
+  if (bucket_count > directory_[index].bucket_count()) rebuild(index, bucket_count);
 }
 
 void Dictionary::double_directory() {

@@ -15,6 +15,10 @@
 // one to the next, so that they do not all grow at once: bytes per item hardly swing with the
 // count of items.
 //
+// Items that arrive in hash order (from a walk of another table, or a client's SCAN) all belong to
+// one end of a segment, where they would form one long run of full buckets. So after a long probe
+// the segment is sized for the density of hashes at that position, not for its number of items.
+//
 // Positions are the hash's top 48 bits. A SCAN cursor is a position, items never change theirs,
 // so a walk in their order misses nothing whatever grows and shrinks meanwhile.
 //
@@ -85,9 +89,8 @@ class Dictionary {
   // Precedes prefetch_bucket() if there are many dictionaries, whose directories are not cached.
   void prefetch_segment(uint64_t hash) const noexcept;
 
-  // Makes the table that so many items will need. Worth it before they are inserted in the order
-  // of their hash, which otherwise fills one end of each segment after another: every insert
-  // looks through all that is there then. REQUIRES: empty.
+  // Makes the table that so many items will need, which saves the steps of growing to that size.
+  // REQUIRES: empty.
   void reserve(size_t count);
 
   // REQUIRES: no equal item is there.
@@ -150,6 +153,9 @@ class Dictionary {
 
   // How many buckets behind the first a lookup of what is not there reads on average. O(n).
   [[nodiscard]] double mean_reach() const;
+
+  // How many buckets behind its home the item stands. For tests. REQUIRES: it is there.
+  [[nodiscard]] unsigned probe_length(uint64_t hash, const void* item) const;
 
   // All invariants hold. O(n), for tests.
   [[nodiscard]] bool is_consistent() const;
@@ -237,6 +243,12 @@ class Dictionary {
     unsigned home = 0;
   };
 
+  // The segment of this hash is to have room for at least so many items.
+  struct Demand {
+    uint64_t hash = 0;
+    size_t items = 0;
+  };
+
   struct Nothing;  // the bucket and directory of an empty dictionary
   static Nothing nothing;
 
@@ -318,13 +330,17 @@ class Dictionary {
 
   void make_room(size_t index);
   void rebuild(size_t index, unsigned bucket_count);
-  void split(size_t index);
+  void split(size_t index, const Demand& demand);
+  [[nodiscard]] static bool is_long_probe(const Segment& segment, unsigned distance) noexcept;
+  [[nodiscard]] static size_t items_at_density(const Segment& segment, uint32_t fraction);
+  void grow_if_crowded(uint64_t hash);
   [[nodiscard]] bool try_merge(size_t index);
   void shrink_if_sparse(size_t index);
   [[nodiscard]] static bool may_count(const Segment& segment) noexcept;
   [[nodiscard]] static size_t fullest_range(const Segment& segment) noexcept;
   void double_directory();
   void halve_directory();
+  [[nodiscard]] void* item_at(size_t rank) const;
 
   struct DueBatch;
   void gather_segments(DueBatch& batch);

@@ -41,6 +41,12 @@ double Dictionary::mean_reach() const {
   return static_cast<double>(reaches) / static_cast<double>(buckets);
 }
 
+unsigned Dictionary::probe_length(uint64_t hash, const void* item) const {
+  const unsigned count = directory_[index_of(hash)].bucket_count();
+  const Place place = place_of(hash, item);
+  return (place.index + count - place.home) % count;
+}
+
 bool Dictionary::is_consistent() const {
   if (directory_ == nothing_directory()) return size_ == 0 && memory() == 0 && slots_ == 0;
   size_t items = 0;

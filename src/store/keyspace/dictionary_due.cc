@@ -21,9 +21,8 @@ constexpr size_t kEntriesPerBatch = 1024;
 constexpr size_t kSampleBuckets = 64;
 constexpr size_t kSampleSegments = 1024;
 
-// Draws of a random slot before random() takes the next item it finds. A draw hits with a
-// probability of about 0.2 to 0.9, so this is never reached but by a table just emptied by
-// take_some().
+// Draws of a random slot before random() counts its way to an item. A draw hits with a probability
+// of about 0.2 to 0.9, unless the table is nearly empty or its hashes lie in a narrow range.
 constexpr unsigned kRandomDraws = 200;
 
 }  // namespace
@@ -237,13 +236,22 @@ void* Dictionary::random(Rng& rng) const {
     const uint64_t slot = segment.buckets[bucket].slots[at % kSlotsPerBucket];
     if (slot != 0) return item_of(slot);
   }
-  void* found = nullptr;
-  const auto first = [&found](void* item) {
-    if (found == nullptr) found = item;
-  };
-  uint64_t cursor = rng.below(kPositionEnd);
-  while (found == nullptr) cursor = scan(cursor, 1, first);
-  return found;
+  return item_at(rng.below(size_));
+}
+
+// In the order of the slots. REQUIRES: rank < size().
+void* Dictionary::item_at(size_t rank) const {
+  size_t index = 0;
+  for (; rank >= directory_[index].used; index += run_length(directory_[index].depth())) {
+    rank -= directory_[index].used;
+  }
+  const Segment& segment = directory_[index];
+  for (unsigned at = 0; at < segment.bucket_count(); ++at) {
+    for (const uint64_t slot : segment.buckets[at].slots) {
+      if (slot != 0 && rank-- == 0) return item_of(slot);
+    }
+  }
+  assert_failed("a segment holds the items that it counts", __FILE__, __LINE__);
 }
 
 }  // namespace quoris::store

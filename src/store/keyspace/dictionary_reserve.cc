@@ -22,7 +22,8 @@ void Dictionary::reserve(size_t count) {
   make_room(0);
   while (count >> depth_ > kItemsPerSegment && depth_ < kDepthMax) double_directory();
   const double mean = static_cast<double>(count) / static_cast<double>(directory_size());
-  const auto wanted = static_cast<size_t>(mean + kSpareFactor * std::sqrt(mean));
+  const double spare = depth_ == 0 ? 0 : kSpareFactor * std::sqrt(mean);
+  const auto wanted = static_cast<size_t>(mean + spare);
   free_buckets(directory_[0]);
   segments_of_depth_ = {};
   segments_of_depth_[depth_] = static_cast<uint32_t>(directory_size());

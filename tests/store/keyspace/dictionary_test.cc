@@ -7,6 +7,7 @@
 #include <limits>
 #include <memory>
 #include <set>
+#include <span>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
@@ -181,6 +182,54 @@ TEST_CASE("dictionary: one with room reserved takes items in the order of their 
       dictionary.erase(item->hash, item);
     }
     CHECK(dictionary.memory() == 0);
+  }
+}
+
+TEST_CASE("dictionary: probes stay short while items arrive in the order of their hash",
+          "[dictionary]") {
+  // Several runs are a union of tables. Strays are writes that came before a resync.
+  const auto [runs, strays] = GENERATE(table<size_t, size_t>({{1, 0}, {2, 0}, {1, 100}}));
+  const bool is_upwards = GENERATE(true, false);
+  for (const size_t count : {5'000, 50'000}) {
+    TestRng rng(count);
+    ItemPool pool;
+    std::vector<Item*> items;
+    for (uint64_t key = 0; key < strays + count; ++key) items.push_back(pool.make(key, rng.next()));
+    for (size_t run = 0; run < runs; ++run) {
+      const auto some = std::span(items).subspan(strays + run * count / runs, count / runs);
+      std::ranges::sort(some, {}, &Item::hash);
+      if (!is_upwards) std::ranges::reverse(some);
+    }
+    Dictionary dictionary(kItemTraits, 0);
+    size_t probes = 0;
+    for (Item* item : items) {
+      dictionary.insert(item->hash, item, item->due);
+      probes += dictionary.probe_length(item->hash, item);
+    }
+    INFO(count << " items in " << runs << " runs, after " << strays << " strays");
+    CHECK(dictionary.is_consistent());
+    // In random order, an insert passes about 4 buckets.
+    CHECK(probes < 10 * count);
+    CHECK(dictionary.memory() < 14 * count);
+  }
+}
+
+TEST_CASE("dictionary: hashes of a narrow range take bounded memory, and are drawn evenly",
+          "[dictionary]") {
+  for (const unsigned shared_bits : {4, 10, 16}) {
+    TestRng rng(shared_bits);
+    ItemPool pool;
+    Dictionary dictionary(kItemTraits, 0);
+    for (uint64_t key = 0; key < 4000; ++key) {
+      Item* item = pool.make(key, rng.next() >> shared_bits);
+      dictionary.insert(item->hash, item, item->due);
+      if (key == 500) CHECK(dictionary.memory() < 14 * key);
+      if (key == 1000) CHECK(dictionary.memory() < 64 * key);
+    }
+    CHECK(dictionary.is_consistent());
+    std::unordered_set<void*> drawn;
+    for (size_t i = 0; i < 500; ++i) drawn.insert(dictionary.random(rng));
+    CHECK(drawn.size() > 440);  // 470 are expected
   }
 }
 
