@@ -51,6 +51,23 @@ class Pieces {
     return true;
   }
 
+  // Adds `count` items that are encoded already. Only a run that ends a piece is walked.
+  void add_encoded(std::string_view items, size_t count) {
+    while (run_.size() + items.size() >= bytes_ && count > 0) {
+      size_t taken = 0;
+      do {
+        taken += packed::size_at(items.data() + taken);
+        ++count_;
+        --count;
+      } while (run_.size() + taken < bytes_);
+      run_ += items.substr(0, taken);
+      items.remove_prefix(taken);
+      hand_on();
+    }
+    run_ += items;
+    count_ += count;
+  }
+
   void hand_on() {
     if (count_ > 0) sink_(run_, count_);
     run_.clear();
@@ -78,12 +95,9 @@ void pieces_of(const HashView& hash, bool is_timed, Pieces& pieces) {
   });
 }
 
-void pieces_of(const ListView& list, Pieces& pieces) {
-  if (list.size() == 0) return;
-  list.forward(0, [&pieces](const StringView& item) {
-    packed::append(pieces.run(), item);
-    return pieces.complete();
-  });
+void pieces_of(const BlockList& list, Pieces& pieces) {
+  list.for_each_block(
+      [&pieces](std::string_view items, size_t count) { pieces.add_encoded(items, count); });
 }
 
 void pieces_of(const ZsetView& zset, Pieces& pieces) {
@@ -150,7 +164,7 @@ void for_each_piece(const Entry& entry, size_t bytes,
       pieces_of(HashView(entry), entry.has_field_times(), pieces);
       break;
     case Type::list:
-      pieces_of(ListView(entry), pieces);
+      pieces_of(*ListView(entry).blocks(), pieces);
       break;
     case Type::zset:
       pieces_of(ZsetView(entry), pieces);

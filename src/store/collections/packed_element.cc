@@ -14,22 +14,6 @@ namespace {
 
 static_assert(std::endian::native == std::endian::little, "lengths and integers are copied as is");
 
-constexpr uint8_t kWideTail = 0xFF;
-constexpr size_t kWideTailSize = sizeof(uint32_t) + 1;
-
-template <class Integer>
-bool fits(int64_t value) {
-  return value >= std::numeric_limits<Integer>::min() &&
-         value <= std::numeric_limits<Integer>::max();
-}
-
-size_t integer_bytes(int64_t value) {
-  if (value >= 0 && value <= kSmallMax) return 0;
-  if (fits<int8_t>(value)) return sizeof(int8_t);
-  if (fits<int16_t>(value)) return sizeof(int16_t);
-  return fits<int32_t>(value) ? sizeof(int32_t) : sizeof(int64_t);
-}
-
 // Head and data.
 size_t put_integer(int64_t value, char* out) {
   const size_t bytes = integer_bytes(value);
@@ -42,8 +26,6 @@ size_t put_integer(int64_t value, char* out) {
   return 1 + bytes;
 }
 
-size_t tail_size(size_t body) { return body < kWideTail ? 1 : kWideTailSize; }
-
 // REQUIRES: tail_size(body) bytes at `tail`.
 bool is_tail_of(size_t body, const char* tail) {
   if (body < kWideTail) return static_cast<uint8_t>(*tail) == body;
@@ -53,22 +35,13 @@ bool is_tail_of(size_t body, const char* tail) {
 }  // namespace
 
 StringView best_element(std::string_view text) {
-  if (text.size() <= kInt64TextMax) {
+  // An integer begins with a digit or '-', and neither comes after '9'.
+  if (!text.empty() && text[0] <= '9' && text.size() <= kInt64TextMax) {
     if (const auto integer = parse_int64(text)) {
       return {.is_integer = true, .integer = *integer, .bytes = {}};
     }
   }
   return {.is_integer = false, .integer = 0, .bytes = text};
-}
-
-size_t body_size(const StringView& element) {
-  if (element.is_integer) return 1 + integer_bytes(element.integer);
-  return (element.bytes.size() <= kShortMax ? 1 : kLongHead) + element.bytes.size();
-}
-
-size_t encoded_size(const StringView& element) {
-  const size_t body = body_size(element);
-  return body + tail_size(body);
 }
 
 size_t encode_body(const StringView& element, char* out) {
@@ -105,23 +78,6 @@ void append(std::string& out, const StringView& element) {
   encode(element, out.data() + before);
 }
 
-Decoded decode(const char* at) {
-  Decoded decoded = decode_body(at);
-  decoded.size += tail_size(decoded.size);
-  return decoded;
-}
-
-size_t size_at(const char* at) {
-  const size_t body = body_size_at(at);
-  return body + tail_size(body);
-}
-
-size_t size_before(const char* end) {
-  const auto last = static_cast<uint8_t>(end[-1]);
-  if (last < kWideTail) return size_t{last} + 1;
-  return load<uint32_t>(end - kWideTailSize) + kWideTailSize;
-}
-
 Decoded decode_checked(std::string_view bytes) {
   if (bytes.empty()) return {};
   if (head_at(bytes.data()) == kLong && bytes.size() < kLongHead) return {};
@@ -135,10 +91,14 @@ Wanted::Wanted(const StringView& element) : text_(element.bytes) {
   if (element.is_integer) {
     size_ = static_cast<uint8_t>(put_integer(element.integer, bytes_));
     head_ = bytes_[0];
+    last_offset_ = static_cast<uint8_t>(size_ - 1);
+    last_ = bytes_[last_offset_];
     return;
   }
   is_long_ = text_.size() > kShortMax;
   head_ = static_cast<char>(is_long_ ? kLong : text_.size());
+  if (!is_long_) last_offset_ = static_cast<uint8_t>(text_.size());
+  last_ = last_offset_ == 0 ? head_ : text_.back();
 }
 
 bool Wanted::equals_rest(const char* at) const {

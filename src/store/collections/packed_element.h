@@ -19,12 +19,13 @@
 #include <cstring>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "store/entry.h"
 
 namespace quoris::store::packed {
 
-// The heads, for the inline readers below.
+// Heads and tails, for the inline functions below.
 namespace layout {
 
 inline constexpr uint8_t kShortMax = 0xBF;
@@ -36,6 +37,8 @@ inline constexpr uint8_t kInt64 = 0xC4;
 inline constexpr uint8_t kSmall = 0xC5;
 inline constexpr int64_t kSmallMax = 0xFF - kSmall;
 inline constexpr size_t kLongHead = 1 + sizeof(uint32_t);
+inline constexpr uint8_t kWideTail = 0xFF;
+inline constexpr size_t kWideTailSize = sizeof(uint32_t) + 1;
 
 template <class Integer>
 Integer load(const char* at) {
@@ -54,13 +57,32 @@ inline size_t body_size_at(const char* at) {
   return head >= kSmall ? 1 : 1 + (size_t{1} << (head - kInt8));
 }
 
+inline size_t tail_size(size_t body) { return body < kWideTail ? 1 : kWideTailSize; }
+
+inline size_t integer_bytes(int64_t value) {
+  if (value >= 0 && value <= kSmallMax) return 0;
+  if (std::in_range<int8_t>(value)) return sizeof(int8_t);
+  if (std::in_range<int16_t>(value)) return sizeof(int16_t);
+  return std::in_range<int32_t>(value) ? sizeof(int32_t) : sizeof(int64_t);
+}
+
 }  // namespace layout
 
 // An element to write, in its canonical form.
 [[nodiscard]] StringView best_element(std::string_view text);
 
+// Bytes of the element's head and data.
+[[nodiscard]] inline size_t body_size(const StringView& element) {
+  using namespace layout;
+  if (element.is_integer) return 1 + integer_bytes(element.integer);
+  return (element.bytes.size() <= kShortMax ? 1 : kLongHead) + element.bytes.size();
+}
+
 // Bytes of the element's encoding, tail included.
-[[nodiscard]] size_t encoded_size(const StringView& element);
+[[nodiscard]] inline size_t encoded_size(const StringView& element) {
+  const size_t body = body_size(element);
+  return body + layout::tail_size(body);
+}
 
 // Writes it; returns its size. REQUIRES: room for encoded_size(element).
 size_t encode(const StringView& element, char* out);
@@ -68,7 +90,6 @@ size_t encode(const StringView& element, char* out);
 void append(std::string& out, const StringView& element);
 
 // The same without the tail, for what is only read forwards.
-[[nodiscard]] size_t body_size(const StringView& element);
 size_t encode_body(const StringView& element, char* out);
 
 // The element that begins at `at`. Views into it.
@@ -76,8 +97,6 @@ struct Decoded {
   StringView value;
   size_t size = 0;  // of the whole encoding
 };
-
-[[nodiscard]] Decoded decode(const char* at);
 
 [[nodiscard]] inline Decoded decode_body(const char* at) {
   using namespace layout;
@@ -110,10 +129,28 @@ struct Decoded {
   return decoded;
 }
 
+[[nodiscard]] inline Decoded decode(const char* at) {
+  Decoded decoded = decode_body(at);
+  decoded.size += layout::tail_size(decoded.size);
+  return decoded;
+}
+
 // Size of the element that begins at `at`.
-[[nodiscard]] size_t size_at(const char* at);
+[[nodiscard]] inline size_t size_at(const char* at) {
+  // The common case is a branch, so that a walk does not wait for the arithmetic.
+  const uint8_t head = layout::head_at(at);
+  if (head <= layout::kShortMax) return size_t{head} + 2;
+  const size_t body = layout::body_size_at(at);
+  return body + layout::tail_size(body);
+}
+
 // The size of the element whose encoding ends at `end`.
-[[nodiscard]] size_t size_before(const char* end);
+[[nodiscard]] inline size_t size_before(const char* end) {
+  using namespace layout;
+  const auto last = static_cast<uint8_t>(end[-1]);
+  if (last < kWideTail) return size_t{last} + 1;
+  return load<uint32_t>(end - kWideTailSize) + kWideTailSize;
+}
 
 // Decodes bytes that came from outside (a file, a peer): size 0 if they are no element.
 [[nodiscard]] Decoded decode_checked(std::string_view bytes);
@@ -123,12 +160,17 @@ class Wanted {
  public:
   explicit Wanted(const StringView& element);
 
-  [[nodiscard]] bool equals(const char* at) const { return *at == head_ && equals_rest(at); }
+  // Elements of one length often share a prefix, so the last byte is compared before the rest.
+  [[nodiscard]] bool equals(const char* at) const {
+    return *at == head_ && at[last_offset_] == last_ && equals_rest(at);
+  }
 
  private:
   [[nodiscard]] bool equals_rest(const char* at) const;
 
   char head_ = 0;
+  char last_ = 0;
+  uint8_t last_offset_ = 0;  // 0 for a long string: its head does not give its length
   bool is_long_ = false;
   uint8_t size_ = 0;    // of head and data of what is not long
   char bytes_[9] = {};  // head and data of an integer

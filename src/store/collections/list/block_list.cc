@@ -274,6 +274,22 @@ void BlockList::insert(size_t index, const StringView& item, const BlockLimits& 
   tidy(place.slot, limits);
 }
 
+void BlockList::append(std::span<const StringView> items, const BlockLimits& limits) {
+  for (size_t i = 0; i < items.size();) {
+    // This thaws the last block and makes room in it. What else fits there is written directly.
+    insert(size_, items[i++], limits);
+    Slot& last = row_.back();
+    Block& block = *last.block;
+    for (; i < items.size(); ++i) {
+      const size_t bytes = packed::encoded_size(items[i]);
+      if (bytes > block.capacity - block.end || !takes(last, bytes, limits)) break;
+      block.end += static_cast<uint32_t>(packed::encode(items[i], block.at(block.end)));
+      ++last.count;
+      ++size_;
+    }
+  }
+}
+
 void BlockList::push(Side side, const StringView& item, size_t bytes, const BlockLimits& limits) {
   const size_t end = side == Side::front ? 0 : blocks() - (blocks() > 0 ? 1 : 0);
   if (blocks() > 0 && takes(slot(end), bytes, limits)) {
@@ -450,10 +466,10 @@ void BlockList::tidy(size_t index, const BlockLimits& limits) {
   for (size_t near = lowest; near < last && near <= index; ++near) shrink_if_sparse(slot(near));
 }
 
-// The same for all after a removal here and there. Empty blocks go.
-void BlockList::tidy_all(const BlockLimits& limits) {
-  size_t kept = 0;
-  for (size_t i = 0; i < blocks(); ++i) {
+// The same for the slots [from, to) after a removal here and there. Empty blocks go.
+void BlockList::tidy_range(size_t from, size_t to, const BlockLimits& limits) {
+  size_t kept = from;
+  for (size_t i = from; i < to; ++i) {
     const Slot next = slot(i);
     if (next.count == 0) {
       free_block(next.block);
@@ -463,8 +479,8 @@ void BlockList::tidy_all(const BlockLimits& limits) {
       slot(kept++) = next;
     }
   }
-  remove_slots(kept, blocks());
-  for (size_t i = 0; i < blocks(); ++i) shrink_if_sparse(slot(i));
+  remove_slots(kept, to);
+  for (size_t i = from; i < kept; ++i) shrink_if_sparse(slot(i));
 }
 
 // --- LREM ---------------------------------------------------------------------------------------
@@ -473,7 +489,8 @@ size_t BlockList::remove(const ListRemoval& removal, const BlockLimits& limits,
                          const std::function<void(size_t)>& step) {
   const packed::Wanted wanted(removal.item);
   size_t removed = 0;
-  for (size_t n = 0; n < blocks() && removed < removal.count_max; ++n) {
+  size_t n = 0;
+  for (; n < blocks() && removed < removal.count_max; ++n) {
     Slot& slot = this->slot(removal.from_tail ? blocks() - 1 - n : n);
     if (step) step(slot.count);
     if (is_frozen(*slot.block)) {
@@ -486,7 +503,11 @@ size_t BlockList::remove(const ListRemoval& removal, const BlockLimits& limits,
     removed += some;
   }
   size_ -= removed;
-  if (removed > 0) tidy_all(limits);
+  if (removed == 0) return 0;
+  // The blocks that were searched, and the next one, which may merge with them.
+  const size_t near = std::min(n + 1, blocks());
+  const size_t from = removal.from_tail ? blocks() - near : 0;
+  tidy_range(from, from + near, limits);
   return removed;
 }
 

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -66,6 +67,8 @@ class BlockList final : public LargeValue {
 
   // Inserts in front of the item at `index`, or behind the last. REQUIRES: index <= size().
   void insert(size_t index, const StringView& item, const BlockLimits& limits);
+  // The same as inserting each behind the last.
+  void append(std::span<const StringView> items, const BlockLimits& limits);
   // REQUIRES: index + count <= size().
   void erase(size_t index, size_t count, const BlockLimits& limits);
   // REQUIRES: index < size().
@@ -87,6 +90,15 @@ class BlockList final : public LargeValue {
     size_t bytes = 0;
     for (size_t i = 0; i < blocks() && bytes < enough; ++i) bytes += slot(i).block->used();
     return bytes;
+  }
+
+  // Calls `visit(std::string_view items, size_t count)` with the encoded items of each block.
+  template <class Visit>
+  void for_each_block(Visit&& visit) const {
+    for (size_t i = 0; i < blocks(); ++i) {
+      Block* block = slot(i).block;
+      visit(std::string_view(block->at(block->begin), block->used()), slot(i).count);
+    }
   }
 
   // Blocks, and whether the invariants hold: for tests.
@@ -156,7 +168,7 @@ class BlockList final : public LargeValue {
   [[nodiscard]] static bool merges(const Slot& left, const Slot& right, const BlockLimits& limits);
   void append_items(Slot& left, const Slot& right);
   void tidy(size_t index, const BlockLimits& limits);
-  void tidy_all(const BlockLimits& limits);
+  void tidy_range(size_t from, size_t to, const BlockLimits& limits);
   void shrink_if_sparse(Slot& slot);
 
   std::vector<Slot> row_;

@@ -67,6 +67,7 @@ void ListValue::insert(size_t index, std::span<const StringView> items) {
   }
   const BlockLimits limits = block_limits(limits_.list_max_packed);
   change_blocks([&](BlockList& blocks) {
+    if (index == blocks.size()) return blocks.append(items, limits);
     // At the head the last of them first: so each is a push.
     for (size_t i = 0; i < items.size(); ++i) {
       if (index == 0) {

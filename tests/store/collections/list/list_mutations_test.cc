@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "store/collections/elements.h"
 #include "store/collections/list/list_value.h"
 #include "store/write/writer.h"
 #include "tests/store/test_rng.h"
@@ -177,6 +178,29 @@ TEST_CASE("list mutations: a large list that is copied arrives in pieces, in ord
     ++at;
     return true;
   });
+}
+
+TEST_CASE("list mutations: a piece ends with the item that fills it, whatever the blocks are",
+          "[store]") {
+  Fixture f;
+  std::vector<std::string> items;
+  for (size_t i = 0; i < 5000; ++i) items.emplace_back(i % 700 == 0 ? 9000 : i % 23, 'x');
+  const std::vector<std::string_view> views(items.begin(), items.end());
+  f.writer.list_insert(f.key(), nullptr, 0, views, "");
+  REQUIRE(ListView(*f.find()).blocks()->is_sound());
+  for (const size_t bytes : {0, 100, 20'000, 1'000'000}) {
+    size_t done = 0;
+    for_each_piece(*f.find(), bytes, [&](std::string_view piece, size_t count) {
+      std::string expected;
+      const size_t first = done;
+      do {
+        packed::append(expected, {.bytes = items.at(done++)});
+      } while (expected.size() < bytes && done < items.size());
+      REQUIRE(piece == expected);
+      REQUIRE(count == done - first);
+    });
+    CHECK(done == items.size());
+  }
 }
 
 TEST_CASE("list mutations: items that came in another form are kept in the best one", "[store]") {
