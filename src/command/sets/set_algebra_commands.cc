@@ -53,6 +53,11 @@ class Gathered {
   explicit Gathered(DataContext& context)
       : table_(std::make_unique<SetTable>(context.keyspace().secret())), claim_(context.memory()) {}
 
+  // REQUIRES: it is empty.
+  void reserve(size_t members) {
+    if (claim_.grow_to(members * sizeof(void*))) table_->reserve(members);
+  }
+
   // Returns false if the node has no memory for it.
   bool add(const StringView& member) {
     const std::string_view text = member.text(digits_);
@@ -149,6 +154,9 @@ std::unique_ptr<SetTable> gather(DataContext& context, Operation operation, Sets
   if (operation == Operation::intersection) {
     intersect(context, sets, add);
   } else if (operation == Operation::all) {
+    size_t largest = 0;
+    for (const SetView& set : sets.present) largest = std::max(largest, set.size());
+    result.reserve(largest);
     for (const SetView& set : sets.present) result.add_all(context, set);
   } else if (!sets.first_missing) {
     if (subtracts_by_lookup(sets)) {

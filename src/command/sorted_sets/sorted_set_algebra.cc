@@ -51,6 +51,11 @@ class Input {
     }
   }
 
+  [[nodiscard]] size_t size() const {
+    if (zset_) return zset_->size();
+    return set_ ? set_->size() : 0;
+  }
+
   // Times its weight; NaN where that gives none: in an intersection Redis makes a 0 of the sum
   // only.
   [[nodiscard]] std::optional<double> score(std::string_view member) const {
@@ -233,8 +238,14 @@ struct CombinedScores {
   MemoryClaim claim;
 };
 
+// REQUIRES: the largest input is the last.
 void unite(DataContext& context, const std::vector<Input>& inputs, Aggregate aggregate,
            CombinedScores& result) {
+  // The table is temporary, so it may be twice as large as the result turns out to be.
+  size_t total = 0;
+  for (const Input& input : inputs) total += input.size();
+  const size_t expected = std::min(total, 2 * inputs.back().size());
+  if (result.claim.grow_to(expected * sizeof(void*))) result.table.reserve(expected);
   for (const Input& input : inputs) {
     input.for_each([&](std::string_view member, double score) {
       context.step();

@@ -264,7 +264,7 @@ class MemberTable final : public LargeValue {
     dictionary_.prefetch_items(hash, item_memory_ > kCacheLine * dictionary_.size());
   }
 
-  // Makes room for members that are about to come in the order of a walk. REQUIRES: size() is 0.
+  // Makes room for so many members at once. REQUIRES: size() is 0.
   void reserve(size_t members) { dictionary_.reserve(members); }
 
   [[nodiscard]] Item* find(std::string_view member, uint64_t hash) const {

@@ -60,12 +60,24 @@ bool read_elements(const Mutation& mutation, Elements& elements) {
   return sound && check.is_good();
 }
 
-// Here and below, what ends up large is made so first: a block takes long to search for each of
-// many elements.
+// What ends up large is made so first: a block takes long to search for each of many elements.
+template <class Value>
+void prepare_value(Value& value, const Mutation& mutation, const Elements& elements,
+                   HashSecret secret, Breath& breath) {
+  const size_t step = ElementCheck(mutation).each();
+  const size_t added = adds(mutation.kind) ? elements.size() / step : 0;
+  const auto name_at = [&elements, step](size_t i) { return elements[i * step]; };
+  const NameBatch batch = batch_for(value.entry(), added, name_at, secret, breath);
+  if (mutation.encoding == Encoding::large || mutation.encoding == Encoding::timed_large) {
+    value.make_large(batch.reservation);
+  }
+  value.expect(batch);
+}
+
 Entry& apply_to_set(Keyspace& db, const HashedKey& key, Entry& entry, const Mutation& mutation,
                     const Elements& elements, Breath& breath) {
   SetValue value(db, key, entry, kNoLimits);
-  if (mutation.encoding == Encoding::large) value.make_large();
+  prepare_value(value, mutation, elements, db.secret(), breath);
   Texts text;
   for (const StringView& element : elements) {
     breath.work();
@@ -82,9 +94,7 @@ Entry& apply_to_hash(Keyspace& db, const HashedKey& key, Entry& entry, const Mut
                      const Elements& elements, Breath& breath) {
   HashValue value(db, key, entry, kNoLimits);
   const bool is_timed = elements_of_field(mutation.encoding) == 3;
-  if (mutation.encoding == Encoding::large || mutation.encoding == Encoding::timed_large) {
-    value.make_large();
-  }
+  prepare_value(value, mutation, elements, db.secret(), breath);
   if (is_timed) value.make_timed();
   Texts text;
   const size_t step = ElementCheck(mutation).each();
@@ -121,7 +131,7 @@ bool fits_list(const Entry& entry, const Mutation& mutation, const Elements& ele
 
 // REQUIRES: fits_list().
 Entry& apply_to_list(Keyspace& db, const HashedKey& key, Entry& entry, const Mutation& mutation,
-                     Elements elements) {
+                     Elements& elements) {
   // Equal items stand as equal bytes, whatever form they came in.
   for (StringView& element : elements) {
     if (!element.is_integer) element = packed::best_element(element.bytes);
@@ -148,7 +158,7 @@ Entry& apply_to_list(Keyspace& db, const HashedKey& key, Entry& entry, const Mut
 Entry& apply_to_zset(Keyspace& db, const HashedKey& key, Entry& entry, const Mutation& mutation,
                      const Elements& elements, Breath& breath) {
   ZsetValue value(db, key, entry, kNoLimits);
-  if (mutation.encoding == Encoding::large) value.make_large();
+  prepare_value(value, mutation, elements, db.secret(), breath);
   Texts text;
   if (mutation.kind == MutationKind::remove_elements) {
     for (const StringView& member : elements) {
@@ -165,7 +175,7 @@ Entry& apply_to_zset(Keyspace& db, const HashedKey& key, Entry& entry, const Mut
 }
 
 Entry& apply_elements(Keyspace& db, const HashedKey& key, Entry& entry, const Mutation& mutation,
-                      const Elements& elements, Breath& breath) {
+                      Elements& elements, Breath& breath) {
   switch (mutation.type) {
     case Type::set:
       return apply_to_set(db, key, entry, mutation, elements, breath);

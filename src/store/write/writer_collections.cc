@@ -106,6 +106,8 @@ size_t Writer::set_add(const HashedKey& key, Entry* entry,
     entry = &create(key, {.type = Type::set, .encoding = encoding, .block = block});
   }
   SetValue value(keyspace_, key, *entry, store_.limits());
+  const auto name_at = [members](size_t i) { return StringView{.bytes = members[i]}; };
+  value.expect(batch_for(*entry, members.size(), name_at, keyspace_.secret(), store_.breath()));
   size_t added = 0;
   elements_.clear();
   for (const std::string_view member : members) {
@@ -191,6 +193,9 @@ size_t Writer::hash_set(const HashedKey& key, Entry* entry,
   const bool is_timed = value.entry().has_field_times();
   // A large one may hold fields whose time has come: these are new.
   const bool may_hide = is_timed && value.entry().is_large();
+  const auto name_at = [&](size_t i) { return StringView{.bytes = fields_and_values[2 * i]}; };
+  value.expect(batch_for(value.entry(), fields_and_values.size() / 2, name_at, keyspace_.secret(),
+                         store_.breath()));
   size_t added = 0;
   elements_.clear();
   for (size_t i = 0; i < fields_and_values.size(); i += 2) {

@@ -25,6 +25,10 @@ ScoreChanges Writer::zset_set(const HashedKey& key, Entry* entry,
     entry = &create(key, {.type = Type::zset, .encoding = Encoding::packed, .block = block});
   }
   ZsetValue value(keyspace_, key, *entry, store_.limits());
+  if (!rules.only_present) {
+    const auto name_at = [members](size_t i) { return StringView{.bytes = members[i].member}; };
+    value.expect(batch_for(*entry, members.size(), name_at, keyspace_.secret(), store_.breath()));
+  }
   ScoreChanges changes;
   elements_.clear();
   for (const ScoredMember& member : members) {
@@ -75,12 +79,13 @@ void Writer::zset_store(const HashedKey& key, std::span<ScoredMember> members,
     if (remove(key)) notify(EventClass::generic, "del", key.bytes);
     return;
   }
-  std::sort(members.begin(), members.end());
+  if (!std::is_sorted(members.begin(), members.end())) std::sort(members.begin(), members.end());
   if (ZsetValue::fits(members, store_.limits())) {
     const std::string block = ZsetValue::block_of(members);
     put_block(key, {.type = Type::zset, .block = block}, kNoExpiry);
   } else {
     auto value = std::make_unique<SortedMembers>(keyspace_.secret());
+    value->reserve(members.size());
     for (const ScoredMember& member : members) {
       store_.breath().work();
       value->insert(member.member, member.score);

@@ -17,6 +17,10 @@ const HashTable* hash_table_of(const Entry& entry) {
   return entry.is_large() ? static_cast<const HashTable*>(&entry.large()) : nullptr;
 }
 
+size_t packed_fields_max(const CollectionLimits& limits, size_t elements_per_field) {
+  return std::min(limits.hash_max_packed_fields, kPackedElementsMax / elements_per_field);
+}
+
 }  // namespace
 
 uint32_t earliest_field_due(const Entry& entry) {
@@ -128,6 +132,13 @@ HashView::Pair HashView::random(Rng& rng) const {
 
 // --- change --------------------------------------------------------------------------------------
 
+void HashValue::expect(const NameBatch& batch) {
+  if (batch.distinct == 0 || entry_->is_large()) return;
+  const size_t most = packed_fields_max(limits_, elements_of_field(entry_->encoding()));
+  if (batch.distinct > std::max(most, size())) return make_large(batch.reservation);
+  are_names_new_ = batch.has_no_repeats && size() == 0;
+}
+
 bool HashValue::set(std::string_view field, std::string_view value, int64_t expire_at_ms) {
   const size_t longest = std::max(field.size(), value.size());
   if (!entry_->is_large() && longest > limits_.hash_max_packed_bytes) make_large();
@@ -145,7 +156,8 @@ bool HashValue::set_packed(std::string_view field, std::string_view value, int64
     const PackedView view(entry_->block());
     const std::array elements = {packed::best_element(field), packed::best_element(value),
                                  time_element(expire_at_ms)};
-    const size_t at = view.find(packed::Wanted(elements[0]), kStep);
+    const size_t at =
+        are_names_new_ ? PackedView::kNone : view.find(packed::Wanted(elements[0]), kStep);
     const bool is_new = at == PackedView::kNone;
     // What takes the place of what: all of a new field, or what stands behind the name.
     const auto written = std::span(elements).first(kStep).subspan(is_new ? 0 : 1);
@@ -154,7 +166,7 @@ bool HashValue::set_packed(std::string_view field, std::string_view value, int64
     for (size_t i = 1; i < kStep && !is_new; ++i) gone = view.next(from + gone) - from;
     size_t added = 0;
     for (const StringView& element : written) added += packed::encoded_size(element);
-    const size_t fields_max = std::min(limits_.hash_max_packed_fields, kPackedElementsMax / kStep);
+    const size_t fields_max = packed_fields_max(limits_, kStep);
     const size_t fields = view.count() / kStep + (is_new ? 1 : 0);
     if (fields > fields_max || view.end() - gone + added > kPackedBytesMax) {
       make_large();
@@ -266,9 +278,10 @@ size_t HashValue::take_over_packed(int64_t now_ms,
 
 // --- forms ---------------------------------------------------------------------------------------
 
-void HashValue::make_large() {
+void HashValue::make_large(size_t reservation) {
   if (entry_->is_large()) return;
   auto table = std::make_unique<HashTable>(keyspace_.secret());
+  table->reserve(reservation);
   char field_digits[kInt64TextMax + 1];
   char value_digits[kInt64TextMax + 1];
   HashView(*entry_).for_each([&](const StringView& field, const StringView& value, int64_t at_ms) {

@@ -16,6 +16,7 @@
 
 #include "store/collections/collection_limits.h"
 #include "store/collections/member_table.h"
+#include "store/collections/name_batch.h"
 #include "store/collections/packed.h"
 #include "store/keyspace/keyspace.h"
 
@@ -123,6 +124,8 @@ class HashValue {
 
   [[nodiscard]] size_t size() const { return HashView(*entry_).size(); }
 
+  // Prepares for a batch. REQUIRES: set() is called once for each of its names, and for no other.
+  void expect(const NameBatch& batch);
   // True if the field is new. Field and value may not lie in the hash. It goes at `expire_at_ms`.
   bool set(std::string_view field, std::string_view value, int64_t expire_at_ms = kNoExpiry);
   // False if it was not there.
@@ -137,7 +140,7 @@ class HashValue {
                    const std::function<void(const StringView&)>& taken);
 
   // Into the table form; nothing if it has it.
-  void make_large();
+  void make_large(size_t reservation = 0);
   // Into a form whose fields may have times; nothing if it has one.
   void make_timed();
 
@@ -150,6 +153,7 @@ class HashValue {
   const HashedKey& key_;
   Entry* entry_;
   const CollectionLimits& limits_;
+  bool are_names_new_ = false;  // so the block need not be searched
 };
 
 // --- templates ----------------------------------------------------------------------------------

@@ -91,6 +91,14 @@ std::optional<SetValue::Block> SetValue::block_of(const SetTable& members,
   return Block{.encoding = Encoding::packed, .bytes = packed::block_of(elements, members.size())};
 }
 
+void SetValue::expect(const NameBatch& batch) {
+  if (batch.distinct == 0 || entry_->is_large()) return;
+  size_t most = set_members_max(limits_);
+  if (entry_->encoding() == Encoding::intset) most = std::max(most, intset_members_max(limits_));
+  if (batch.distinct > std::max(most, size())) return make_large(batch.reservation);
+  are_names_new_ = batch.has_no_repeats && size() == 0;
+}
+
 bool SetValue::add(std::string_view member) {
   if (entry_->is_large()) return add_large(member);
   if (entry_->encoding() == Encoding::intset) {
@@ -112,7 +120,7 @@ bool SetValue::add_to_intset(int64_t member) {
 bool SetValue::add_packed(std::string_view member) {
   const PackedView view(entry_->block());
   const StringView element = packed::best_element(member);
-  if (view.find(packed::Wanted(element), 1) != PackedView::kNone) return false;
+  if (!are_names_new_ && view.find(packed::Wanted(element), 1) != PackedView::kNone) return false;
   if (member.size() > limits_.set_max_packed_bytes || view.count() >= set_members_max(limits_) ||
       view.end() + packed::encoded_size(element) > kPackedBytesMax) {
     make_large();
@@ -168,9 +176,10 @@ void SetValue::make_packed() {
   entry_ = &keyspace_.replace_block(key_, *entry_, Encoding::packed, block);
 }
 
-void SetValue::make_large() {
+void SetValue::make_large(size_t reservation) {
   if (entry_->is_large()) return;
   auto table = std::make_unique<SetTable>(keyspace_.secret());
+  table->reserve(reservation);
   char digits[kInt64TextMax + 1];
   SetView(*entry_).for_each([&](const StringView& member) {
     const std::string_view text = member.text(digits);

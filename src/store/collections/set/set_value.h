@@ -10,6 +10,7 @@
 
 #include "store/collections/collection_limits.h"
 #include "store/collections/member_table.h"
+#include "store/collections/name_batch.h"
 #include "store/collections/packed.h"
 #include "store/collections/set/intset.h"
 
@@ -71,6 +72,8 @@ class SetValue {
 
   [[nodiscard]] size_t size() const { return SetView(*entry_).size(); }
 
+  // Prepares for a batch. REQUIRES: add() is called once for each of its names, and for no other.
+  void expect(const NameBatch& batch);
   // False if it was there. `member` may not lie in the set.
   bool add(std::string_view member);
   // False if it was not there.
@@ -80,7 +83,7 @@ class SetValue {
   template <class Taken>
   void take_random(Rng& rng, Taken&& taken);
   // Into the table form; nothing if it has it.
-  void make_large();
+  void make_large(size_t reservation = 0);
 
  private:
   bool add_to_intset(int64_t member);
@@ -92,6 +95,7 @@ class SetValue {
   const HashedKey& key_;
   Entry* entry_;
   const CollectionLimits& limits_;
+  bool are_names_new_ = false;  // so the block need not be searched
 };
 
 // --- templates ----------------------------------------------------------------------------------

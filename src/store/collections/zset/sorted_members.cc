@@ -20,6 +20,7 @@ size_t SortedMembers::free_some(size_t count_max) {
 
 std::unique_ptr<LargeValue> SortedMembers::clone(Breath& breath) const {
   auto copy = std::make_unique<SortedMembers>(table_.secret());
+  copy->reserve(size());
   for (ScoreTree::Cursor at = tree_.at(0); at.valid(); at.next()) {
     breath.work();
     copy->insert(at.item().member(), at.score());

@@ -97,9 +97,17 @@ ZsetView::Place ZsetView::partition(const Before& before) const {
 
 ZsetView::Place ZsetView::place_of(std::string_view member, double score) const {
   char digits[kInt64TextMax + 1];
-  return partition([&](const StringView& other, double its_score) {
+  const auto before = [&](const StringView& other, double its_score) {
     return its_score < score || (its_score == score && other.text(digits) < member);
-  });
+  };
+  // Members often arrive in order.
+  if (const PackedView view = packed(); view.count() > 0) {
+    const size_t last = view.previous(view.end());
+    if (before(view.at(view.previous(last)), score_of(view.at(last)))) {
+      return {.offset = view.end(), .rank = size()};
+    }
+  }
+  return partition(before);
 }
 
 size_t ZsetView::rank(const ScoreBound& bound) const {
@@ -157,6 +165,13 @@ std::string ZsetValue::block_of(std::span<const ScoredMember> members) {
   return packed::block_of(elements, members.size() * ZsetView::kStep);
 }
 
+void ZsetValue::expect(const NameBatch& batch) {
+  if (batch.distinct == 0 || entry_->is_large()) return;
+  const size_t most = packed_members_max(limits_);
+  if (batch.distinct > std::max(most, size())) return make_large(batch.reservation);
+  are_names_new_ = batch.has_no_repeats && size() == 0;
+}
+
 ScoreOutcome ZsetValue::set(std::string_view member, double score, const ScoreRules& rules) {
   QUORIS_ASSERT(!std::isnan(score));
   return entry_->is_large() ? set_large(member, score, rules) : set_packed(member, score, rules);
@@ -164,7 +179,9 @@ ScoreOutcome ZsetValue::set(std::string_view member, double score, const ScoreRu
 
 ScoreOutcome ZsetValue::set_packed(std::string_view member, double score, const ScoreRules& rules) {
   const PackedView view(entry_->block());
-  const size_t at = view.find(packed::Wanted(packed::best_element(member)), ZsetView::kStep);
+  const size_t at = are_names_new_
+                        ? PackedView::kNone
+                        : view.find(packed::Wanted(packed::best_element(member)), ZsetView::kStep);
   if (at != PackedView::kNone) {
     const double present = score_of(view.at(view.next(at)));
     ScoreOutcome outcome = decide(rules, &present, score);
@@ -240,9 +257,10 @@ bool ZsetValue::remove(std::string_view member) {
   return true;
 }
 
-void ZsetValue::make_large() {
+void ZsetValue::make_large(size_t reservation) {
   if (entry_->is_large()) return;
   auto members = std::make_unique<SortedMembers>(keyspace_.secret());
+  members->reserve(reservation);
   char digits[kInt64TextMax + 1];
   ZsetView(*entry_).for_each([&](const StringView& member, double score) {
     members->insert(member.text(digits), score);

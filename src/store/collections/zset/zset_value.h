@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "store/collections/collection_limits.h"
+#include "store/collections/name_batch.h"
 #include "store/collections/packed.h"
 #include "store/collections/zset/score.h"
 #include "store/collections/zset/score_rules.h"
@@ -96,6 +97,8 @@ class ZsetValue {
 
   [[nodiscard]] size_t size() const { return ZsetView(*entry_).size(); }
 
+  // Prepares for a batch. REQUIRES: set() is called once for each of its names, and for no other.
+  void expect(const NameBatch& batch);  // not with ScoreRules::only_present
   // `member` may not lie in the set. REQUIRES: the score is not NaN.
   ScoreOutcome set(std::string_view member, double score, const ScoreRules& rules = {});
   // False if it was not there.
@@ -104,7 +107,7 @@ class ZsetValue {
   template <class Visit>
   void remove_range(size_t rank, size_t count, Visit&& visit);
   // Into the large form; nothing if it has it.
-  void make_large();
+  void make_large(size_t reservation = 0);
 
  private:
   ScoreOutcome set_packed(std::string_view member, double score, const ScoreRules& rules);
@@ -119,6 +122,7 @@ class ZsetValue {
   const HashedKey& key_;
   Entry* entry_;
   const CollectionLimits& limits_;
+  bool are_names_new_ = false;  // so the block need not be searched
 };
 
 // --- templates ----------------------------------------------------------------------------------
