@@ -1,14 +1,14 @@
 #include "rdb/crc64.h"
 
 #include <array>
-
-#include "rdb/byte_reader.h"
+#include <bit>
+#include <cstring>
 
 namespace quoris::rdb {
 
 namespace {
 
-constexpr size_t kAtOnce = 8;
+constexpr size_t kAtOnce = 16;
 
 // kTables[n][byte]: what a byte does to the sum once n more bytes have followed.
 using Tables = std::array<std::array<uint64_t, 256>, kAtOnce>;
@@ -35,14 +35,23 @@ constexpr Tables kTables = make_tables();
 }  // namespace
 
 uint64_t crc64(std::string_view bytes, uint64_t crc) {
-  ByteReader reader(bytes);
-  while (reader.rest().size() >= kAtOnce) {
-    crc ^= reader.little<uint64_t>();
-    uint64_t next = 0;
-    for (size_t i = 0; i < kAtOnce; ++i) next ^= kTables[kAtOnce - 1 - i][crc >> (8 * i) & 0xFF];
-    crc = next;
+  static_assert(std::endian::native == std::endian::little);
+  for (; bytes.size() >= kAtOnce; bytes.remove_prefix(kAtOnce)) {
+    std::array<uint64_t, 2> words{};
+    std::memcpy(words.data(), bytes.data(), kAtOnce);
+    // Only the first word depends on the sum so far.
+    const uint64_t first = words[0] ^ crc;
+    uint64_t of_first = 0;
+    uint64_t of_second = 0;
+#pragma GCC unroll 8
+    for (size_t i = 0; i < 8; ++i) {
+      of_first ^= kTables[15 - i][first >> (8 * i) & 0xFF];
+      of_second ^= kTables[7 - i][words[1] >> (8 * i) & 0xFF];
+    }
+    crc = of_first ^ of_second;
   }
-  while (!reader.at_end()) crc = kTables[0][(crc ^ reader.byte()) & 0xFF] ^ crc >> 8;
+  for (const char byte : bytes)
+    crc = kTables[0][(crc ^ static_cast<uint8_t>(byte)) & 0xFF] ^ crc >> 8;
   return crc;
 }
 

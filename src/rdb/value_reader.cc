@@ -4,7 +4,6 @@
 #include <cmath>
 #include <limits>
 #include <optional>
-#include <unordered_set>
 #include <utility>
 
 #include "base/text.h"
@@ -12,6 +11,7 @@
 #include "rdb/type_codec.h"
 #include "rdb/value_types.h"
 #include "store/collections/hash/field_time.h"
+#include "store/collections/name_batch.h"
 
 namespace quoris::rdb {
 
@@ -192,12 +192,11 @@ bool is_sound(const Value& value, Breath& breath) {
   if (value.type == store::Type::list) return true;
   const size_t step = value.type == store::Type::hash ? 2 : 1;
   if (value.elements.size() % step != 0) return false;
-  const auto hash = [&value](std::string_view text) { return hash_bytes(text, value.secret); };
-  std::unordered_set<std::string_view, decltype(hash)> seen(value.elements.size() / step, hash);
-  for (size_t i = 0; i < value.elements.size(); i += step) {
-    breath.work();
-    if (!seen.insert(value.elements[i]).second) return false;
-  }
+  const auto name_at = [&](size_t i) {
+    return store::StringView{.bytes = value.elements[i * step]};
+  };
+  const size_t names = value.elements.size() / step;
+  if (!store::count_names(names, name_at, value.secret, breath).has_no_repeats) return false;
   for (const double score : value.scores) {
     if (std::isnan(score)) return false;
   }

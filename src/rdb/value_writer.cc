@@ -1,8 +1,11 @@
 #include "rdb/value_writer.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cstring>
 #include <limits>
+#include <utility>
 
 #include "base/text.h"
 #include "rdb/payload.h"
@@ -10,14 +13,18 @@
 #include "rdb/value_types.h"
 #include "store/collections/elements.h"
 #include "store/collections/hash/hash_value.h"
+#include "store/collections/list/list_value.h"
 #include "store/collections/packed.h"
-#include "store/collections/zset/score.h"
+#include "store/collections/set/set_value.h"
+#include "store/collections/zset/zset_value.h"
 
 namespace quoris::rdb {
 
 namespace {
 
 constexpr int64_t kEndOfTimeMs = std::numeric_limits<int64_t>::max();
+// A length below this takes one byte.
+constexpr size_t kOneByteLengthEnd = 0x40;
 
 bool has_expiring_field(const store::Entry& entry) {
   return entry.has_field_times() &&
@@ -46,6 +53,74 @@ void append_timed_hash(std::string& out, const store::HashView& hash, ValueType 
   });
 }
 
+// Gathers short elements in a buffer, because appending each to a string costs more than encoding.
+class ElementBuffer {
+ public:
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): the buffer is written before it is read
+  ElementBuffer(std::string& out, const SaveStep& step) : out_(out), step_(step) {}
+
+  void add(const store::StringView& text) {
+    if (used_ + kOneByteLengthEnd > buffer_.size()) flush();
+    ++elements_;
+    if (text.bytes.size() >= kOneByteLengthEnd) {
+      flush();
+      return append_text(out_, text);
+    }
+    char* const at = buffer_.data() + used_;
+    const size_t size = text.is_integer ? format_int64(text.integer, at + 1) : text.bytes.size();
+    if (!text.is_integer) std::ranges::copy(text.bytes, at + 1);
+    *at = static_cast<char>(size);
+    used_ += 1 + size;
+  }
+
+  void add(double score) {
+    static_assert(std::endian::native == std::endian::little);
+    if (used_ + sizeof score > buffer_.size()) flush();
+    std::memcpy(buffer_.data() + used_, &score, sizeof score);
+    used_ += sizeof score;
+  }
+
+  void flush() {
+    out_.append(buffer_.data(), std::exchange(used_, 0));
+    step_(std::exchange(elements_, 0));
+  }
+
+ private:
+  std::string& out_;
+  const SaveStep& step_;
+  std::array<char, 4096> buffer_;
+  size_t used_ = 0;
+  size_t elements_ = 0;
+};
+
+// A list, a set, a sorted set, or a hash whose fields have no times.
+void append_collection(std::string& out, const store::Entry& entry, const SaveStep& step) {
+  using store::StringView;
+  const size_t size = store::collection_size(entry);
+  append_length(out, size);
+  if (size == 0) return;
+  ElementBuffer buffer(out, step);
+  const auto add_one = [&buffer](const StringView& element) {
+    buffer.add(element);
+    return true;
+  };
+  const auto add_pair = [&buffer](const StringView& name, const auto& value) {
+    buffer.add(name);
+    buffer.add(value);
+    return true;
+  };
+  if (entry.type() == store::Type::list) {
+    store::ListView(entry).forward(0, add_one);
+  } else if (entry.type() == store::Type::set) {
+    store::SetView(entry).for_each(add_one);
+  } else if (entry.type() == store::Type::hash) {
+    store::HashView(entry).for_each(add_pair);
+  } else {
+    store::ZsetView(entry).for_each(add_pair);
+  }
+  buffer.flush();
+}
+
 void append_record_value(std::string& out, const store::Entry& entry, const SaveStep& step) {
   const TypeCodec& codec = *find_type_codec(entry.type());
   if (codec.native.save != nullptr) return codec.native.save(entry, out, step);
@@ -65,7 +140,7 @@ void append_little(std::string& out, uint64_t number, size_t size) {
 }
 
 void append_length(std::string& out, uint64_t length) {
-  if (length < 0x40) {
+  if (length < kOneByteLengthEnd) {
     out += static_cast<char>(length);
   } else if (length < 0x4000) {
     append_big(out, 0x4000 | length, 2);
@@ -160,7 +235,6 @@ ValueType append_type(std::string& out, const store::Entry& entry, Dialect diale
 
 void append_value(std::string& out, const store::Entry& entry,
                   const std::function<void(size_t)>& step, Dialect dialect) {
-  constexpr size_t kPieceBytes = size_t{64} * 1024;
   const store::Type type = entry.type();
   const ValueType written = append_type(out, entry, dialect);
   if (store::is_record_type(type)) return append_record_value(out, entry, step);
@@ -168,19 +242,7 @@ void append_value(std::string& out, const store::Entry& entry,
     return append_timed_hash(out, store::HashView(entry), written, step);
   }
   if (type == store::Type::string) return append_text(out, entry.string());
-  append_length(out, store::collection_size(entry));
-  store::for_each_piece(entry, kPieceBytes, [&](std::string_view elements, size_t count) {
-    bool is_score = false;
-    store::packed::for_each_element(elements, [&](const store::StringView& element) {
-      if (is_score) {
-        append_real(out, store::score_of(element));
-      } else {
-        append_text(out, element);
-      }
-      is_score = type == store::Type::zset && !is_score;
-    });
-    step(count);
-  });
+  append_collection(out, entry, step);
 }
 
 }  // namespace quoris::rdb

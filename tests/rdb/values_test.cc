@@ -11,6 +11,8 @@
 #include "rdb/payload.h"
 #include "rdb/value_reader.h"
 #include "rdb/value_types.h"
+#include "rdb/value_writer.h"
+#include "tests/store/replica_fixture.h"
 
 namespace quoris::rdb::values_test {
 namespace {
@@ -153,6 +155,29 @@ TEST_CASE("rdb: what can't be a value is damaged or unsupported", "[rdb]") {
   CHECK(read(ValueType::string + raw("\xC3\x05\x15\x00\x61\xE0\x0A\x00")).verdict ==
         Verdict::damaged);  // one byte more than it makes
   CHECK(read("\x07" + text("module")).verdict == Verdict::unsupported);
+}
+
+TEST_CASE("rdb: the checksum of many bytes at once is that of each in turn", "[rdb]") {
+  std::string bytes;
+  uint64_t in_turn = 0;
+  for (unsigned i = 0; i < 300; ++i) {
+    bytes += static_cast<char>(i * 167);
+    in_turn = crc64(std::string_view(bytes).substr(i), in_turn);
+    REQUIRE(crc64(bytes) == in_turn);
+  }
+}
+
+TEST_CASE("rdb: a list is written with items of every length, and read back", "[rdb]") {
+  Strings items = {"-9223372036854775808", "7"};
+  for (size_t i = 0; i < 3000; ++i) items.emplace_back(i % 1000 < 900 ? i % 64 : i % 200, 'x');
+  const std::vector<std::string_view> views(items.begin(), items.end());
+  store::testing::Replicated pair;
+  pair.writer().list_insert(pair.key("k"), nullptr, 0, views, "");
+  std::string bytes;
+  size_t steps = 0;
+  append_value(bytes, *pair.find("k"), [&steps](size_t count) { steps += count; });
+  CHECK(read(bytes).elements == items);
+  CHECK(steps == items.size());
 }
 
 TEST_CASE("rdb: a payload has its checksum and a version", "[rdb]") {
