@@ -58,12 +58,15 @@ void reply_sample_by_walk(DataContext& context, const store::SetView& set, size_
 }
 
 // The same by drawing until enough have come that did not come before.
-void reply_sample_by_draws(DataContext& context, const store::SetTable& table, size_t count) {
-  std::unordered_set<const store::SetTable::Item*> drawn;
+// REQUIRES: set.is_quick_to_draw().
+void reply_sample_by_draws(DataContext& context, const store::SetView& set, size_t count) {
+  std::unordered_set<uint64_t> drawn;  // an intset's members, or the addresses of a table's
   while (drawn.size() < count) {
     context.step();
-    const store::SetTable::Item* item = table.random(context.rng());
-    if (drawn.insert(item).second) context.reply().bulk(item->member());
+    const store::StringView member = set.random(context.rng());
+    const uint64_t id = member.is_integer ? static_cast<uint64_t>(member.integer)
+                                          : reinterpret_cast<uintptr_t>(member.bytes.data());
+    if (drawn.insert(id).second) reply_element(context, member);
   }
 }
 
@@ -72,8 +75,8 @@ void reply_sample(DataContext& context, const store::SetView& set, size_t count)
   constexpr size_t kWalkShare = 3;
   context.reply().array(count);
   if (count == set.size()) return reply_members(context, set);
-  const bool few = set.table() != nullptr && count <= set.size() / kWalkShare;
-  if (few) return reply_sample_by_draws(context, *set.table(), count);
+  const bool few = set.is_quick_to_draw() && count <= set.size() / kWalkShare;
+  if (few) return reply_sample_by_draws(context, set, count);
   reply_sample_by_walk(context, set, count);
 }
 

@@ -87,7 +87,8 @@ class MemberItem {
 
   // True if a value of this length takes the place of the present one without a new allocation.
   [[nodiscard]] bool fits(std::string_view value, int64_t expire_at_ms) const noexcept {
-    const Form wanted = form_for(length(0), value.size(), expire_at_ms);
+    const bool keeps_form = form() == Form::timed && value.size() >= kUncopiedValueMin;
+    const Form wanted = keeps_form ? Form::timed : form_for(length(0), value.size(), expire_at_ms);
     return wanted == form() &&
            size_class(offset_of_parts(wanted) + length(0) + value.size()) == memory();
   }
@@ -95,9 +96,10 @@ class MemberItem {
   // REQUIRES: fits(value, expire_at_ms). `value` may lie in the present one.
   void set_value(std::string_view value, int64_t expire_at_ms) noexcept
       requires(kPayload == Payload::value) {
-    std::memmove(bytes() + parts_offset() + length(0), value.data(), value.size());
+    char* const to = bytes() + parts_offset() + length(0);
+    if (to != value.data()) std::memmove(to, value.data(), value.size());
     set_length(1, value.size());
-    if (expire_at_ms != kNoExpiry) set_expiry(expire_at_ms);
+    if (form() == Form::timed) set_expiry(expire_at_ms);
   }
 
   static void free(MemberItem* item) noexcept {
@@ -114,6 +116,8 @@ class MemberItem {
   static constexpr size_t kLengthsOffset = kPayload == Payload::score ? sizeof(double) : 0;
   static constexpr uint8_t kWideMark = 0xFF;
   static constexpr uint8_t kTimedMark = 0xFE;
+  // A value of this size keeps the room for a time when it loses its time, so it is not copied.
+  static constexpr size_t kUncopiedValueMin = 1024;
 
   // How lengths are written, and whether a time follows.
   enum class Form : uint8_t { narrow, wide, timed };

@@ -186,6 +186,22 @@ TEST_CASE("member table: a scan meets what stays while the table grows and shrin
   }
 }
 
+TEST_CASE("member table: a long value stays in place while its time goes and comes",
+          "[member_table]") {
+  constexpr int64_t kAtMs = 1'800'000'000'000;
+  HashTable table(kSecret);
+  const std::string value(5000, 'v');
+  const uint64_t hash = table.hash_of("f");
+  HashTable::Item& item = table.insert("f", hash, value, kAtMs);
+  for (const int64_t at_ms : {kNoExpiry, kAtMs + 1}) {
+    table.set_value(item, hash, item.value(), at_ms);
+    REQUIRE(table.find("f", hash) == &item);
+    CHECK(item.expire_at_ms() == at_ms);
+    CHECK(item.value() == value);
+    CHECK(table.count_over(kAtMs + 1) == (at_ms == kNoExpiry ? 0 : 1));
+  }
+}
+
 TEST_CASE("member table: it is freed in slices of the size asked for", "[member_table]") {
   SetTable table(kSecret);
   for (size_t i = 0; i < 1'000; ++i) {

@@ -53,10 +53,13 @@ size_t HashView::count_over() const {
   if (table_ != nullptr) {
     over_ = table_->count_over(over_ms_);
   } else {
-    HashView(entry_).for_each([this](const StringView&, const StringView&, int64_t expire_at_ms) {
-      over_ += is_over(expire_at_ms) ? 1 : 0;
-      return true;
-    });
+    const PackedView view(entry_.block());
+    for (size_t at = view.begin(); at < view.end();) {
+      at = view.next(view.next(at));
+      const packed::Decoded time = view.decoded(at);
+      over_ += is_over(time_of(time.value)) ? 1 : 0;
+      at += time.size;
+    }
   }
   return over_;
 }

@@ -55,6 +55,8 @@ int64_t IntsetView::at(size_t index) const {
 size_t IntsetView::lower_bound(int64_t value) const {
   size_t low = 0;
   size_t high = size();
+  // Members often arrive in order.
+  if (high == 0 || at(high - 1) < value) return high;
   while (low < high) {
     const size_t middle = low + (high - low) / 2;
     if (at(middle) < value) {

@@ -45,6 +45,9 @@ class SetView {
   // Each member as likely as any other. REQUIRES: size() > 0.
   [[nodiscard]] StringView random(Rng& rng) const;
 
+  // True if random() takes as long for many members as for few.
+  [[nodiscard]] bool is_quick_to_draw() const { return entry_->encoding() != Encoding::packed; }
+
  private:
   const Entry* entry_;
   const SetTable* table_;
