@@ -175,12 +175,31 @@ void join_runs(std::string& value, size_t at) {
   }
 }
 
+// Returns the registers that the eight runs at `at` cover, or 0 unless each run is one byte.
+uint32_t length_of_eight_runs(std::string_view value, size_t at) {
+  constexpr uint64_t kEachByte = 0x0101010101010101;
+  constexpr uint64_t kEachPair = 0x0001000100010001;
+  uint64_t word = 0;
+  if (at + sizeof word > value.size()) return 0;
+  std::memcpy(&word, value.data() + at, sizeof word);
+  const uint64_t has_value = word >> 7 & kEachByte;
+  if ((word >> 6 & kEachByte & ~has_value) != 0) return 0;
+  const uint64_t lengths = (word & kEachByte * 0x3F & ~(has_value * 0x3C)) + kEachByte;
+  const uint64_t pairs = (lengths + (lengths >> 8)) & kEachPair * 0xFF;
+  return static_cast<uint32_t>(pairs * kEachPair >> 48);
+}
+
 Raised raise_sparse(std::string& value, const Register& change, uint64_t sparse_max) {
   size_t at = kHeader;
   size_t before_at = kHeader;
   uint32_t first = 0;
   Run run;
   for (; at < value.size(); at += run.bytes, first += run.length) {
+    run = {.length = length_of_eight_runs(value, at), .bytes = 8};
+    if (run.length > 0 && first + run.length <= change.index) {
+      before_at = at + run.bytes - 1;
+      continue;
+    }
     run = run_at(value, at);
     if (run.length == 0) return Raised::corrupt;
     if (change.index < first + run.length) break;
@@ -292,11 +311,17 @@ bool merge_into(Registers& registers, std::string_view value) {
 uint64_t estimate(const Registers& registers) {
   // Neighbours are often equal, and each increment of a counter waits for the one before.
   std::array<RegisterCounts, 4> parts{};
-  for (size_t i = 0; i < kRegisters; i += parts.size()) {
-    ++parts[0][registers[i]];
-    ++parts[1][registers[i + 1]];
-    ++parts[2][registers[i + 2]];
-    ++parts[3][registers[i + 3]];
+  for (size_t i = 0; i < kRegisters; i += sizeof(uint64_t)) {
+    uint64_t word = 0;
+    std::memcpy(&word, &registers[i], sizeof word);
+    if (word == 0) {
+      parts[0][0] += sizeof word;
+      continue;
+    }
+#pragma GCC unroll 8
+    for (size_t byte = 0; byte < sizeof word; ++byte) {
+      ++parts[byte % parts.size()][word >> 8 * byte & 0xFF];
+    }
   }
   for (size_t value = 0; value <= kRegisterMax; ++value) {
     parts[0][value] += parts[1][value] + parts[2][value] + parts[3][value];
