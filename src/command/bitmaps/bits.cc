@@ -149,16 +149,32 @@ void compare_with_others(BitOperation operation, std::string& result,
   }
 }
 
+// Adds a source's bits at `index` to those seen exactly once and those seen more often.
+template <class Unit>
+void tally_bits(char* once, char* repeated, const char* source, size_t index) {
+  Unit single{};
+  Unit many{};
+  Unit bits{};
+  simd::load(single, once + index);
+  simd::load(many, repeated + index);
+  simd::load(bits, source + index);
+  many |= single & bits;
+  single = (single | bits | many) ^ many;
+  simd::store(once + index, single);
+  simd::store(repeated + index, many);
+}
+
 // `result` is as above. Leaves the bits that are set in exactly one source.
 void keep_unique_bits(std::string& result, std::span<const std::string_view> others) {
-  std::string seen = result;
-  std::string repeated;
+  std::string repeated(result.size(), '\0');
   for (const std::string_view source : others) {
-    repeated.assign(seen, 0, source.size());
-    fold_in(repeated, source, kBitAnd);
-    fold_in(seen, source, kBitOr);
-    fold_in(result, source, kBitOr);
-    fold_in(result, repeated, kBitClear);
+    simd::run([once = result.data(), many = repeated.data(), source] {
+      size_t index = 0;
+      for (; index + sizeof(simd::Words) <= source.size(); index += sizeof(simd::Words)) {
+        tally_bits<simd::Words>(once, many, source.data(), index);
+      }
+      for (; index < source.size(); ++index) tally_bits<uint8_t>(once, many, source.data(), index);
+    });
   }
 }
 
@@ -229,7 +245,9 @@ std::string combine_bits(BitOperation operation, std::span<const std::string_vie
     longest = std::max(longest, source.size());
     shortest = std::min(shortest, source.size());
   }
-  std::string result(sources.front());
+  std::string result;
+  result.reserve(longest);
+  result = sources.front();
   result.resize(longest);
   if (operation == BitOperation::none_of) {
     fold_in(result, sources.front(), [](auto& bits, const auto& other) { bits = ~other; });
