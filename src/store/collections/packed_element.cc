@@ -4,7 +4,6 @@
 #include <cstring>
 
 #include "base/assert.h"
-#include "base/text.h"
 
 namespace quoris::store::packed {
 
@@ -26,23 +25,7 @@ size_t put_integer(int64_t value, char* out) {
   return 1 + bytes;
 }
 
-// REQUIRES: tail_size(body) bytes at `tail`.
-bool is_tail_of(size_t body, const char* tail) {
-  if (body < kWideTail) return static_cast<uint8_t>(*tail) == body;
-  return load<uint32_t>(tail) == body && static_cast<uint8_t>(tail[kWideTailSize - 1]) == kWideTail;
-}
-
 }  // namespace
-
-StringView best_element(std::string_view text) {
-  // An integer begins with a digit or '-', and neither comes after '9'.
-  if (!text.empty() && text[0] <= '9' && text.size() <= kInt64TextMax) {
-    if (const auto integer = parse_int64(text)) {
-      return {.is_integer = true, .integer = *integer, .bytes = {}};
-    }
-  }
-  return {.is_integer = false, .integer = 0, .bytes = text};
-}
 
 size_t encode_body(const StringView& element, char* out) {
   if (element.is_integer) return put_integer(element.integer, out);
@@ -76,15 +59,6 @@ void append(std::string& out, const StringView& element) {
   const size_t before = out.size();
   out.resize(before + encoded_size(element));
   encode(element, out.data() + before);
-}
-
-Decoded decode_checked(std::string_view bytes) {
-  if (bytes.empty()) return {};
-  if (head_at(bytes.data()) == kLong && bytes.size() < kLongHead) return {};
-  const size_t body = body_size_at(bytes.data());
-  const size_t size = body + tail_size(body);
-  if (size > bytes.size() || !is_tail_of(body, bytes.data() + body)) return {};
-  return decode(bytes.data());
 }
 
 Wanted::Wanted(const StringView& element) : text_(element.bytes) {

@@ -21,6 +21,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "store/entry.h"
 
 namespace quoris::store::packed {
@@ -59,6 +60,12 @@ inline size_t body_size_at(const char* at) {
 
 inline size_t tail_size(size_t body) { return body < kWideTail ? 1 : kWideTailSize; }
 
+// REQUIRES: tail_size(body) bytes at `tail`.
+inline bool is_tail_of(size_t body, const char* tail) {
+  if (body < kWideTail) return static_cast<uint8_t>(*tail) == body;
+  return load<uint32_t>(tail) == body && static_cast<uint8_t>(tail[kWideTailSize - 1]) == kWideTail;
+}
+
 inline size_t integer_bytes(int64_t value) {
   if (value >= 0 && value <= kSmallMax) return 0;
   if (std::in_range<int8_t>(value)) return sizeof(int8_t);
@@ -69,7 +76,15 @@ inline size_t integer_bytes(int64_t value) {
 }  // namespace layout
 
 // An element to write, in its canonical form.
-[[nodiscard]] StringView best_element(std::string_view text);
+[[nodiscard]] inline StringView best_element(std::string_view text) {
+  // An integer begins with a digit or '-', and neither comes after '9'.
+  if (!text.empty() && text[0] <= '9' && text.size() <= kInt64TextMax) {
+    if (const auto integer = parse_int64(text)) {
+      return {.is_integer = true, .integer = *integer, .bytes = {}};
+    }
+  }
+  return {.is_integer = false, .integer = 0, .bytes = text};
+}
 
 // Bytes of the element's head and data.
 [[nodiscard]] inline size_t body_size(const StringView& element) {
@@ -153,7 +168,15 @@ struct Decoded {
 }
 
 // Decodes bytes that came from outside (a file, a peer): size 0 if they are no element.
-[[nodiscard]] Decoded decode_checked(std::string_view bytes);
+[[nodiscard]] inline Decoded decode_checked(std::string_view bytes) {
+  using namespace layout;
+  if (bytes.empty()) return {};
+  if (head_at(bytes.data()) == kLong && bytes.size() < kLongHead) return {};
+  const size_t body = body_size_at(bytes.data());
+  const size_t size = body + tail_size(body);
+  if (size > bytes.size() || !is_tail_of(body, bytes.data() + body)) return {};
+  return decode(bytes.data());
+}
 
 // An element in search of its equals: encoded once, then compared as bytes.
 class Wanted {

@@ -30,9 +30,6 @@ class SetView {
   // A member as another set shows it: an integer, or any text.
   [[nodiscard]] bool contains(const StringView& member) const;
 
-  // Null if the set is in one block.
-  [[nodiscard]] const SetTable* table() const { return table_; }
-
   // `visit(StringView member)` returns false to stop. The order stays the same while nothing is
   // changed.
   template <class Visit>
