@@ -16,17 +16,29 @@ using store::StreamId;
 using store::StreamValue;
 using store::StringView;
 
+// These write the low `size` bytes of a number, and return the end.
+char* put_little_endian(char* out, uint64_t number, size_t size) {
+  for (size_t i = 0; i < size; ++i) *out++ = static_cast<char>(number >> (8 * i));
+  return out;
+}
+
+char* put_big_endian(char* out, uint64_t number, size_t size) {
+  for (size_t i = size; i > 0; --i) *out++ = static_cast<char>(number >> (8 * (i - 1)));
+  return out;
+}
+
 // A listpack: each element with its size behind it.
 class ListpackWriter {
  public:
   void add(const StringView& element) {
-    const size_t begin = bytes_.size();
-    if (element.is_integer) {
-      add_integer(element.integer);
-    } else {
-      add_text(element.bytes);
-    }
-    add_back_length(bytes_.size() - begin);
+    constexpr size_t kAroundMax = 9 + 5;  // the longest head and back length
+    const size_t needed = size_ + element.bytes.size() + kAroundMax;
+    if (needed > bytes_.size()) bytes_.resize(needed + kSpareBytes);
+    char* const begin = bytes_.data() + size_;
+    char* end =
+        element.is_integer ? put_integer(begin, element.integer) : put_text(begin, element.bytes);
+    end = put_back_length(end, static_cast<size_t>(end - begin));
+    size_ += static_cast<size_t>(end - begin);
     ++count_;
   }
 
@@ -37,67 +49,68 @@ class ListpackWriter {
   void append_to(std::string& out) const {
     constexpr size_t kAround = 4 + 2 + 1;
     constexpr size_t kManyElements = 0xFFFF;
-    append_length(out, bytes_.size() + kAround);
-    append_little(out, bytes_.size() + kAround, 4);
+    append_length(out, size_ + kAround);
+    append_little(out, size_ + kAround, 4);
     append_little(out, std::min(count_, kManyElements), 2);
-    out += bytes_;
+    out.append(bytes_, 0, size_);
     out += '\xFF';
   }
 
  private:
-  void add_headed(uint8_t head, uint64_t number, size_t size) {
-    bytes_ += static_cast<char>(head);
-    append_little(bytes_, number, size);
+  static constexpr size_t kSpareBytes = 2048;
+
+  static char* put_headed(char* out, uint8_t head, uint64_t number, size_t size) {
+    *out = static_cast<char>(head);
+    return put_little_endian(out + 1, number, size);
   }
 
-  void add_integer(int64_t integer) {
+  static char* put_integer(char* out, int64_t integer) {
     const auto number = static_cast<uint64_t>(integer);
     const auto fits = [integer](int bits) {
       return integer >= -(int64_t{1} << (bits - 1)) && integer < int64_t{1} << (bits - 1);
     };
-    if (integer >= 0 && integer < 128) {
-      bytes_ += static_cast<char>(integer);
-    } else if (fits(13)) {
-      append_big(bytes_, 0xC000 | (number & 0x1FFF), 2);
-    } else if (fits(16)) {
-      add_headed(0xF1, number, 2);
-    } else if (fits(24)) {
-      add_headed(0xF2, number, 3);
-    } else if (fits(32)) {
-      add_headed(0xF3, number, 4);
-    } else {
-      add_headed(0xF4, number, 8);
-    }
+    if (integer >= 0 && integer < 128) return put_big_endian(out, number, 1);
+    if (fits(13)) return put_big_endian(out, 0xC000 | (number & 0x1FFF), 2);
+    if (fits(16)) return put_headed(out, 0xF1, number, 2);
+    if (fits(24)) return put_headed(out, 0xF2, number, 3);
+    return fits(32) ? put_headed(out, 0xF3, number, 4) : put_headed(out, 0xF4, number, 8);
   }
 
-  void add_text(std::string_view text) {
+  static char* put_text(char* out, std::string_view text) {
     if (text.size() < 64) {
-      bytes_ += static_cast<char>(0x80 | text.size());
+      out = put_big_endian(out, 0x80 | text.size(), 1);
     } else if (text.size() < 4096) {
-      append_big(bytes_, 0xE000 | text.size(), 2);
+      out = put_big_endian(out, 0xE000 | text.size(), 2);
     } else {
-      add_headed(0xF0, text.size(), 4);
+      out = put_headed(out, 0xF0, text.size(), 4);
     }
-    bytes_ += text;
+    return out + text.copy(out, text.size());
   }
 
   // Seven bits to a byte, the highest first; all but the first are marked.
-  void add_back_length(size_t size) {
+  static char* put_back_length(char* out, size_t size) {
     constexpr size_t kBits = 7;
     const size_t bytes = store::listpack_back_length(size);
     for (size_t i = bytes; i > 0; --i) {
       const size_t bits = size >> (kBits * (i - 1)) & 0x7F;
-      bytes_ += static_cast<char>(i == bytes ? bits : bits | 0x80);
+      *out++ = static_cast<char>(i == bytes ? bits : bits | 0x80);
     }
+    return out;
   }
 
   std::string bytes_;
+  size_t size_ = 0;  // the part of bytes_ that is in use
   size_t count_ = 0;
 };
 
+char* put_stream_id(char* out, StreamId id) {
+  return put_big_endian(put_big_endian(out, id.ms, sizeof id.ms), id.seq, sizeof id.seq);
+}
+
 void append_id(std::string& out, StreamId id) {
-  append_big(out, id.ms, sizeof id.ms);
-  append_big(out, id.seq, sizeof id.seq);
+  char bytes[kStreamIdBytes];
+  put_stream_id(bytes, id);
+  out.append(bytes, sizeof bytes);
 }
 
 void append_id_as_lengths(std::string& out, StreamId id) {
@@ -155,8 +168,10 @@ void append_group_head(std::string& out, std::string_view name, const StreamGrou
 }
 
 void append_pending_entry(std::string& out, StreamId id, const store::StreamPending& pending) {
-  append_id(out, id);
-  append_little(out, static_cast<uint64_t>(pending.delivered_ms), sizeof pending.delivered_ms);
+  char bytes[kStreamIdBytes + sizeof pending.delivered_ms];
+  put_little_endian(put_stream_id(bytes, id), static_cast<uint64_t>(pending.delivered_ms),
+                    sizeof pending.delivered_ms);
+  out.append(bytes, sizeof bytes);
   append_length(out, pending.deliveries);
 }
 

@@ -106,6 +106,9 @@ std::optional<ReferencePolicy> reference_policy_of(std::string_view word) {
 size_t plan_trim(const StreamValue& stream, StreamTrim trim, ReferencePolicy policy, Breath& breath,
                  StreamRecords& records) {
   if (trim.by == StreamTrim::By::none) return 0;
+  const bool is_short = trim.by == StreamTrim::By::length ? stream.size() <= trim.length
+                                                          : stream.first_id() >= trim.from_id;
+  if (is_short) return 0;  // without a look at the groups
   if (policy == ReferencePolicy::acked_only) return AckedTrim(stream, trim, breath, records).plan();
   // With DELREF, `~` only enables the limit: the trim does not stop at the end of a block.
   if (policy == ReferencePolicy::remove) trim.approximate = false;

@@ -118,12 +118,17 @@ void StreamValue::forward(StreamId from, StreamId to, const Visit& visit) const 
 }
 
 void StreamValue::backward(StreamId from, StreamId to, const Visit& visit) const {
+  StreamEntry entry;
+  // Most callers want only the newest entry, which needs no list of those before it.
+  if (to >= last_entry_id() && find(last_entry_id(), entry)) {
+    if (entry.id < from || !visit(entry) || entry.id == kNoStreamId) return;
+    to = previous_id(entry.id);
+  }
   std::vector<StreamEntry> entries;
   for (size_t i = block_before(to); i != kNone; --i) {
     entries.clear();
     entries.reserve(blocks_[i].count());
     StreamBlock::Reader reader(blocks_[i]);
-    StreamEntry entry;
     while (reader.next(entry) && entry.id <= to) entries.push_back(entry);
     for (size_t left = entries.size(); left > 0; --left) {
       if (entries[left - 1].id < from || !visit(entries[left - 1])) return;
