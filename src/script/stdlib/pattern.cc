@@ -63,6 +63,30 @@ bool set_accepts(std::string_view set, char character) {
 
 }  // namespace
 
+bool PatternMatcher::find(size_t first, size_t last) {
+  if (first > last) return false;
+  if (match_at(first)) return true;
+  const std::string_view set = leading_set();
+  for (size_t at = first + 1; at <= last; ++at) {
+    if ((set.empty() || accepts(set, at)) && match_at(at)) return true;
+  }
+  return false;
+}
+
+std::string_view PatternMatcher::leading_set() {
+  state_.item = pattern_;
+  while (*state_.item == '(') ++state_.item;
+  const char first = *state_.item;
+  if (first == '\0' || first == ')' || first == '$') return {};
+  const char second = state_.item[1];
+  if (first == '%' && (second == 'b' || second == 'f' || (second >= '0' && second <= '9'))) {
+    return {};
+  }
+  const std::string_view set = take_set();
+  const char quantifier = *state_.item;
+  return quantifier == '*' || quantifier == '?' || quantifier == '-' ? std::string_view() : set;
+}
+
 bool PatternMatcher::match_at(size_t begin) {
   begin_ = begin;
   state_ = {.item = pattern_, .offset = begin};

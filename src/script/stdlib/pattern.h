@@ -21,10 +21,13 @@ class PatternMatcher {
   PatternMatcher(lua_State* lua, std::string_view subject, const char* pattern)
       : lua_(lua), meter_(lua), subject_(subject), pattern_(pattern) {}
 
-  // Whether the pattern matches at exactly this offset. REQUIRES: begin <= the subject's size.
-  [[nodiscard]] bool match_at(size_t begin);
+  // Finds the first match that begins at an offset from `first` to `last`.
+  // REQUIRES: last <= the subject's size.
+  [[nodiscard]] bool find(size_t first, size_t last);
 
   // The remaining functions describe the last match.
+  [[nodiscard]] size_t begin() const { return begin_; }
+
   [[nodiscard]] size_t end() const { return state_.offset; }
 
   [[nodiscard]] std::string_view matched() const { return subject_.substr(begin_, end() - begin_); }
@@ -60,6 +63,11 @@ class PatternMatcher {
     size_t offset_min = 0;      // a greedy repetition gives characters back down to here
     std::string_view lazy_set;  // a lazy repetition takes more of these; empty: greedy
   };
+
+  [[nodiscard]] bool match_at(size_t begin);
+  // Returns the set that the first byte of every match is in, or an empty view if it is unknown.
+  // REQUIRES: a match was tried, which would have reported a malformed first item.
+  [[nodiscard]] std::string_view leading_set();
 
   // Each consumes one pattern item, and returns false if the item does not match.
   [[nodiscard]] bool match_item();

@@ -63,14 +63,10 @@ int find_first_match(lua_State* lua, bool returns_range) {
   }
   const bool is_anchored = pattern.starts_with('^');
   PatternMatcher matcher(lua, subject, pattern.data() + (is_anchored ? 1 : 0));
-  const size_t last = is_anchored ? start : subject.size();
-  for (size_t at = start; at <= last; ++at) {
-    if (!matcher.match_at(at)) continue;
-    if (!returns_range) return matcher.push_captures();
-    const int pushed = push_range(lua, at, matcher.end());
-    return pushed + (matcher.has_captures() ? matcher.push_captures() : 0);
-  }
-  return push_not_found(lua);
+  if (!matcher.find(start, is_anchored ? start : subject.size())) return push_not_found(lua);
+  if (!returns_range) return matcher.push_captures();
+  const int pushed = push_range(lua, matcher.begin(), matcher.end());
+  return pushed + (matcher.has_captures() ? matcher.push_captures() : 0);
 }
 
 int string_find(lua_State* lua) { return find_first_match(lua, true); }
@@ -82,13 +78,10 @@ int next_match(lua_State* lua) {
   const std::string_view subject = check_string(lua, lua_upvalueindex(1));
   PatternMatcher matcher(lua, subject, lua_tostring(lua, lua_upvalueindex(2)));
   const auto start = static_cast<size_t>(lua_tointeger(lua, lua_upvalueindex(3)));
-  for (size_t at = start; at <= subject.size(); ++at) {
-    if (!matcher.match_at(at)) continue;
-    lua_pushnumber(lua, static_cast<lua_Number>(std::max(matcher.end(), at + 1)));
-    lua_replace(lua, lua_upvalueindex(3));
-    return matcher.push_captures();
-  }
-  return 0;
+  if (!matcher.find(start, subject.size())) return 0;
+  lua_pushnumber(lua, static_cast<lua_Number>(std::max(matcher.end(), matcher.begin() + 1)));
+  lua_replace(lua, lua_upvalueindex(3));
+  return matcher.push_captures();
 }
 
 int string_gmatch(lua_State* lua) {
@@ -159,16 +152,11 @@ int string_gsub(lua_State* lua) {
   int64_t count = 0;
   size_t copied = 0;  // the subject up to here is in the output
   const size_t last = is_anchored ? 0 : subject.size();
-  for (size_t at = 0; at <= last && count < count_max;) {
-    if (!matcher.match_at(at)) {
-      ++at;
-      continue;
-    }
-    ++count;
-    out.append(subject.substr(copied, at - copied));
+  for (size_t at = 0; count < count_max && matcher.find(at, last); ++count) {
+    out.append(subject.substr(copied, matcher.begin() - copied));
     append_replacement(lua, matcher, out);
     copied = matcher.end();
-    at = std::max(copied, at + 1);
+    at = std::max(copied, matcher.begin() + 1);
   }
   out.append(subject.substr(copied));
   out.push();
