@@ -148,6 +148,28 @@ Added add_item(DataContext& context, const store::HashedKey& key, store::Entry& 
   return Added::yes;
 }
 
+// Adds as many of the first items as one change can, and replies for them. Returns their number.
+size_t add_items(DataContext& context, const store::HashedKey& key, store::Entry& entry,
+                 Words items) {
+  const Filter& filter = filter_in(entry);
+  if (filter.layers().empty()) return 0;
+  std::string& records = context.writer().record_buffer();
+  AddRun run(filter, records);
+  size_t count = 0;
+  for (; count < items.size(); ++count) {
+    const ItemHash hash = ItemHash::of(items[count]);
+    const bool is_new = !filter.contains(hash);
+    if (is_new && !run.add(hash)) break;
+    context.reply().boolean(is_new);
+    context.steps(filter.layers().size());
+  }
+  if (run.size() == 0) return count;
+  store::Substitution substitution(context.writer());
+  context.writer().change(key, &entry, {.type = kType, .records = records, .changes = run.size()});
+  substitution.finish({"BF.MADD", key.bytes}, items.first(count));
+  return count;
+}
+
 // Returns null after an error reply.
 store::Entry* find_or_create(DataContext& context, const store::HashedKey& key,
                              const InsertRequest& request) {
@@ -162,7 +184,7 @@ void notify_add(DataContext& context, const store::HashedKey& key) {
   context.notify(store::EventClass::module, "bf.add", key.bytes);
 }
 
-// Each item is a change of its own, which repeats the key, because the next item depends on it.
+// At worst each item is a change of its own, which repeats the key.
 void insert_items(DataContext& context, const InsertRequest& request) {
   constexpr uint64_t kRepeatedKeyBytesMax = uint64_t{256} << 20;
   const store::HashedKey key = context.key(1);
@@ -174,14 +196,14 @@ void insert_items(DataContext& context, const InsertRequest& request) {
   if (entry == nullptr) return;
   const resp::ReplyWriter::Deferred array = context.reply().open();
   size_t replies = 0;
-  bool has_added = false;
+  const uint64_t items_before = filter_in(*entry).items();
   for (Added added = Added::no; replies < request.items.size() && added != Added::filter_is_full;) {
-    added = add_item(context, key, *entry, request.items[replies++]);
-    has_added = has_added || added == Added::yes;
-    context.steps(filter_in(*entry).layers().size());
+    const size_t count = add_items(context, key, *entry, request.items.subspan(replies));
+    replies += count;
+    if (count == 0) added = add_item(context, key, *entry, request.items[replies++]);
   }
   context.reply().close_array(array, replies);
-  if (has_added) notify_add(context, key);
+  if (filter_in(*entry).items() != items_before) notify_add(context, key);
 }
 
 // Returns null after an error reply.

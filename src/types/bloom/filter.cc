@@ -105,7 +105,7 @@ bool Filter::contains(const ItemHash& hash) const {
 }
 
 // The record names only the bits that change.
-void Filter::record_add(const ItemHash& hash, std::string& out) const {
+void Filter::record_add(const ItemHash& hash, std::string& out, uint64_t earlier) const {
   const Layer& layer = layers_.back();
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): filled below, up to `end`
   std::array<char, kHashesMax * kVarintMax> positions;
@@ -116,8 +116,21 @@ void Filter::record_add(const ItemHash& hash, std::string& out) const {
   }
   append_record(out, {.kind = Kind::set_bits,
                       .layer = static_cast<uint32_t>(layers_.size() - 1),
-                      .number = layer.header.items + 1,
+                      .number = layer.header.items + earlier + 1,
                       .bytes = {positions.data(), end}});
+}
+
+bool AddRun::add(const ItemHash& hash) {
+  const Layer& layer = filter_.layers().back();
+  if (size_ == kItemsMax || layer.header.items + size_ >= layer.header.shape.capacity) return false;
+  bool is_new = false;
+  for (uint32_t index = 0; index < layer.header.shape.hashes; ++index) {
+    const uint64_t position = layer.positions.at(hash, index);
+    is_new = is_new || (!planned_[position % planned_.size()] && !layer.bits.test(position));
+    planned_[position % planned_.size()] = true;
+  }
+  if (is_new) filter_.record_add(hash, records_, size_++);
+  return is_new;
 }
 
 // --- changes -------------------------------------------------------------------------------------

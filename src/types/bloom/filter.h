@@ -4,6 +4,7 @@
 // A filter has no layer only before its first records are applied.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -50,7 +51,8 @@ class Filter final : public store::RecordValue {
   [[nodiscard]] bool contains(const ItemHash& hash) const;
 
   // Appends the record that adds an item to the newest layer. REQUIRES: there is a layer.
-  void record_add(const ItemHash& hash, std::string& out) const;
+  // `earlier` counts the items that the records before it in its run add.
+  void record_add(const ItemHash& hash, std::string& out, uint64_t earlier = 0) const;
 
   // These build a filter that no key holds yet. REQUIRES: valid arguments; accepts(header.shape).
   void set_options(const FilterOptions& options) { options_ = options; }
@@ -86,6 +88,27 @@ class Filter final : public store::RecordValue {
   FilterOptions options_;
   std::vector<Layer> layers_;
   size_t bits_memory_ = 0;  // of all layers
+};
+
+// Plans the addition of several items as one run of records, during which the filter is unchanged.
+class AddRun {
+ public:
+  // REQUIRES: the filter has a layer.
+  AddRun(const Filter& filter, std::string& records) : filter_(filter), records_(records) {}
+
+  [[nodiscard]] size_t size() const { return size_; }
+
+  // Plans to add an item that the filter lacks. Returns false if the run must be applied first:
+  // because it is long, fills the layer, or may set all the missing bits of this item.
+  [[nodiscard]] bool add(const ItemHash& hash);
+
+ private:
+  static constexpr size_t kItemsMax = 128;
+
+  const Filter& filter_;
+  std::string& records_;
+  size_t size_ = 0;
+  std::bitset<16384> planned_;  // the positions of the run's items, modulo its size
 };
 
 }  // namespace quoris::types::bloom
