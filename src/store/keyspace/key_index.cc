@@ -31,8 +31,8 @@ constexpr ItemTraits kEntryTraits = {
 
 }  // namespace
 
-// Entries reach the parts in hash order, which is the slowest order for a growing table. So each
-// part first gets its final size. Hash tags skew the sizes, which are estimated from a sample.
+// Each part first gets its final size, which saves the steps of growing to it while it is filled.
+// Hash tags skew the sizes, which are estimated from a sample.
 class KeyIndex::Preparation {
  public:
   Preparation(HashSecret secret, PartitionCapacity parts, const Tally::Sum& memory)

@@ -15,7 +15,7 @@ uint32_t access_of_applied(Store& store, Version version, const Entry* present) 
 namespace {
 
 // A put of this size is probably the first of many pieces. These come in the order of the hash,
-// which is the slowest order for a growing table, so the table gets its final size at once.
+// which tells how many follow, so the table gets its final size at once.
 constexpr size_t kFirstPieceBytesMin = size_t{64} << 10;
 
 bool apply_put(Store& store, Keyspace& db, const HashedKey& key, Entry* present,
