@@ -146,6 +146,52 @@ class AnyLayout:
         self.end_count(cluster, counters)
         self.check_same(cluster.nodes, wanted)
 
+    def move_and_rename(self, node, key, elements):
+        """Returns the bytes that the key's primary `node` has logged for the MOVE of a new list."""
+        def logged():
+            return int(node.info("persistence")["aof_current_size"])
+
+        with node.client() as client:
+            client.call("RPUSH", f"{{{key}}}old", *["x" * 1000] * elements)
+            client.call("RENAME", f"{{{key}}}old", key)
+            before = logged()
+            self.assertEqual(client.call("MOVE", key, DATABASES[1]), 1)
+            return logged() - before
+
+    def test_move_needs_a_new_format_only_after_the_last_upgrade(self):
+        cluster = self.older_cluster(3)
+        *upgraded, last = cluster.nodes
+        for node in upgraded:
+            self.restart_as(cluster, node, QUORIS)
+        if self.PARTITIONS is None and cluster.sequencer() is last:
+            self.restart_as(cluster, last, self.older)
+        primary = cluster.sequencer() if self.PARTITIONS is None else upgraded[0]
+        self.assertIn(primary, upgraded)
+        for elements in (2, 500):
+            key = key_at(cluster, primary, f"key:{elements}:")
+            self.assertGreater(self.move_and_rename(primary, key, elements), elements * 1000)
+        wanted = data_of(primary)
+        self.assertEqual(len(wanted), 2)
+        for node in upgraded:
+            self.restart_as(cluster, node, self.older)
+        self.check_same(cluster.nodes, wanted)
+
+        for node in cluster.nodes:
+            self.restart_as(cluster, node, QUORIS)
+        primary = cluster.primary_of("key:last")
+        cluster.wait(lambda: all(member["version"] != self.VERSION
+                                 for member in primary.members().values()),
+                     "the primary knows of all upgrades", KNOWN_S)
+        self.assertLess(self.move_and_rename(primary, "key:last", 500), 5000)
+        self.check_same(cluster.nodes, data_of(primary))
+        newcomer = cluster.add(seeds=[primary.cluster_address])
+        newcomer.binary = self.older
+        newcomer.begin()
+        cluster.wait(lambda: "data format 11" in newcomer.output(), "it is refused", JOIN_S)
+        self.assertEqual(primary.terminate(), 0)
+        primary.binary = self.older
+        self.assertIn("format 11", primary.run_to_the_end()[1])
+
 
 class AnyRelease(AnyLayout):
     """For every release, in a sharded cluster."""
