@@ -15,16 +15,18 @@ namespace quoris::command {
 inline constexpr size_t kUnmeasuredBytesMax = 1 << 20;
 inline constexpr size_t kMeasuredPieceBytes = 64 << 10;
 
+[[nodiscard]] inline bool can_use_memory_as_size(DataContext& context, uint64_t memory) {
+  // With this much free memory, the estimate can't cause a refusal or an eviction.
+  constexpr uint64_t kAmpleCopies = 64;
+  return memory <= kUnmeasuredBytesMax ||
+         (context.memory() != nullptr && context.memory()->has_room(kAmpleCopies * memory));
+}
+
 // Returns about the size of the value in a mutation or a payload. If memory is short, a large
 // collection is measured, because its memory can be many times that.
 [[nodiscard]] inline uint64_t serialized_size(DataContext& context, const store::Entry& entry) {
   if (entry.type() == store::Type::string) return entry.string().size();
-  if (entry.memory() <= kUnmeasuredBytesMax) return entry.memory();
-  // With this much free memory, the estimate can't cause a refusal or an eviction.
-  constexpr uint64_t kAmpleCopies = 64;
-  if (context.memory() != nullptr && context.memory()->has_room(kAmpleCopies * entry.memory())) {
-    return entry.memory();
-  }
+  if (can_use_memory_as_size(context, entry.memory())) return entry.memory();
   uint64_t bytes = 0;
   store::for_each_piece(entry, kMeasuredPieceBytes, [&](std::string_view piece, size_t count) {
     bytes += piece.size();
@@ -36,7 +38,7 @@ inline constexpr size_t kMeasuredPieceBytes = 64 << 10;
 // The same for a value that no key holds yet.
 [[nodiscard]] inline uint64_t serialized_size(DataContext& context,
                                               const store::RecordValue& value) {
-  if (value.memory() <= kUnmeasuredBytesMax) return value.memory();
+  if (can_use_memory_as_size(context, value.memory())) return value.memory();
   const auto cursor = value.cursor();
   uint64_t bytes = 0;
   std::string piece;

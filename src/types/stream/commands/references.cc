@@ -83,8 +83,10 @@ class AckedTrim {
 void settle_trimmed(const StreamValue& stream, StreamId last, Breath& breath,
                     StreamRecords& records) {
   StreamValue::Finder entries(stream);
+  const StreamId first = stream.first_id();
   for (const auto& [name, group] : stream.groups()) {
-    auto at = group.pending().lower_bound(stream.first_id());
+    if (group.pending().empty() || group.pending().begin()->first > last) continue;
+    auto at = group.pending().lower_bound(first);
     const auto end = group.pending().upper_bound(last);
     if (at != end) records.in_group(name);
     for (; at != end; ++at) {
