@@ -14,7 +14,7 @@ SAMPLE_S = 0.002  # the CPU time of one sample
 PIPELINE_OPERATIONS, PIPELINE_BYTES = 2000, 1 << 20
 VARIANTS = 200  # distinct operations of a row with @r
 PREPARED_OPERATIONS = 100  # @j has two digits
-PREPARED_SAMPLE_S = 0.02  # bounds the elapsed time of a sample whose preparation dominates
+PREPARED_ELEMENTS = 40_000  # in all the values that one pipeline consumes
 PATIENCE_S = 60
 
 MARKER = b"end of the pipeline"
@@ -114,22 +114,15 @@ class Side:
             count = math.ceil(count * min(100, 1.3 * SAMPLE_S / spent))
 
     def _prepared_samples_us(self, row):
-        most = PREPARED_OPERATIONS if "@j" in row.text else 1
-        started = time.monotonic()
-        self._prepared_batch_s(row, 1)  # warms up
-        count = max(1, min(most, int(PREPARED_SAMPLE_S / (time.monotonic() - started))))
+        count = 1
+        if "@j" in row.text:
+            count = max(1, min(PREPARED_OPERATIONS, PREPARED_ELEMENTS // self.size))
         while True:
-            spent, end = [], time.monotonic() + PREPARED_SAMPLE_S
-            while not spent or (sum(spent) < SAMPLE_S and time.monotonic() < end):
-                spent.append(self._prepared_batch_s(row, count))
-            yield sum(spent) / len(spent) / count * 1e6
-
-    def _prepared_batch_s(self, row, count):
-        self._clear_scratch_keys()
-        self._prepare(row, count)
-        operations, before = self._operations(row.steps, count), self._cpu_s()
-        self._send(operations)
-        return self._spent_s(before)[0]
+            self._clear_scratch_keys()
+            self._prepare(row, count)
+            operations, before = self._operations(row.steps, count), self._cpu_s()
+            self._send(operations)
+            yield self._spent_s(before)[0] / count * 1e6
 
     def _prepare(self, row, count):
         for step in row.preparation:
