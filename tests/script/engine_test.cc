@@ -189,4 +189,13 @@ TEST_CASE("script engine: libraries refuse torn and hostile bytes", "[script]") 
   fails_with("return struct.pack('c99999999999', 'a')", "overflow");
 }
 
+TEST_CASE("script: whole numbers are printed as by string.format", "[script]") {
+  ScriptWorld world;
+  world.host.ends_at = 100;
+  CHECK(world.run("for _, n in ipairs({0, -1 / math.huge, -7, 0.5, 1e14 - 1, 1e14, 1 - 1e14, 2^53, "
+                  "2^63}) do local text = ('%.14g'):format(n) "
+                  "assert(table.concat({n}) == text) assert(cjson.encode(n) == text) end "
+                  "return 1") == ":1\r\n");
+}
+
 }  // namespace quoris::script

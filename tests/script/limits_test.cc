@@ -163,6 +163,20 @@ TEST_CASE("script limits: a script can be killed within one native call", "[scri
   CHECK(host.commands == 0);
 }
 
+TEST_CASE("script limits: sorting numbers or strings costs the same with a large heap",
+          "[script]") {
+  const std::string element = GENERATE("i * 7919 % 101 - 50.5", "'\\200\\0' .. i * 7919 % 101");
+  ScriptWorld world;
+  world.host.ends_at = INT_MAX;
+  CHECK(world.run("local heap, a, b = ('x'):rep(4e6), {}, {} "
+                  "for i = 1, 1000 do a[i] = " +
+                  element +
+                  " b[i] = a[i] end "
+                  "table.sort(a) table.sort(b, function(x, y) return x < y end) "
+                  "for i = 1, 1000 do assert(a[i] == b[i]) end return #a") == ":1000\r\n");
+  CHECK(world.host.interrupts < 500);
+}
+
 TEST_CASE("script limits: what a library registers counts against the memory limit", "[script]") {
   Libraries libraries("7.0.15");
   LibrarySet set;

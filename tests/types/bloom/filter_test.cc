@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tests/store/test_rng.h"
+#include "tests/types/subject.h"
 #include "types/bloom/dump_formats.h"
 
 namespace quoris::types::bloom::filter_test {
@@ -112,6 +113,26 @@ TEST_CASE("bloom filter: undo restores the content after any run", "[bloom]") {
     apply_run(filter, run);
     REQUIRE((hashes_of(filter) == hashes) == (content_of(filter) == before));
   }
+}
+
+TEST_CASE("bloom filter: BF.MADD logs few changes, with the effect of one BF.ADD each", "[bloom]") {
+  testing::Log log;
+  testing::Bench together(&log);
+  testing::Bench singly;
+  // At a high error rate, many items have only bits that their predecessors set.
+  const std::string reserve = "BF.RESERVE key " + std::string(GENERATE("0.5 9", "0.001 500"));
+  together(reserve);
+  singly(reserve);
+  std::string command = "BF.MADD key";
+  for (int i = 0; i < 2'000; ++i) {
+    const std::string item = std::to_string(i % 200 == 199 ? i - 1 : i);
+    command += " " + item;
+    singly("BF.ADD key " + item);
+  }
+  together(command);
+  CHECK(testing::hashes_of(together) == testing::hashes_of(singly));
+  CHECK(together.stats.changes == singly.stats.changes);
+  CHECK(log.mutations.size() < 500);
 }
 
 TEST_CASE("bloom filter: undo of a large chunk stops at its limit", "[bloom]") {

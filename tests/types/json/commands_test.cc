@@ -2,9 +2,11 @@
 #include <catch2/catch.hpp>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "command/source_commands.h"
 #include "tests/types/subject.h"
+#include "types/json/commands/draft.h"
 #include "types/json/errors.h"
 #include "types/json/limits.h"
 
@@ -120,6 +122,22 @@ TEST_CASE("json commands: repeated and nested matches see the earlier edits", "[
   CHECK(get(node) == R"({"a":[9,0,{"a":[9,1]}],"n":[7]})");
   CHECK(node("JSON.DEL key $..[0,1]") == ":5");
   CHECK(get(node) == R"({"a":[{"a":[]}],"n":[]})");
+}
+
+TEST_CASE("json commands: JSON.MSET needs no copy for paths that lie apart", "[json]") {
+  Bench node;
+  node(R"(JSON.SET key $ '{"a":[1,2],"b":{"c":3}}')");
+  Breath breath;
+  Draft draft(entry_of(node), Budget(breath));
+  using Indexes = std::vector<uint32_t>;
+  draft.replace(Indexes{0, 1}, "\7");
+  CHECK(draft.is_untouched(Indexes{0, 0}));
+  CHECK(draft.is_untouched(Indexes{1}));
+  for (const Indexes& near : {Indexes{}, Indexes{0}, Indexes{0, 1}, Indexes{0, 1, 5}}) {
+    CHECK_FALSE(draft.is_untouched(near));
+  }
+  node("JSON.MSET key $.a[1] 7 key $.b.d 4 key $.b.d 5 key $.a 8 key $.a[0] 9 key $.b.c 6");
+  CHECK(get(node) == R"({"a":8,"b":{"c":6,"d":4}})");
 }
 
 TEST_CASE("json commands: a path error names its position", "[json]") {

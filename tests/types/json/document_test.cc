@@ -249,6 +249,30 @@ TEST_CASE("json document: an edit does not copy a long name", "[json]") {
   CHECK((packed_of(document) == packed_of(root)));
 }
 
+TEST_CASE("json document: appending to a long string rarely copies it", "[json]") {
+  std::string text(65'000, 'x');
+  std::string value;
+  packed::append_string(value, text);
+  Breath breath;
+  Document document(value, breath);
+  const auto frozen = document.freeze();
+  size_t copies = 0;
+  for (size_t i = 0; i < 1000; ++i) {
+    std::string records;
+    append_record(records,
+                  {.operation = Operation::splice_string, .index = text.size(), .bytes = "more"});
+    const uint64_t before = breath.total();
+    document.change(records, breath);
+    if (breath.total() - before > text.size() / Breath::kBytesOfUnit) ++copies;
+    text += "more";
+  }
+  CHECK((document.root().string() == text));
+  CHECK(document.root().packed_size() == packed::kHeaderMax + text.size());
+  CHECK(static_cast<const Document&>(*frozen).root().size() == 65'000);
+  // With AddressSanitizer, a block has no spare bytes.
+  if (store::size_class(1) > 1) CHECK(copies <= 3);
+}
+
 TEST_CASE("json document: a record that does not fit is refused", "[json]") {
   Breath breath;
   const std::string before = packed_of({.kind = Kind::array, .items = {Node()}});

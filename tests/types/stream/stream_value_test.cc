@@ -3,6 +3,8 @@
 
 #include <catch2/catch.hpp>
 #include <map>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "tests/store/test_rng.h"
@@ -73,6 +75,27 @@ std::vector<StreamId> ids_of(const StreamValue& stream, StreamId from, StreamId 
   return ids;
 }
 
+// Counts the nodes from the definition: by the bytes that follow each prefix of a key.
+size_t count_radix_nodes(const StreamValue& stream) {
+  std::map<std::string, std::set<char>> followers;
+  for (const StreamBlock& block : stream.blocks()) {
+    std::string prefix;
+    for (const uint64_t half : {block.base().ms, block.base().seq}) {
+      for (int shift = 56; shift >= 0; shift -= 8) {
+        followers[prefix].insert(static_cast<char>(half >> shift));
+        prefix += static_cast<char>(half >> shift);
+      }
+    }
+  }
+  size_t nodes = stream.blocks().size();
+  for (const auto& [prefix, bytes] : followers) {
+    const bool continues_run = !prefix.empty() && bytes.size() == 1 &&
+                               followers.at(prefix.substr(0, prefix.size() - 1)).size() == 1;
+    if (!continues_run) ++nodes;
+  }
+  return std::max<size_t>(nodes, 1);
+}
+
 void check_equal(const StreamValue& stream, const Model& model, TestRng& rng) {
   REQUIRE(stream.size() == model.size());
   REQUIRE(stream.first_id() == (model.empty() ? kNoStreamId : model.begin()->first));
@@ -98,6 +121,12 @@ void check_equal(const StreamValue& stream, const Model& model, TestRng& rng) {
   std::reverse(wanted.begin(), wanted.end());
   REQUIRE(ids_of(stream, from, to, true) == wanted);
   REQUIRE(stream.contains(from) == model.contains(from));
+  StreamValue::Finder finder(stream);
+  for (const StreamId id : {from, from, next_id(from), to, next_id(next_id(to)), next_id(to)}) {
+    const StreamEntry* const entry = finder.find(id);
+    REQUIRE((entry != nullptr) == model.contains(id));
+    if (entry != nullptr) REQUIRE(has_fields(*entry, model.at(id)));
+  }
 }
 
 TEST_CASE("streams: a value shows what a simple model of it shows", "[store]") {
@@ -126,11 +155,49 @@ TEST_CASE("streams: a value shows what a simple model of it shows", "[store]") {
         model.erase(model.begin(), model.upper_bound(id));
       }
       check_equal(stream, model, rng);
+      if (i % 50 == 49) REQUIRE(stream.radix_nodes() == count_radix_nodes(stream));
     }
     Breath breath;
     const auto copy = stream.clone(breath);
     check_equal(static_cast<const StreamValue&>(*copy), model, rng);
   }
+}
+
+TEST_CASE("streams: the count of radix nodes follows each block that comes or goes", "[store]") {
+  TestRng rng(1);
+  StreamValue stream;
+  const std::vector<StringView> fields = {{.bytes = "name"}, {.bytes = "value"}};
+  for (size_t i = 0; i < 1000; ++i) {
+    const StreamId id = {.ms = rng.below(2) << 56 | rng.below(2) << 48 | rng.below(2) << 16,
+                         .seq = rng.below(2) << 8 | (1 + rng.below(3))};
+    if (rng.below(100) == 0) stream.trim(id);
+    rng.below(2) == 0 ? stream.put(id, fields, {.entries = 1}) : stream.erase(id);
+    REQUIRE(stream.radix_nodes() == count_radix_nodes(stream));
+  }
+  Breath breath;
+  CHECK(static_cast<StreamValue&>(*stream.clone(breath)).radix_nodes() == stream.radix_nodes());
+}
+
+TEST_CASE("streams: erasing an entry does not write its block anew", "[store]") {
+  const std::vector<StringView> fields = {{.bytes = "name"}, {.bytes = "value"}};
+  StreamBlock block({.ms = 1}, fields);
+  for (uint64_t i = 2; i <= 100; ++i) block.append({.ms = i * 20, .seq = i % 3 * 127}, fields);
+  const auto first_value = [&block] {
+    StreamEntry entry;
+    StreamBlock::Reader(block).next(entry);
+    const void* address = nullptr;
+    entry.for_each(
+        [&](const StringView&, const StringView& value) { address = value.bytes.data(); });
+    return address;
+  };
+  const void* const address = first_value();
+  for (const uint64_t i : {50U, 51U, 49U, 100U, 2U}) {
+    block.erase({.ms = i * 20, .seq = i % 3 * 127});
+    CHECK(first_value() == address);
+  }
+  CHECK(block.count() == 95);
+  CHECK(block.written() == 100);
+  CHECK(block.last() == StreamId{.ms = 1980});
 }
 
 TEST_CASE("streams: entries that come behind the newest one fill blocks of the usual size",
