@@ -45,10 +45,10 @@ store::Store first_store(Runtime& runtime, const persistence::DataDirectory* dir
   return {static_cast<size_t>(runtime.values().databases), secret, NodeNumber{0}};
 }
 
-// A swap record restarts the partition's resyncs, and rewritten keys don't. So small databases are
+// A swap record restarts the partition's resyncs, and rewritten keys don't. So tiny databases are
 // rewritten, and during a resync all that fit into one change of moderate size.
 bool allows_swap_record(Runtime& runtime, DbIndex db, size_t bytes) {
-  constexpr size_t kRecordedBytesMin = size_t{1} << 20;
+  constexpr size_t kRecordedBytesMin = size_t{4} << 10;
   constexpr size_t kRecordedBytesMinInResync = size_t{8} << 20;
   const member::Replication* const replication = runtime.replication();
   if (replication == nullptr || !runtime.layout().holds_keys(db) ||

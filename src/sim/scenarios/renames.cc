@@ -1,5 +1,5 @@
-// Scenario: a large list grows while it is renamed again and again, and moved to another database and
-// back. It always has exactly one name, keeps its expiry, and loses no element.
+// Scenario: a large list grows while it is renamed again and again, and moved to another database
+// and back. It always has exactly one name, keeps its expiry, and loses no element.
 //
 // Frequent snapshots and a short backlog make the rename mutations meet snapshot walks and resyncs.
 #include <fmt/format.h>
