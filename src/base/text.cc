@@ -272,7 +272,7 @@ bool class_matches(std::string_view pattern, size_t& at, char c, bool ignore_cas
 }
 
 // Whether a character of a pattern matches only itself.
-constexpr bool is_plain(char c) { return c != '*' && c != '?' && c != '[' && c != '\\'; }
+constexpr bool is_glob_literal(char c) { return c != '*' && c != '?' && c != '[' && c != '\\'; }
 
 // Whether the pattern's element at `at` (not a star) takes `c`; moves `at` behind the element.
 bool element_matches(std::string_view pattern, size_t& at, char c, bool ignore_case) {
@@ -295,7 +295,7 @@ bool glob_match(std::string_view pattern, std::string_view text, bool ignore_cas
   // let the last star take one more: what an earlier star could gain, the last one can too.
   size_t at = 0;
   // Most keys that don't match differ from a literal prefix.
-  for (; !ignore_case && at < pattern.size() && is_plain(pattern[at]); ++at) {
+  for (; !ignore_case && at < pattern.size() && is_glob_literal(pattern[at]); ++at) {
     if (at == text.size() || text[at] != pattern[at]) return false;
   }
   size_t position = at;
@@ -315,7 +315,7 @@ bool glob_match(std::string_view pattern, std::string_view text, bool ignore_cas
     if (star == kNone) return false;
     at = star;
     position = ++taken_to;
-    if (!ignore_case && is_plain(pattern[at])) {
+    if (!ignore_case && is_glob_literal(pattern[at])) {
       while (position < text.size() && text[position] != pattern[at]) position = ++taken_to;
     }
   }
