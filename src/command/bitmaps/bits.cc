@@ -23,8 +23,9 @@ uint64_t word_at(std::string_view bytes, size_t index) {
 }
 
 size_t count_lanes(const simd::Words& words) {
-  return static_cast<size_t>(std::popcount(words[0]) + std::popcount(words[1]) +
-                             std::popcount(words[2]) + std::popcount(words[3]));
+  const int count = std::popcount(words[0]) + std::popcount(words[1]) + std::popcount(words[2]) +
+                    std::popcount(words[3]);
+  return static_cast<size_t>(count);
 }
 
 // A full adder for each bit position: adds `a` and `b` to `sum`.
