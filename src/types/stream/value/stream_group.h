@@ -98,7 +98,7 @@ class StreamGroup {
 
   [[nodiscard]] const Pending& pending() const { return pending_; }
 
-  // Finds a pending entry, in constant time if it follows the one at `hint`, and moves `hint` to it.
+  // Finds a pending entry, and moves `hint` to it. The entry after `hint` needs no search.
   // REQUIRES: the ID is pending.
   [[nodiscard]] const StreamPending& pending_after(Pending::const_iterator& hint,
                                                    StreamId id) const {
