@@ -69,6 +69,9 @@ class StoredData(ClusterTest):
     def test_a_node_alone_of_format_7(self):
         self.check_alone("format7-alone", more_keys_than=9)
 
+    def test_a_node_alone_of_format_11(self):
+        self.check_alone("format11-alone", more_keys_than=5)
+
     def check_alone(self, name, *arguments, more_keys_than=250):
         folder, wanted = self.unpacked(name)
         self.assertGreater(len(wanted), more_keys_than)
