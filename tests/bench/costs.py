@@ -55,6 +55,10 @@ def start_sides(stack, options):
         if "cluster" in options.sides:
             cluster = start_cluster(stack, binary, 3, *NO_COMPACTION)
             sides[prefix + "cluster"] = Side(cluster.primary_first())
+    # Two processors of a virtual machine can differ twofold for seconds, so all sides use one.
+    processor = {min(os.sched_getaffinity(0))}
+    for side in sides.values():
+        os.sched_setaffinity(side.servers[0].pid, processor)
     return sides
 
 
