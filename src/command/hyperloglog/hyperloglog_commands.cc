@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstring>
 #include <memory>
 #include <optional>
 
@@ -145,8 +146,17 @@ std::string merged_dense(std::string_view before, const hll::Registers& register
 std::string merged_sparse(DataContext& context, std::string value,
                           const hll::Registers& registers) {
   const uint64_t sparse_max = context.settings().hll_sparse_max_bytes;
+  // Raising a register searches the runs, so it is done only where the union differs.
+  const auto own = std::make_unique<hll::Registers>();
+  static_cast<void>(hll::merge_into(*own, value));
   for (uint32_t index = 0; index < hll::kRegisters; ++index) {
-    if (registers[index] == 0) continue;
+    constexpr uint32_t kGroup = 8;
+    if (index % kGroup == 0 && std::memcmp(&registers[index], &(*own)[index], kGroup) == 0) {
+      index += kGroup - 1;
+      continue;
+    }
+    if (registers[index] == (*own)[index]) continue;
+    context.step();
     static_cast<void>(hll::raise(value, {index, registers[index]}, sparse_max));
     if (hll::is_dense(value)) return merged_dense(value, registers);
   }

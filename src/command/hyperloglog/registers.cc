@@ -175,12 +175,14 @@ void join_runs(std::string& value, size_t at) {
   }
 }
 
-// Returns the registers that the eight runs at `at` cover, or 0 unless each run is one byte.
+// Returns the registers that the eight runs at `at` cover, or 0 if they must be read singly.
 uint32_t length_of_eight_runs(std::string_view value, size_t at) {
   constexpr uint64_t kEachByte = 0x0101010101010101;
   constexpr uint64_t kEachPair = 0x0001000100010001;
+  // A shorter value has too many long runs of zeros for this to pay.
+  constexpr size_t kValueBytesMin = 768;
   uint64_t word = 0;
-  if (at + sizeof word > value.size()) return 0;
+  if (value.size() < kValueBytesMin || at + sizeof word > value.size()) return 0;
   std::memcpy(&word, value.data() + at, sizeof word);
   const uint64_t has_value = word >> 7 & kEachByte;
   if ((word >> 6 & kEachByte & ~has_value) != 0) return 0;
