@@ -46,6 +46,12 @@ bool may_be_segment_entry(const command::Command& command) {
          (command.first_key != 0 || command::takes_keys(command)) && !needs_rules(command);
 }
 
+// The same outside MULTI. DBSIZE and the like run in place only if there is one partition.
+bool may_be_single_entry(const command::Command& command) {
+  return may_be_segment_entry(command) ||
+         (command.has(command::readonly) && command.spec->split != command::Split::none);
+}
+
 bool has_only_segment_entries(const Transaction& transaction) {
   return std::ranges::all_of(transaction.queue, [](const QueuedCommand& queued) {
     return may_be_segment_entry(*queued.command);
@@ -54,7 +60,7 @@ bool has_only_segment_entries(const Transaction& transaction) {
 
 // Returns true if the command is an entry, or has a fixed reply and changes only the MULTI queue.
 bool may_follow_segment(Session& session, const command::Command& command) {
-  if (may_be_segment_entry(command)) return true;
+  if (may_be_single_entry(command)) return true;
   if (!session.in_multi()) return command.spec->name == "MULTI";
   return command.has(command::runs_queue) && has_only_segment_entries(*session.transaction());
 }
@@ -126,7 +132,7 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
     return false;
   }
   if (script != 0 && parts_.replication.requests().is_redirected(script)) return false;
-  const bool is_entry = may_have_segments(session) && may_be_segment_entry(call.command);
+  const bool is_entry = may_have_segments(session) && may_be_single_entry(call.command);
   if (!is_entry && may_block(call.command, call.arguments)) return false;
   const auto run = admit(session, work, write_level(session.consistency));
   if (!run) return false;
