@@ -77,11 +77,11 @@ class Segments(SegmentTest):
         self.assertEqual(counter(self.primary, "request_segments"), before[0] + 1)
         self.assertEqual(counter(self.primary, "request_segment_commands"), before[1] + 10)
 
-    def test_blocking_commands_that_find_data_and_dbsize_share_a_request(self):
+    def test_blocking_commands_that_find_data_and_keys_share_a_request(self):
         steps = [(("RPUSH", "q", "a", "b"), 2), (("BLMOVE", "q", "q", "LEFT", "RIGHT", 0), b"a"),
                  (("BLPOP", "none", "q", 0), [b"q", b"b"]), (("XADD", "s", 1, "f", "v"), b"1-0"),
                  (("XREAD", "BLOCK", 0, "STREAMS", "s", 0), [[b"s", [[b"1-0", [b"f", b"v"]]]]]),
-                 (("XREAD", "STREAMS", "s", 1), None), (("DBSIZE",), 2)]
+                 (("XREAD", "STREAMS", "s", 1), None), (("KEYS", "s"), [b"s"])]
         commands, replies = zip(*steps, strict=True)
         before = counter(self.primary, "request_segment_commands")
         with self.primary.client() as client:
