@@ -16,7 +16,7 @@ namespace {
 
 // Smaller values are emitted whole, which costs about the same, and needs no special treatment in a
 // snapshot or a resync.
-constexpr size_t kRenamedBytesMin = 1024;
+constexpr size_t kRenamedBytesMin = 256;
 
 // A large value is emitted in pieces of this size. Each piece repeats the key.
 constexpr size_t kValuePieceBytes = size_t{128} << 10;
