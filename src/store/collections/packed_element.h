@@ -113,7 +113,7 @@ struct Decoded {
   size_t size = 0;  // of the whole encoding
 };
 
-[[nodiscard]] inline Decoded decode_body(const char* at) {
+[[nodiscard, gnu::always_inline]] inline Decoded decode_body(const char* at) {
   using namespace layout;
   const uint8_t head = head_at(at);
   const size_t body = body_size_at(at);
@@ -144,14 +144,14 @@ struct Decoded {
   return decoded;
 }
 
-[[nodiscard]] inline Decoded decode(const char* at) {
+[[nodiscard, gnu::always_inline]] inline Decoded decode(const char* at) {
   Decoded decoded = decode_body(at);
   decoded.size += layout::tail_size(decoded.size);
   return decoded;
 }
 
 // Size of the element that begins at `at`.
-[[nodiscard]] inline size_t size_at(const char* at) {
+[[nodiscard, gnu::always_inline]] inline size_t size_at(const char* at) {
   // The common case is a branch, so that a walk does not wait for the arithmetic.
   const uint8_t head = layout::head_at(at);
   if (head <= layout::kShortMax) return size_t{head} + 2;

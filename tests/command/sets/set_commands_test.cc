@@ -86,11 +86,12 @@ void fill(Bench& bench, const std::string& prefix, size_t count) {
 
 TEST_CASE("SRANDMEMBER: each subset is as likely as any other, however it is drawn",
           "[command][sets]") {
-  // By a walk of a block, by a walk of a table, by draws from one.
+  // By a walk of a block, by a walk of a table or an intset, by draws from one.
+  const std::string prefix = GENERATE("m", "");
   for (const auto& [members, wanted] : {std::pair{8, 3}, {100, 60}, {100, 10}}) {
     Bench bench;
     bench.store.limits().set_max_packed_members = 64;
-    fill(bench, "m", static_cast<size_t>(members));
+    fill(bench, prefix, static_cast<size_t>(members));
     std::map<std::string, int> times;
     constexpr int kRounds = 3'000;
     for (int i = 0; i < kRounds; ++i) {
