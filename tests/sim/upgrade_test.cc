@@ -34,11 +34,12 @@ TEST_CASE("upgrade: the option is replayed, and refused where it cannot work", "
 }
 
 TEST_CASE("upgrade: an older member gets nothing that its release does not know", "[sim]") {
+  const std::string scenarios = GENERATE("value-types,write-ranks,mixed-levels", "renames");
   for (const Release& release : older_releases()) {
     const SimOptions options =
         options_of({"--shared", "--upgrade-from", std::string(release.name), "--scenario",
-                    "value-types,write-ranks,mixed-levels,renames", "--faults", "none", "--time",
-                    "10s", "--partitions", "4", "--replication-factor", "2", "--clients", "1"});
+                    scenarios, "--faults", "none", "--time", "10s", "--partitions", "4",
+                    "--replication-factor", "2", "--clients", "1"});
     const SimReport report = run_simulation(options, 1);
     INFO(release.name << ": " << complaints_of(report));
     CHECK(report.passed());
