@@ -88,6 +88,23 @@ class Segments(SegmentTest):
             self.assertEqual([reply.plain() for reply in client.pipeline(commands)], list(replies))
         self.assertEqual(counter(self.primary, "request_segment_commands"), before + len(steps))
 
+    def test_a_pipelined_blocking_read_reports_no_extra_misses(self):
+        self.primary.call("CONFIG", "SET", "notify-keyspace-events", "Kml")
+        read = ("XREAD", "BLOCK", 1, "STREAMS", "s", 0)
+        with self.primary.client() as listener, self.primary.client() as client:
+            listener.call("SUBSCRIBE", "__keyspace@0__:s")
+
+            def misses(commands):
+                client.pipeline(commands)
+                client.call("RPUSH", "s", "end")
+                count = 0
+                while listener.read().plain()[2] != b"rpush":
+                    count += 1
+                client.call("DEL", "s")
+                return count
+
+            self.assertEqual(misses([read, ("PING",)]), misses([read]))
+
     def test_a_long_pipeline_returns_to_segments_behind_an_ordinary_request(self):
         self.primary.call("FAULT", "DELAY", 20, "TO", "ALL")
         commands = [("CONSISTENCY", "QUORUM", "INCR", "key"), *[("INCR", "key")] * 2999]

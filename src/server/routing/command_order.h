@@ -12,6 +12,7 @@
 
 namespace quoris::server {
 
+class Runtime;
 class Session;
 struct Transaction;
 
@@ -38,8 +39,9 @@ struct Transaction;
 }
 
 // Returns true if a blocking command should be tried in place, because it would delay the next
-// command by a round trip. A client that has hung up needs the deadline of a pop.
-[[nodiscard]] bool may_pop_in_place(const Session& session);
+// command by a round trip. A client that has hung up needs the deadline of a pop. A failed try
+// would repeat the command's keymiss events.
+[[nodiscard]] bool may_pop_in_place(const Runtime& runtime, const Session& session);
 
 // Returns the row of the order table that decides when the session may take up this command.
 // `command` is null if it is unknown.

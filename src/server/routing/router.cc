@@ -501,7 +501,7 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
   placement.is_primary = requests.is_primary(placement.partition);
   placement.is_cut_off = replication_.is_cut_off();
   placement.may_block = may_block(command, arguments);
-  placement.may_pop_in_place = placement.may_block && may_pop_in_place(session);
+  placement.may_pop_in_place = placement.may_block && may_pop_in_place(runtime_, session);
   if (policy.routes_itself && !placement.is_primary && placement.spread <= KeySpread::one_slot) {
     placement.is_moved = !is_replica_read(session, command, placement.partition) &&
                          remote_primary(session, placement.partition);

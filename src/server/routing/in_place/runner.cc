@@ -111,7 +111,7 @@ bool InPlaceRunner::try_append(const Call& call) {
           : parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
   const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
   if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments) ||
-      (may_block(command, call.arguments) && !may_pop_in_place(session))) {
+      (may_block(command, call.arguments) && !may_pop_in_place(parts_.runtime, session))) {
     segments_.close();
     return false;
   }
