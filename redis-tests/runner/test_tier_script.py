@@ -61,7 +61,7 @@ class Tiers(unittest.TestCase):
                          ["release quoris quoris-sim resp_tests store_tests persistence_tests"])
         self.assertEqual([self.arguments_of(name) for name in ("peers", "older", "tidy", "redis")],
                          [["python"], [], ["--text-only"], ["--smoke"]])
-        self.assertIn("-R ^(resp|store|persistence):  -E soak one|soak two ",
+        self.assertIn("-R ^(resp|store|persistence): -E soak one|soak two ",
                       self.arguments_of("ctest")[0])
         self.assertNotRegex(" ".join(self.arguments_of("install")), "git|npm|chromium|clang")
         self.assertRegex(self.output, "left out\n- 2 tests .*\n.*planted bugs")

@@ -25,7 +25,7 @@ class Tiers(ScratchTreeTest):
     def test_collected_tests_pass(self):
         self.assertEqual(self.findings({
             RAFT: CATCH2, "tests/store/write/a_test.cc": CATCH2,
-            tiers.SOAK_TESTS: "raft: log: many seeds\n",
+            tiers.SOAK_TESTS: "log: many seeds\n",
             "redis-tests/cluster/test_a.py": PYTHON, "tests/tidy/test_b.py": PYTHON}), [])
 
     def test_a_hidden_test(self):

@@ -34,7 +34,7 @@ def check_catch2(files, root):
                 yield path, number, f"no quoris_test() in {PROGRAMS} compiles this test"
             elif any(tag in (head[2] or "") for tag in HIDING_TAGS):
                 yield path, number, f"a hidden test never runs: list it in {SOAK_TESTS} instead"
-            names.append(f"{module}: {head[1]}")
+            names.append(head[1])
     for number, row in read_rows(root / SOAK_TESTS):
         if not any(re.search(row, name) for name in names):
             yield SOAK_TESTS, number, "this pattern matches no test"
