@@ -38,8 +38,9 @@ Result<std::vector<DbIndex>> other_databases(Disk& disk, const DataDirectory& di
     if (!through) return through.error();
     if (recovery.left_out() != left_out) continue;
     std::vector<DbIndex> found;
-    for (uint16_t i = 1; i < databases; ++i) {
-      if (has_live_key(store.db(DbIndex{i}), now_ms)) found.push_back(DbIndex{i});
+    for (size_t i = 1; i < databases; ++i) {
+      const auto db = static_cast<DbIndex>(i);
+      if (has_live_key(store.db(db), now_ms)) found.push_back(db);
     }
     return found;
   }

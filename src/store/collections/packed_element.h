@@ -48,6 +48,7 @@ Integer load(const char* at) {
   return value;
 }
 
+// NOLINTNEXTLINE(clang-analyzer-core.uninitialized.UndefReturn): it misses how a block is written
 inline uint8_t head_at(const char* at) { return static_cast<uint8_t>(*at); }
 
 // Head and data of the element at `at`.

@@ -256,7 +256,8 @@ void reply_to_group(DataContext& context, const store::HashedKey& key, store::En
 
 bool has_something(const StreamValue& stream, const ReadRequest& request, const ReadStream& read) {
   if (request.has_group && !read.is_new) return true;
-  const StreamId after = read.is_new ? stream.find_group(request.group)->last_id : read.after;
+  const StreamGroup* const group = read.is_new ? stream.find_group(request.group) : nullptr;
+  const StreamId after = group != nullptr ? group->last_id : read.after;
   return stream.size() > 0 && stream.last_entry_id() > after;
 }
 
