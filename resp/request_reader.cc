@@ -423,7 +423,9 @@ std::span<char> RequestReader::prepare() {
     const size_t needed = in_use + missing;
     const size_t taken = memory() - work.capacity + needed;
     const size_t allowed = work.memory_max - std::min(work.memory_max, taken);
-    const size_t spare = std::max(std::min(work.parsed - work.start, allowed) / 2, kRoomMin);
+    // Without such a bulk, unparsed bytes count too: a stalled reader may hold any number of them.
+    const size_t before = missing > 0 ? work.parsed - work.start : in_use;
+    const size_t spare = std::max(std::min(before, allowed) / 2, kRoomMin);
     const size_t wanted = std::min(2 * work.capacity, needed + spare);
     work.resize(std::max({wanted, kReadSize, in_use + kRoomMin}));
   }

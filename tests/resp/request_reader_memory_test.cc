@@ -134,6 +134,22 @@ TEST_CASE("request reader: many arguments or commands are moved only a few times
   CHECK(reader.free_space() < bytes.size() * 6 / 10);
 }
 
+TEST_CASE("request reader: bytes that wait for AUTH are moved only a few times", "[resp]") {
+  const std::string bytes =
+      encode({"AUTH", "secret"}) + encode({"SET", "k", std::string(1'000'000, 'x')});
+  const RequestLimits limits{.authenticated = false};
+  RequestReader reader;
+  size_t moved = 0;
+  for (std::string_view rest = bytes; !rest.empty();) {
+    const size_t in_use = reader.buffered();
+    const size_t capacity = in_use + reader.free_space();
+    REQUIRE(read_from(reader, rest, RequestReader::kReadSize, limits) == ReadStatus::ok);
+    if (reader.buffered() + reader.free_space() != capacity) moved += in_use;
+  }
+  REQUIRE(reader.stalled());
+  CHECK(moved < 4 * bytes.size());
+}
+
 TEST_CASE("request reader: spare room does not push a command over the limit", "[resp]") {
   const std::string bytes = encode(Words(GENERATE(range(70, 100, 3)), std::string(40'000, 'x')));
   RequestReader reader;
