@@ -58,7 +58,7 @@ class MemoryBudget(ClusterTest):
             return 0 < int(used) < limit
 
         wait_until(lambda: has_reserve_below(17 * MIB), "the node keeps a reserve")
-        replies = {client.raw("SET", key, b"v" * (MIB - 100)) for key in range(86)}
+        replies = {client.raw("SET", key, b"v" * (MIB - 300)) for key in range(86)}
         self.assertEqual(replies, {b"+OK\r\n"})
         wait_until(lambda: has_reserve_below(4 * MIB), "the reserve shrinks")
         client.pipeline([("SET", f"session:{key}", b"v" * 1000, "EX", 999) for key in range(1000)])
