@@ -4,3 +4,8 @@
 
 // NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming): the runtime's name
 extern "C" const char* __asan_default_options() { return "handle_sigill=2"; }
+
+// glibc's resolver keeps a name server's address for each thread, and does not always free it when
+// the process exits during a lookup.
+// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming): the runtime's name
+extern "C" const char* __lsan_default_suppressions() { return "leak:res_context_send\n"; }
