@@ -55,6 +55,19 @@ TEST_CASE("swap record: replicas and clients follow it", "[server]") {
   }
 }
 
+TEST_CASE("swap record: a few hundred small keys are not rewritten", "[server]") {
+  ThreeMembers members(0, 1, "0.4.0");
+  REQUIRE(members.ask(0, {"EVAL", "for i = 1, 300 do redis.call('SET', i, i) end return 1", "0"}) ==
+          ":1\r\n");
+  members.run(100);
+  const persistence::AppendLog& log = *members.machine(2).node().storage().durability().log();
+  const uint64_t before = raw(log.appended());
+  REQUIRE(members.ask(0, {"SWAPDB", "0", "1"}) == "+OK\r\n");
+  members.run(100);
+  CHECK(raw(log.appended()) - before < 1'000);
+  CHECK(sizes_at(members, 2) == "0 300");
+}
+
 TEST_CASE("swap record: a resync starts again", "[server]") {
   fails_with("data: a resync continues after a swap");
   ThreeMembers members(0, 1, "0.4.0");
