@@ -122,7 +122,7 @@ def parse_options():
     parser.add_argument("--previous", metavar="PROGRAM", type=os.path.abspath,
                         help=f"the Quoris binary to compare with (builds {PREVIOUS_RELEASE})")
     parser.add_argument("--measurements", type=positive(int), default=rules.MEASUREMENTS,
-                        help="of a row that breaks a limit (%(default)s)")
+                        help="how often a row must break a limit to fail (%(default)s)")
     parser.add_argument("--list", action="store_true", help="print the rows and run nothing")
     options = parser.parse_args()
     options.rows = [row for row in table.all_rows() if options.rows.search(str(row))]
