@@ -305,48 +305,41 @@ def make_producers(program, name):
         server.stop()
 
 
-GROWING_WRITES = [("APPEND",), ("RPUSH",), ("SADD",), ("ZADD", 1), ("HSET", "f"),
-                  ("XADD", "*", "f")]
-
-
-def make_renames(program, name):
-    """A large value of each type is in the snapshot. The log renames it twice and changes it."""
+def make_renamed_values(program, name, repeats, rename):
+    """A large value of each type is in the snapshot. In the log, `rename(client, key)` takes it
+    elsewhere and returns its new key, and then the value changes."""
     server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    writes = [("APPEND",), ("RPUSH",), ("SADD",), ("ZADD", 1), ("HSET", "f"), ("XADD", "*", "f")]
     try:
         client = server.client()
-        for command, *words in GROWING_WRITES:
-            client.call(command, command, *words, "large" * 60_000)
+        for command, *words in writes:
+            client.call(command, command, *words, "large" * repeats)
         client.call("PEXPIREAT", "SADD", FAR_MS)
         client.call("SET", "renamed:ZADD", "replaced", "PXAT", FAR_MS)
         save(client)
-        for command, *words in GROWING_WRITES:
-            client.call("RENAME", command, "spare")
-            client.call("RENAME", "spare", f"renamed:{command}")
-            client.call(command, f"renamed:{command}", *words, "changed")
-        pack_killed(server, name, contents(client))
-    finally:
-        server.stop()
-
-
-def make_key_moves(program, name):
-    """A large value of each type is in the snapshot. The log moves it twice and changes it."""
-    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
-    try:
-        client = server.client()
-        for command, *words in GROWING_WRITES:
-            client.call(command, command, *words, "large" * 1000)
-        client.call("PEXPIREAT", "SADD", FAR_MS)
-        save(client)
-        for command, *words in GROWING_WRITES:
-            client.call("MOVE", command, 2)
-            client.call("SELECT", 2)
-            client.call("MOVE", command, 1)
-            client.call("SELECT", 1)
-            client.call(command, command, *words, "changed")
+        for command, *words in writes:
             client.call("SELECT", 0)
+            client.call(command, rename(client, command), *words, "changed")
         pack_killed(server, name, contents(client))
     finally:
         server.stop()
+
+
+def rename_twice(client, key):
+    client.call("RENAME", key, "spare")
+    client.call("RENAME", "spare", f"renamed:{key}")
+    return f"renamed:{key}"
+
+
+def move_twice(client, key):
+    for database in (2, 1):
+        client.call("MOVE", key, database)
+        client.call("SELECT", database)
+    return key
+
+
+make_renames = functools.partial(make_renamed_values, repeats=60_000, rename=rename_twice)
+make_key_moves = functools.partial(make_renamed_values, repeats=1000, rename=move_twice)
 
 
 def make_json(program, name):
