@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/conditions/raised.h"
 #include "base/env.h"
 #include "base/log.h"
 #include "base/units.h"
@@ -60,6 +61,7 @@ struct Context {
   const topology::ClusterMap& map;
   const PeerHealth& health;
   Statistics& statistics;
+  RaisedConditions& conditions;
 
   [[nodiscard]] uint64_t now_us() const { return env.clock.monotonic_ns() / kNsPerUs; }
 

@@ -148,6 +148,8 @@ class Control final : private raft::StorageOwner {
 
   [[nodiscard]] const Timekeeper& timekeeper() const { return time_; }
 
+  [[nodiscard]] RaisedConditions& conditions() { return conditions_; }
+
   [[nodiscard]] LocalStatus& status() { return status_; }
 
   [[nodiscard]] Announcer& announcer() { return announcer_; }
@@ -234,6 +236,7 @@ class Control final : private raft::StorageOwner {
   topology::ClusterMap map_;
   PeerHealth health_{map_};
   Statistics statistics_;
+  RaisedConditions conditions_;
   Context context_;
   bus::Links& links_;
   std::function<void(const std::string& why)> on_fatal_;

@@ -205,6 +205,8 @@ void Member::set_slots_ports(const topology::SlotsPorts& ports) {
 
 void Member::set_slots_mode(bool has_mode) { control_->announcer().set_slots_mode(has_mode); }
 
+RaisedConditions& Member::conditions() { return control_->conditions(); }
+
 void Member::set_keys(uint64_t keys) { control_->status().counts().keys = keys; }
 
 void Member::set_load(const NodeLoad& load) {

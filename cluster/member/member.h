@@ -20,6 +20,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/conditions/raised.h"
 #include "base/env.h"
 #include "base/host_port.h"
 #include "base/log.h"
@@ -146,6 +147,7 @@ class Member final : public TurnHandler {
   [[nodiscard]] bool is_well(NodeNumber member) const;
 
   // --- status ------------------------------------------------------------------------------------
+  [[nodiscard]] RaisedConditions& conditions();
   [[nodiscard]] ClusterView view() const;
   [[nodiscard]] MemberDetails details(NodeNumber member) const;
   [[nodiscard]] BusStats channel() const;

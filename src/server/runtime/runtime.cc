@@ -113,6 +113,10 @@ uint64_t Runtime::turn_began_ns() {
   return now_ns - std::min(now_ns, static_cast<uint64_t>(since_us) * kNsPerUs);
 }
 
+RaisedConditions& Runtime::conditions() {
+  return cluster_ != nullptr ? cluster_->conditions() : standalone_conditions_;
+}
+
 void Runtime::count_error(std::string_view code) {
   if (code.empty()) return;  // it was counted where it arose
   ++stats_.errors;

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/conditions/raised.h"
 #include "base/env.h"
 #include "base/host.h"
 #include "base/log.h"
@@ -130,6 +131,9 @@ class Runtime {
   [[nodiscard]] LatencyMonitor& latency() { return latency_; }
 
   [[nodiscard]] HotKeys& hot_keys() { return hot_keys_; }
+
+  // A member shares these with its cluster modules.
+  [[nodiscard]] RaisedConditions& conditions();
 
   // An error reply was sent: INFO errorstats.
   void count_error(std::string_view code);
@@ -285,6 +289,7 @@ class Runtime {
   CommandLogs command_logs_;
   LatencyMonitor latency_;
   HotKeys hot_keys_;
+  RaisedConditions standalone_conditions_;
   std::string run_id_;
   std::string node_id_;
 };

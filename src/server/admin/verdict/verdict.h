@@ -1,0 +1,44 @@
+// The verdict: the conditions of this node and of its cluster, as this node knows them now.
+//
+// Judging changes nothing, so the simulator's checkers can ask at any time.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/conditions/table.h"
+
+namespace quoris::server {
+
+struct Modules;
+
+struct ActiveCondition {
+  std::string name{};
+  Severity severity = Severity::warning;
+  std::string node{};  // the other member that it is about; empty for this node or the cluster
+  std::string detail{};
+  std::string_view remedy{};
+
+  // The detail, after the other member's name if there is one.
+  [[nodiscard]] std::string text() const { return node.empty() ? detail : node + ": " + detail; }
+};
+
+struct Verdict {
+  std::vector<ActiveCondition> conditions{};  // the most severe first
+  bool is_unavailable = false;
+
+  [[nodiscard]] bool is_green() const {
+    return conditions.empty() || conditions.front().severity == Severity::notice;
+  }
+
+  [[nodiscard]] bool has(Condition condition) const;
+  // "healthy", "degraded" or "unavailable".
+  [[nodiscard]] std::string_view health() const;
+  // One line with each condition's name and text.
+  [[nodiscard]] std::string describe() const;
+};
+
+[[nodiscard]] Verdict verdict_of(Modules& node);
+
+}  // namespace quoris::server
