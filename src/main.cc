@@ -43,6 +43,7 @@
 #include "tools/continuous/replay.h"
 #include "tools/export/export.h"
 #include "tools/import/import.h"
+#include "tools/leave/leave.h"
 #include "tools/restore/load.h"
 #include "tools/restore/log_starts.h"
 #include "tools/restore/restore.h"
@@ -342,6 +343,11 @@ int run_status(const tools::StatusOptions& options, const ToolContext& context) 
   return raw(tools::run_status(context.network.edge(options.server), options, print_line));
 }
 
+int run_leave(const tools::LeaveOptions& options, const ToolContext& context) {
+  return exit_status(
+      tools::run_leave(context.network.edge(options.server), options, print_to(stdout)));
+}
+
 Result<tools::continuous::Replayed> replay_backup(Disk& disk, const std::string& directory,
                                                   const tools::restore::Options& options) {
   tools::continuous::Reader reader = continuous_reader(disk, directory);
@@ -477,6 +483,8 @@ int run_action(const CommandLine& line) {
     case CommandLine::Action::status:
       return run_client(line, tools::status_syntax(), tools::status_options, run_status,
                         raw(tools::Health::unknown));
+    case CommandLine::Action::leave:
+      return run_client(line, tools::leave_syntax(), tools::leave_options, run_leave);
     case CommandLine::Action::simulate:
       return run_sim(line);
     case CommandLine::Action::check_config:

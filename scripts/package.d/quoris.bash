@@ -20,7 +20,7 @@ _quoris() {
   local -a found subcommand=()
   COMPREPLY=()
   case ${COMP_WORDS[1]-} in
-    backup | export | import | restore | status | verify) subcommand=("${COMP_WORDS[1]}") ;;
+    backup | export | import | leave | restore | status | verify) subcommand=("${COMP_WORDS[1]}") ;;
   esac
   case $word in
     -*)
@@ -31,7 +31,7 @@ _quoris() {
       if [[ $before == --* ]]; then
         words=$(_quoris_values "${before#--}")
       elif [ "$COMP_CWORD" -eq 1 ]; then
-        words="backup check check-config docs export import recover restore sim status verify"
+        words="backup check check-config docs export import leave recover restore sim status verify"
       elif [ "$before" = docs ]; then
         words="commands man settings"
       fi

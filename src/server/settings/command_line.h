@@ -13,6 +13,7 @@
 //   quoris backup --from HOST:PORT DIR                 a backup over the network (src/tools)
 //   quoris verify SOURCE TARGET                        compares their keys (src/tools)
 //   quoris status [HOST:PORT]                          a cluster's health (src/tools)
+//   quoris leave NODE... --from HOST:PORT              takes nodes out of a cluster (src/tools)
 //   quoris sim [--option value]...                     simulated nodes (src/sim reads the options)
 //   quoris --help | --version
 //
@@ -54,6 +55,7 @@ struct CommandLine {
     export_file,
     backup,
     status,
+    leave,
     verify,
     simulate,
   };
