@@ -1,5 +1,101 @@
-# A cluster of three nodes for Kubernetes. docs/install.md says how to use it.
+# A cluster of three nodes for Kubernetes. docs/kubernetes.md says how to use it.
+# Generated from docs/chart by scripts/render-chart.
+---
+# One node at a time may be taken away: two of three go on.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: quoris
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: quoris}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: quoris-start
+data:
+  start: |
+    #!/bin/bash
+    # Starts a node. It acts on what only an operator decides: scaling down, and a recovery.
+    set -e
+    cd "$QUORIS_DATA_DIR"
 
+    # Moves the files of a former member below former/, so that the pod joins as a new node.
+    # The marker goes last: an interrupted move continues at the next start.
+    set_aside() {
+      target="former/$(date -u -r "$1" +%Y%m%dT%H%M%SZ)"
+      echo "This volume belonged to a former member. Moving its files to $target."
+      mkdir -p "$target"
+      find . -maxdepth 1 -type f ! -name "$1" -exec mv -t "$target" {} +
+      sync . "$target"
+      mv "$1" "$target"
+    }
+
+    belongs_to() { grep -qsaF "$1" quoris.cluster; }
+
+    # A recovery changes the cluster's id, so it runs once. The marker resumes an interrupted one.
+    recover() {
+      if belongs_to "$1"; then touch recovering && sync .; fi
+      if [ -e recovering ]; then
+        quoris recover --new-cluster .
+        rm recovering && sync .
+      else
+        echo "Nothing to recover: this volume does not belong to the cluster $1."
+      fi
+    }
+
+    # Old members could form a second cluster, so they don't start. They keep their files until the
+    # survivor serves, in case the wrong pod was named.
+    await_recovery() {
+      local status=0
+      # shellcheck disable=SC2086 # TLS_FLAGS is a list of words
+      REDISCLI_AUTH=$QUORIS_REQUIREPASS quoris status "$1:6379" $TLS_FLAGS || status=$?
+      if [ "$status" -gt 1 ]; then
+        echo "Waiting for $1 to recover the cluster."
+        exit 1
+      fi
+      touch quoris.removed
+    }
+
+    request="$(dirname "$0")/recovery"
+    if [ -s "$request" ]; then
+      read -r survivor lost_cluster <"$request"
+      survivor_host="$survivor.${QUORIS_ANNOUNCE_HOST#*.}"
+      # Empty seeds must join the survivor instead of creating a cluster.
+      export QUORIS_SEED="$QUORIS_SEED $survivor_host:16379"
+      unset QUORIS_BOOTSTRAP_EXPECT
+      if [ "$survivor" = "$QUORIS_NODE_ID" ]; then
+        recover "$lost_cluster"
+      elif belongs_to "$lost_cluster"; then
+        await_recovery "$survivor_host"
+      fi
+    fi
+
+    if [ -e quoris.left ]; then
+      # The pod that has left must not join again while it waits to be scaled away.
+      if [ "$(cat last-pod 2>/dev/null)" = "$POD_UID" ]; then
+        echo "This node has left the cluster. Scale down, or delete the pod to let it join again."
+        exit 0
+      fi
+      set_aside quoris.left
+    elif [ -e quoris.removed ]; then
+      set_aside quoris.removed
+    fi
+    echo "$POD_UID" >last-pod || true # a full volume must not prevent the start
+    exec quoris
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: quoris-backups
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 20Gi}
+---
 # Clients: redis://quoris:6379. Any node serves them.
 apiVersion: v1
 kind: Service
@@ -28,48 +124,6 @@ spec:
     - {name: cluster, port: 16379}
     - {name: http, port: 8080}
 ---
-# One node at a time may be taken away: two of three go on.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: quoris
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: quoris}
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: quoris-start
-data:
-  start: |
-    # Starts a node. The script is needed only for volumes that are reused after scaling down.
-    # Moves the files of a former member below former/, so that the pod joins as a new node.
-    # The marker goes last: an interrupted move continues at the next start.
-    set_aside() {
-      target="former/$(date -u -r "$1" +%Y%m%dT%H%M%SZ)"
-      echo "This volume belonged to a former member. Moving its files to $target."
-      mkdir -p "$target"
-      find . -maxdepth 1 -type f ! -name "$1" -exec mv -t "$target" {} +
-      sync . "$target"
-      mv "$1" "$target"
-    }
-    set -e
-    cd "$QUORIS_DATA_DIR"
-    if [ -e quoris.left ]; then
-      # The pod that has left must not join again while it waits to be scaled away.
-      if [ "$(cat last-pod 2>/dev/null)" = "$POD_UID" ]; then
-        echo "This node has left the cluster. Scale down, or delete the pod to let it join again."
-        exit 0
-      fi
-      set_aside quoris.left
-    elif [ -e quoris.removed ]; then
-      set_aside quoris.removed
-    fi
-    echo "$POD_UID" >last-pod || true  # a full volume must not prevent the start
-    exec quoris
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -89,15 +143,15 @@ spec:
     spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # SIGTERM has the others take over. Then the last snapshot is written, which takes a while.
-      terminationGracePeriodSeconds: 300
       securityContext:
         runAsNonRoot: true
         runAsUser: 6379
         runAsGroup: 6379
         fsGroup: 6379
         seccompProfile: {type: RuntimeDefault}
-      # If you have three zones, set DoNotSchedule to enforce the first rule.
+      # SIGTERM has the others take over. Then the last snapshot is written, which takes a while.
+      terminationGracePeriodSeconds: 300
+      # With three zones, DoNotSchedule enforces the first rule.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -112,6 +166,10 @@ spec:
       containers:
         - name: quoris
           image: quoris:0.5.0
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           command: [bash, /etc/quoris-start/start]
           env:
             - name: QUORIS_NODE_ID
@@ -127,18 +185,18 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.uid}}
             # Cluster and Sentinel clients connect to this name, from any namespace.
             - {name: QUORIS_ANNOUNCE_HOST, value: $(QUORIS_NODE_ID).quoris-nodes.$(POD_NAMESPACE).svc}
-            # A slots port shards the cluster for good: see sharding.md.
-            # - {name: QUORIS_SLOTS_PORT, value: "6479"}
             - {name: QUORIS_CLUSTER_PORT, value: "16379"}
             - {name: QUORIS_SEED, value: "quoris-0.quoris-nodes:16379 quoris-1.quoris-nodes:16379 quoris-2.quoris-nodes:16379"}
             # The seeds create a cluster if none of them has one.
             - {name: QUORIS_BOOTSTRAP_EXPECT, value: "3"}
+            # With "yes", a fourth node or a slots port shards the cluster for good: see sharding.md.
+            - {name: QUORIS_AUTO_SPLIT, value: "no"}
             - {name: QUORIS_HTTP_PORT, value: "8080"}
             - {name: QUORIS_MAXMEMORY, value: "75%"} # of the memory limit
             - name: QUORIS_REQUIREPASS
-              valueFrom: {secretKeyRef: {name: quoris, key: password}}
+              valueFrom: {secretKeyRef: {name: "quoris", key: "password"}}
             - name: QUORIS_CLUSTER_SECRET
-              valueFrom: {secretKeyRef: {name: quoris, key: cluster-secret}}
+              valueFrom: {secretKeyRef: {name: "quoris", key: "cluster-secret"}}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: slots, containerPort: 6479}
@@ -150,19 +208,15 @@ spec:
             preStop:
               exec: {command: [sleep, "5"]}
           livenessProbe:
-            httpGet: {path: /health/live, port: http}
+            httpGet: {path: /health/live, port: http, scheme: HTTP}
             periodSeconds: 10
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /health/ready, port: http}
+            httpGet: {path: /health/ready, port: http, scheme: HTTP}
             periodSeconds: 2
           resources:
             requests: {cpu: "1", memory: 4Gi}
             limits: {memory: 4Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/quoris}
             - {name: start, mountPath: /etc/quoris-start}
@@ -176,15 +230,6 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 20Gi}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: quoris-backups
-spec:
-  accessModes: [ReadWriteOnce]
-  resources:
-    requests: {storage: 20Gi}
 ---
 # A nightly backup of the whole cluster.
 apiVersion: batch/v1
@@ -213,25 +258,25 @@ spec:
           containers:
             - name: backup
               image: quoris:0.5.0
-              workingDir: /backups
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
               command:
                 - bash
                 - -ec
                 - |
-                  # A backup gets its name once it is verified. The newest seven are kept.
+                  # A backup gets its name once it is verified. The newest 7 are kept.
                   rm -rf incomplete
-                  quoris backup --from "$SOURCE" incomplete
+                  quoris backup --from "$SOURCE" $TLS_FLAGS incomplete
                   quoris check incomplete
                   mv -T incomplete "backup-$(date -u +%Y%m%dT%H%M%SZ)"
                   printf '%s\n' backup-* | head -n -7 | xargs -r rm -r
               env:
                 - {name: SOURCE, value: "quoris:6379"}
                 - name: REDISCLI_AUTH
-                  valueFrom: {secretKeyRef: {name: quoris, key: password}}
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities: {drop: [ALL]}
+                  valueFrom: {secretKeyRef: {name: "quoris", key: "password"}}
+              workingDir: /backups
               volumeMounts:
                 - {name: backups, mountPath: /backups}
           volumes:

@@ -45,6 +45,7 @@ MARKS = {
         "test_slots_port.UnderLoad.*",
         "test_tool_matrix.*",
         # They keep every core busy and have fixed deadlines.
+        "test_chart_installed.*",
         "test_dashboard.*",
         "test_docs.*",
         "test_jobs_defaults.*Nodes.*",
@@ -58,6 +59,7 @@ MARKS = {
     "slow": (
         "test_all_writes.OnePartition.*beyond_the_memory*",
         "test_all_writes.Sharded.*",
+        "test_chart_installed.*",
         "test_command_memory.CommandTable.*",
         "test_cases_cluster.*AtSequencer.*",
         "test_client_failover.Sharded.test_the_master_*",

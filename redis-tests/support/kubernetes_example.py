@@ -7,6 +7,8 @@ import yaml
 
 from support.harness import ROOT
 
+CHART = os.path.join(ROOT, "docs/chart")
+HELM = os.path.join(ROOT, "build/peers/helm/bin/helm")
 NAMESPACE = "storage"
 SECRET = "secret"
 
@@ -22,13 +24,16 @@ class Example:
         self.backup_container = job["template"]["spec"]["containers"][0]
 
     def environment(self, name, uid, zone=""):
-        return variables_of(self.container, {
-            "metadata.name": name, "metadata.namespace": NAMESPACE, "metadata.uid": uid,
+        return variables_of(self.container, fields_of(name, uid, zone))
+
+
+def fields_of(name, uid, zone=""):
+    return {"metadata.name": name, "metadata.namespace": NAMESPACE, "metadata.uid": uid,
             "spec.nodeName": f"host-of-{name}",
-            "metadata.labels['topology.kubernetes.io/zone']": zone})
+            "metadata.labels['topology.kubernetes.io/zone']": zone}
 
 
-def variables_of(container, fields):
+def variables_of(container, fields, secret=lambda name, key: SECRET):
     """As in Kubernetes, $(NAME) refers to earlier variables only."""
     variables = {}
     for entry in container["env"]:
@@ -37,6 +42,6 @@ def variables_of(container, fields):
         elif "fieldRef" in entry["valueFrom"]:
             value = fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
         else:
-            value = SECRET
+            value = secret(**entry["valueFrom"]["secretKeyRef"])
         variables[entry["name"]] = value
     return variables

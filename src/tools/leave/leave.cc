@@ -55,13 +55,14 @@ Status take_out(Client& server, const std::string& name, uint64_t patience_us,
 }  // namespace
 
 Syntax leave_syntax() {
-  return {.command = "leave",
-          .usage = "NODE... --from HOST:PORT [option]...",
-          .about =
-              "Takes the nodes out of the cluster, and waits up to an hour for each to hand off its\n"
-              "data. A node that is down is removed, unless that could lose acknowledged writes.\n"
-              "Connect to a node that stays. Exit status: 0 if none of them is a member any more.\n",
-          .flags = {kFromFlag}};
+  return {
+      .command = "leave",
+      .usage = "NODE... --from HOST:PORT [option]...",
+      .about =
+          "Takes the nodes out of the cluster, and waits up to an hour for each to hand off its\n"
+          "data. A node that is down is removed, unless that could lose acknowledged writes.\n"
+          "Connect to a node that stays. Exit status: 0 if none of them is a member any more.\n",
+      .flags = {kFromFlag}};
 }
 
 Result<LeaveOptions> leave_options(const Arguments& arguments) {

@@ -1,0 +1,88 @@
+{{- $name := .Release.Name -}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" $name) }}
+{{- fail "the release's name must begin with a letter, and have at most 40 letters, digits and dashes" }}
+{{- end -}}
+{{- $scheme := ternary "HTTP" "HTTPS" (empty (include "quoris.https" .)) -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+spec:
+  serviceName: {{ $name }}-nodes
+  replicas: {{ int .Values.nodes }}
+  # All at once: a node is ready only when the cluster has formed and it hears a majority.
+  podManagementPolicy: Parallel
+  # In an upgrade the next node stops when this one has been ready, that is in sync, for so long.
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app: {{ $name }}}
+  template:
+    metadata:
+      labels: {app: {{ $name }}}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- include "quoris.pod" . | nindent 6 }}
+      # SIGTERM has the others take over. Then the last snapshot is written, which takes a while.
+      terminationGracePeriodSeconds: 300
+      # With three zones, DoNotSchedule enforces the first rule.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" .Values.zones.required }}
+          labelSelector:
+            matchLabels: {app: {{ $name }}}
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: {{ $name }}}
+      containers:
+        - name: quoris
+          {{- include "quoris.container" . | nindent 10 }}
+          command: [bash, /etc/quoris-start/start]
+          env:
+            {{- include "quoris.environmentWithSettings" . | nindent 12 }}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: slots, containerPort: 6479}
+            - {name: cluster, containerPort: 16379}
+            - {name: http, containerPort: 8080}
+          # Kubernetes removes a terminating pod from the Service while this hook runs. After it, the
+          # node fails its readiness check for 7 s, for load balancers that check pods directly.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
+          livenessProbe:
+            httpGet: {path: /health/live, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 10
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /health/ready, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+          resources:
+            requests: {cpu: {{ quote .Values.cpu }}, memory: {{ .Values.memory }}}
+            limits: {memory: {{ .Values.memory }}}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/quoris}
+            - {name: start, mountPath: /etc/quoris-start}
+            {{- range $volume, $value := pick .Values "tls" "users" }}
+            {{- if $value.existingSecret }}
+            - {name: {{ $volume }}, mountPath: /etc/quoris-{{ $volume }}}
+            {{- end }}
+            {{- end }}
+      volumes:
+        - name: start
+          configMap: {name: {{ $name }}-start}
+        {{- range $volume, $value := pick .Values "tls" "users" }}
+        {{- with $value.existingSecret }}
+        - name: {{ $volume }}
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        {{- include "quoris.claim" .Values.storage | nindent 8 }}
