@@ -113,6 +113,7 @@ MARKS = {
         "test_slots_port.UnderLoad.*",
         "test_split_tools.*_supplies_only_*",
         "test_split_tools.Running.*",
+        "test_unattended.*",
         "test_undo_history.*more_seeds",
         "test_web.*",
     ),

@@ -211,6 +211,17 @@ class Application:
 
 
 @contextlib.contextmanager
+def running_application(options, command_prefix=()):
+    script = node_packages.script_command("outage_jobs.cjs", json.dumps(options))
+    with subprocess.Popen([*command_prefix, *script], env=node_packages.script_environment(),
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield Application(process)
+        finally:
+            process.kill()
+
+
+@contextlib.contextmanager
 def staged(kind):
     """Yields an outage of this kind that has not begun, and the running application."""
     with contextlib.ExitStack() as stack:
@@ -222,12 +233,8 @@ def staged(kind):
         cluster.wait_settled(HARD_LIMIT_S)
         cluster.wait_takes_transactions()
         outage = kind(cluster)
-        script = node_packages.script_command("outage_jobs.cjs", json.dumps(outage.connections()))
-        process = stack.enter_context(subprocess.Popen(
-            [*cluster.network.plug_in().command, *script], env=node_packages.script_environment(),
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
-        stack.callback(process.kill)
-        application = Application(process)
+        application = stack.enter_context(
+            running_application(outage.connections(), cluster.network.plug_in().command))
         cluster.wait(lambda: application.counters()["run"] >= WARM_UP_JOBS, "jobs run",
                      HARD_LIMIT_S)
         yield outage, application

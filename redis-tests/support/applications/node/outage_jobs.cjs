@@ -2,8 +2,11 @@
 //
 //     node outage_jobs.cjs '{"producer": <ioredis options>, "workers": [<ioredis options>, ...]}'
 //
+// In place of ioredis options, {"endpoints": <path>} names a JSON file with a list of them, from
+// which each connection attempt draws one. "pause_ms" makes each producer pause between jobs.
 // Each line on stdin is answered with the counters as JSON. The line "stop" ends the producers.
 "use strict";
+const { readFileSync } = require("node:fs");
 const { createInterface } = require("node:readline");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Queue, Worker } = require("bullmq");
@@ -60,12 +63,30 @@ async function produce(queue) {
   while (!isStopped) {
     if (counters.added - counters.run >= BACKLOG) await sleep(2);
     else await addJob(queue, `job-${++counters.added}`);
+    if (connections.pause_ms) await sleep(connections.pause_ms);
   }
 }
 
+function resolve(connection) {
+  if (!connection.endpoints) return connection;
+  const draw = () => {
+    const endpoints = JSON.parse(readFileSync(connection.endpoints));
+    return endpoints[Math.floor(Math.random() * endpoints.length)];
+  };
+  return {
+    ...draw(),
+    // ioredis calls this as a method of the options that its next attempt uses.
+    retryStrategy() {
+      Object.assign(this, draw());
+      return 50;
+    },
+  };
+}
+
 async function main() {
-  const queue = new Queue("outage", { connection: connections.producer }).on("error", noteError);
-  for (const connection of connections.workers) {
+  const queue = new Queue("outage", { connection: resolve(connections.producer) });
+  queue.on("error", noteError);
+  for (const connection of connections.workers.map(resolve)) {
     const options = { connection, concurrency: CONCURRENCY, stalledInterval: 5000 };
     new Worker("outage", runJob, options).on("error", noteError);
   }
