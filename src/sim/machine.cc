@@ -198,6 +198,10 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
     config.client_port = map_port(kClientPort);
     config.cluster_port = map_port(kClusterPort);
   }
+  if (start_hook_) {
+    start_hook_(settings, config);
+    return config;
+  }
   const auto kept = control::read_node_file(disk_, kDirectory);
   if (kept && *kept && ((*kept)->is_member() || !(*kept)->contacts.empty())) return config;
   config.cluster_name = kClusterName;

@@ -115,6 +115,11 @@ class Machine final : private server::NodeEdge,
 
   [[nodiscard]] bool is_second_founder() const { return is_second_founder_; }
 
+  using StartHook = std::function<void(const server::Settings&, member::StartConfig&)>;
+
+  // The hook may change the cluster flags of each later process.
+  void set_start_hook(StartHook hook) { start_hook_ = std::move(hook); }
+
   // Its node is to leave the cluster: when the process ends because it was removed the machine is
   // retired.
   void expect_removal() { is_leaving_ = true; }
@@ -293,6 +298,7 @@ class Machine final : private server::NodeEdge,
   State state_ = State::idle;
   Armed armed_ = Armed::nothing;
   const Release* installed_ = nullptr;
+  StartHook start_hook_;
   std::unique_ptr<Life> life_;
   CachedParts parts_;  // follows life_ and is_second_founder_
   uint64_t lives_ = 0;

@@ -132,10 +132,12 @@ class Run {
   // The director has given it up, or the complaint that ends it has been made.
   [[nodiscard]] bool is_over_early() { return world_.queue().is_closed(); }
 
+  void add_checkers();
   void add_clients();
   void start();
   [[nodiscard]] bool reports_complaint(const ComplaintPattern& pattern);
   void end();
+  [[nodiscard]] SimReport run_until_idle();
   void make_report();
   void check_without_keys();
   [[nodiscard]] bool clients_are_idle() const;
@@ -226,24 +228,11 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       hints_(world_),
       tombstones_(world_),
       operator_(world_),
-      checkers_({&fault_points_, &losses_, &time_, &registers_, &order_, &convergence_, &idle_}) {
-  if (options.clients > 0) checkers_.push_back(&progress_);
-  if (options.is_cluster()) {
-    checkers_.insert(checkers_.end(),
-                     {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_, &health_});
-  }
-  if (options.shared) {
-    checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
-    checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_, &service_});
-    // Fault points refuse requests at any time.
-    if (options.has_fault_points) {
-      world_.note_excuse(Excuse::availability_fault_points);
-    } else {
-      checkers_.push_back(&availability_);
-    }
-    if (options.upgrade_from != nullptr) checkers_.push_back(&releases_);
-    if (options.split != SplitMode::no) checkers_.push_back(&split_);
-    workload_.set_tagged();
+      checkers_({&fault_points_}) {
+  if (scenario_owns_machines(options)) {
+    data::Watcher::installed = nullptr;  // the replication checker has installed itself
+  } else {
+    add_checkers();
   }
   report_.seed = seed;
   if (make_observer) {
@@ -253,6 +242,29 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
   world_.add_observer(counter_);
   add_clients();
   for (Checker* checker : checkers_) world_.add_observer(*checker);
+}
+
+void Run::add_checkers() {
+  checkers_.insert(checkers_.end(),
+                   {&losses_, &time_, &registers_, &order_, &convergence_, &idle_});
+  if (options_.clients > 0) checkers_.push_back(&progress_);
+  if (options_.is_cluster()) {
+    checkers_.insert(checkers_.end(),
+                     {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_, &health_});
+  }
+  if (options_.shared) {
+    checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
+    checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_, &service_});
+    // Fault points refuse requests at any time.
+    if (options_.has_fault_points) {
+      world_.note_excuse(Excuse::availability_fault_points);
+    } else {
+      checkers_.push_back(&availability_);
+    }
+    if (options_.upgrade_from != nullptr) checkers_.push_back(&releases_);
+    if (options_.split != SplitMode::no) checkers_.push_back(&split_);
+    workload_.set_tagged();
+  }
 }
 
 void Run::add_clients() {
@@ -278,7 +290,9 @@ void Run::add_clients() {
     scenarios_.push_back(find_scenario(name)->make(context));
   }
   if (options_.has_follower) checkers_.push_back(&journal_.emplace(world_));
-  if (options_.shared) scenarios_.push_back(make_leftover_check(context));
+  if (options_.shared && !scenario_owns_machines(options_)) {
+    scenarios_.push_back(make_leftover_check(context));
+  }
   for (const auto& scenario : scenarios_) checkers_.push_back(scenario.get());
 }
 
@@ -348,7 +362,7 @@ void Run::start() {
   if (journal_) journal_->start(options_.quiet_at_us() / 3);
   faults_.start();
   for (const Act& act : options_.acts) faults_.add_act(act);
-  if (options_.is_cluster()) operator_.start();
+  if (options_.is_cluster() && !scenario_owns_machines(options_)) operator_.start();
   if (director_ != nullptr) {
     director_->on_start(world_, faults_);
     world_.queue().set_gate([this] { return director_->may_go_on(); });
@@ -373,8 +387,18 @@ bool Run::reports_complaint(const ComplaintPattern& pattern) {
   return false;
 }
 
+SimReport Run::run_until_idle() {
+  while (!clients_are_idle() && world_.queue().run_next(UINT64_MAX)) {
+  }
+  if (is_over_early()) return report_;
+  make_report();
+  if (director_ != nullptr) director_->on_end(report_);
+  return report_;
+}
+
 SimReport Run::run() {
   start();
+  if (scenario_owns_machines(options_)) return run_until_idle();
   world_.queue().run_until(options_.time_us);
   if (!is_over_early()) end();
   if (is_over_early()) return report_;
@@ -494,6 +518,8 @@ bool ComplaintPattern::matches(std::string_view complaint) const {
 }
 
 size_t SimOptions::machines() const {
+  // There is room for a copy of each node, and addresses are not reused at once.
+  if (scenario_owns_machines(*this)) return 3 * nodes;
   return nodes + (is_cluster() && has_fault(*this, FaultKind::join) ? kSpares : 0);
 }
 

@@ -73,12 +73,18 @@ struct ScenarioRow {
   std::unique_ptr<Scenario> (*make)(const Scenario::Context& context) = nullptr;
   // False if it tests what only a sharded cluster does, or measures what a pause would distort.
   bool allows_split = true;
+  // It copies and destroys machines, which the run's other checkers can't follow. So it alone plays
+  // faults and judges, and the run lasts until it is idle.
+  bool owns_machines = false;
 };
 
 [[nodiscard]] std::span<const ScenarioRow* const> scenario_rows();
 
 // Returns null if there is no scenario of that name.
 [[nodiscard]] const ScenarioRow* find_scenario(std::string_view name);
+
+// Returns true if the run has a scenario with ScenarioRow::owns_machines.
+[[nodiscard]] bool scenario_owns_machines(const SimOptions& options);
 
 template <class T>
 [[nodiscard]] std::unique_ptr<Scenario> make_scenario(const Scenario::Context& context) {

@@ -42,6 +42,15 @@ extern const ScenarioRow kOverloadScenario;
 extern const ScenarioRow kOwnKeysScenario;
 extern const ScenarioRow kPinExpiryScenario;
 extern const ScenarioRow kPipelinesScenario;
+extern const ScenarioRow kPlatformScenario;
+extern const ScenarioRow kPlatformCloneScenario;
+extern const ScenarioRow kPlatformDamageScenario;
+extern const ScenarioRow kPlatformDestroyScenario;
+extern const ScenarioRow kPlatformDisksScenario;
+extern const ScenarioRow kPlatformOutageScenario;
+extern const ScenarioRow kPlatformReplaceScenario;
+extern const ScenarioRow kPlatformRestartScenario;
+extern const ScenarioRow kPlatformSurgeScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kQuickRestartsScenario;
 extern const ScenarioRow kReadyNodesScenario;
@@ -118,6 +127,15 @@ constexpr std::array kScenarioRows = {
     &kOwnKeysScenario,               //
     &kPinExpiryScenario,             //
     &kPipelinesScenario,             //
+    &kPlatformScenario,              //
+    &kPlatformCloneScenario,         //
+    &kPlatformDamageScenario,        //
+    &kPlatformDestroyScenario,       //
+    &kPlatformDisksScenario,         //
+    &kPlatformOutageScenario,        //
+    &kPlatformReplaceScenario,       //
+    &kPlatformRestartScenario,       //
+    &kPlatformSurgeScenario,         //
     &kQueuesScenario,                //
     &kQuickRestartsScenario,         //
     &kReadyNodesScenario,            //
@@ -163,6 +181,10 @@ const ScenarioRow* find_scenario(std::string_view name) {
   const std::span<const ScenarioRow* const> rows = scenario_rows();
   const auto found = std::ranges::find(rows, name, &ScenarioRow::name);
   return found == rows.end() ? nullptr : *found;
+}
+
+bool scenario_owns_machines(const SimOptions& options) {
+  return options.scenarios.size() == 1 && find_scenario(options.scenarios.front())->owns_machines;
 }
 
 }  // namespace quoris::sim

@@ -53,6 +53,8 @@ class Swarm {
   void configure_split();
 
  private:
+  [[nodiscard]] bool draw_platform();
+
   [[nodiscard]] SimRng rng(std::string_view dimension) const {
     return World::rng_for(seed_, fmt::format("swarm: {}", dimension));
   }
@@ -236,6 +238,17 @@ void Swarm::draw_clients() {
   options_.weights = Workload::draw_weights(draws);
 }
 
+// The platform takes its share of the exclusive runs, unless an option fixes what it has to choose.
+bool Swarm::draw_platform() {
+  for (const char* option : {"nodes", "replication-factor", "faults", "split", "follower"}) {
+    if (!is_open(option)) return false;
+  }
+  const ScenarioRow& row = *find_scenario("platform");
+  if (options_.upgrade_from != nullptr || !rng(row.name).chance(row.permille)) return false;
+  options_.scenarios.emplace_back(row.name);
+  return true;
+}
+
 void Swarm::draw_scenarios() {
   if (!is_open("scenario")) return;
   // Exclusive runs have no register clients, and most have no random faults. Their share is fixed,
@@ -252,9 +265,10 @@ void Swarm::draw_scenarios() {
   }
   SimRng draws = rng("exclusive scenario");
   if (draws.chance(kExclusivePermille)) {
+    if (draw_platform()) return;
     std::vector<std::string_view> urn;
     for (const ScenarioRow* row : scenario_rows()) {
-      if (!row->is_exclusive || std::ranges::count(apart, row) > 0) continue;
+      if (!row->is_exclusive || row->owns_machines || std::ranges::count(apart, row) > 0) continue;
       urn.insert(urn.end(), row->permille, row->name);
     }
     const std::string_view name = urn[draws.below(urn.size())];
@@ -297,6 +311,7 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
     swarm.draw_scenarios();
   }
   swarm.configure_scenarios();
+  if (scenario_owns_machines(options)) return options;
   if (options.is_search) {
     swarm.draw_racks();  // scenarios may have changed the number of nodes
     swarm.draw_upgrade();

@@ -1,0 +1,44 @@
+// GreenChecker: green means safe.
+//
+// Once the verdicts of all running members have been green for five seconds without a new fault, a
+// write to each partition must succeed through each of them. An older fault may still be on.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/units.h"
+#include "sim/scenarios/platform/fleet_clients.h"
+
+namespace quoris::sim {
+
+class GreenChecker {
+ public:
+  static constexpr uint64_t kSteadyUs = 5 * kUsPerSecond;
+
+  GreenChecker(World& world, Fleet& fleet, FleetClients& clients, FleetClients::Report complain)
+      : world_(world), fleet_(fleet), clients_(clients), complain_(std::move(complain)) {}
+
+  // Keeps polling the verdicts.
+  void start();
+
+  // Returns an empty string if the cluster is steadily green, and has passed the writes. Any one
+  // node may then be destroyed.
+  [[nodiscard]] std::string why_not_safe() const;
+
+ private:
+  [[nodiscard]] std::string why_not_green() const;
+  [[nodiscard]] uint64_t steady_from_us() const;
+
+  World& world_;
+  Fleet& fleet_;
+  FleetClients& clients_;
+  FleetClients::Report complain_;
+  std::string last_objection_;
+  uint64_t last_objection_us_ = 0;
+  uint64_t passed_us_ = 0;  // when the last successful probe began
+  bool is_probing_ = false;
+};
+
+}  // namespace quoris::sim

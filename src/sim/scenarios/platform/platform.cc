@@ -1,0 +1,286 @@
+#include "sim/scenarios/platform/platform.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/fault_point.h"
+#include "sim/scenarios/platform/volumes.h"
+
+namespace quoris::sim {
+
+namespace {
+
+// A fault of this length shows whether the verdicts overlook it.
+constexpr uint64_t kHeldFaultUs = GreenChecker::kSteadyUs + 3 * kUsPerSecond;
+
+}  // namespace
+
+Platform::Platform(World& world, Fleet& fleet, FleetClients& clients, const GreenChecker& green,
+                   StepQueue& steps)
+    : world_(world),
+      fleet_(fleet),
+      clients_(clients),
+      green_(green),
+      steps_(steps),
+      rng_(world.rng_for("platform")) {}
+
+// --- updates -------------------------------------------------------------------------------------
+
+void Platform::restart() {
+  for (Machine* machine : shuffled_members()) {
+    stop(*machine);
+    if (rng_.chance(750)) {
+      start_again(*machine);
+      continue;
+    }
+    steps_.then([this, machine] {
+      Machine& target = fleet_.allocate(*machine);
+      fleet_.note(target, "attaches the volume of " + machine->name());
+      copy_volume(*machine, target, rng_);
+      if (rejoining_.contains(machine->index())) rejoining_.insert(target.index());
+      release(*machine);
+      steps_.then([this, &target] { fleet_.launch(target); });
+      await_ready(target);
+    });
+  }
+}
+
+void Platform::replace() {
+  const bool keeps_names = rng_.chance(250);
+  for (Machine* machine : shuffled_members()) {
+    stop(*machine);
+    release(*machine);
+    launch_successor(*machine, keeps_names);
+  }
+}
+
+void Platform::surge() {
+  for (Machine* machine : shuffled_members()) {
+    launch_successor(*machine, false);
+    stop(*machine);
+    release(*machine);
+  }
+}
+
+// --- accidents -----------------------------------------------------------------------------------
+
+void Platform::clone() {
+  std::vector<Machine*> originals = shuffled_members();
+  if (rng_.chance(300)) originals.resize(1);
+  const bool announces_host = rng_.chance(500);
+  std::vector<Machine*> copies;
+  for (Machine* original : originals) {
+    Machine& copy = *copies.emplace_back(&fleet_.allocate(*original));
+    fleet_.flags(copy).announces_host = announces_host;
+    fleet_.note(copy, "restores a snapshot of " + original->name());
+    copy_volume(*original, copy, rng_);
+  }
+  steps_.sleep(kUsPerSecond);
+  Machine* const stopped = rng_.chance(400) ? originals.front() : nullptr;
+  if (stopped != nullptr) stop(*stopped);
+  for (Machine* copy : copies) {
+    steps_.then([this, copy] {
+      fleet_.note(*copy, "starts the copy");
+      copy->deploy();
+    });
+    if (rng_.chance(300)) steps_.sleep(rng_.below(2 * kUsPerSecond));
+  }
+  steps_.sleep(kHeldFaultUs);
+  await_service(FleetClients::Access::write);
+  for (Machine* copy : copies) release(*copy);
+  if (stopped == nullptr) return;
+  // Its copy may have been admitted in its place, which outdates its volume.
+  release(*stopped);
+  launch_successor(*stopped, true);
+}
+
+void Platform::fill_disks() {
+  constexpr uint64_t kFreeBytes = uint64_t{24} << 20;
+  std::vector<Machine*> machines = shuffled_members();
+  if (rng_.chance(500)) machines.resize(rng_.between(1, 2));
+  // A node keeps a reserve only on a finite disk, so it first gets the time to make one.
+  for (const uint64_t free_bytes : {kFreeBytes, rng_.below(2) * 4'096}) {
+    steps_.then([this, machines, free_bytes] {
+      for (Machine* machine : machines) {
+        fleet_.note(*machine, fmt::format("leaves {} bytes free on its disk", free_bytes));
+        machine->disk().set_capacity(machine->disk().bytes_used() + free_bytes);
+      }
+    });
+    steps_.sleep(3 * kUsPerSecond);
+  }
+  await_service(FleetClients::Access::read);
+  if (machines.size() == 1) await_service(FleetClients::Access::write);
+  hold_fault(GreenChecker::kSteadyUs, [this, machines] {
+    for (Machine* machine : machines) {
+      fleet_.note(*machine, "enlarges its disk");
+      machine->disk().set_capacity(SimDisk::kUnlimited);
+    }
+  });
+}
+
+void Platform::damage_files() {
+  Machine* const machine = draw_member_to_rejoin();
+  if (machine == nullptr) return;
+  if (rng_.chance(250)) {
+    fleet_.note(*machine, delete_from_volume(*machine, rng_));
+    steps_.sleep(rng_.below(kHeldFaultUs));
+    stop(*machine);
+  } else {
+    stop(*machine);
+    steps_.then([this, machine] { fleet_.note(*machine, damage_volume(*machine, rng_)); });
+  }
+  start_again(*machine);
+}
+
+void Platform::cause_outage() {
+  Machine* const machine = draw_member_to_rejoin();
+  if (machine == nullptr) return;
+  const bool isolates = rng_.chance(333);
+  if (isolates) {
+    fleet_.note(*machine, "isolates it");
+    set_isolated(*machine, true);
+  } else if (rng_.chance(500)) {
+    fleet_.note(*machine, "freezes it");
+    machine->pause();
+  } else {
+    stop(*machine);
+  }
+  hold_fault(rng_.between(kHeldFaultUs, 4 * kHeldFaultUs), [this, machine, isolates] {
+    fleet_.note(*machine, "ends its outage");
+    if (isolates) set_isolated(*machine, false);
+    machine->resume();
+    machine->let_start();
+  });
+}
+
+void Platform::destroy() {
+  destroy_and([] {});
+}
+
+// The replacement comes last, so that the survivors have to serve without it.
+void Platform::destroy_and(const std::function<void()>& end_fault) {
+  const std::vector<Machine*> running = fleet_.running();
+  Machine& victim = *running[rng_.below(running.size())];
+  fleet_.note(victim, "destroys it, because every verdict is green");
+  victim.cut_power();
+  steps_.sleep(kUsPerSecond);
+  await_service(FleetClients::Access::write);
+  await_service(FleetClients::Access::read);
+  steps_.then(end_fault);
+  release(victim);
+  launch_successor(victim, rng_.chance(500));
+}
+
+void Platform::hold_fault(uint64_t duration_us, const std::function<void()>& end_fault) {
+  steps_.sleep(duration_us);
+  steps_.then([this, end_fault] {
+    if (!green_.why_not_safe().empty()) return end_fault();
+    QUORIS_REACHED("platform: a node is destroyed beside an older fault");
+    destroy_and(end_fault);
+  });
+}
+
+void Platform::set_isolated(const Machine& machine, bool is_isolated) {
+  const auto change = is_isolated ? &SimNetwork::cut : &SimNetwork::mend;
+  for (size_t i = 0; i < world_.nodes(); ++i) {
+    if (i == machine.index()) continue;
+    std::invoke(change, world_.network(), machine.host(), world_.machine(i).host());
+    std::invoke(change, world_.network(), world_.machine(i).host(), machine.host());
+  }
+}
+
+// --- steps ---------------------------------------------------------------------------------------
+
+void Platform::stop(Machine& machine) {
+  steps_.then([this, &machine] {
+    machine.keep_down();
+    if (rng_.chance(500)) {
+      fleet_.note(machine, "stops it");
+      machine.stop_cleanly();
+    } else if (rng_.chance(500)) {
+      fleet_.note(machine, "kills it");
+      machine.kill();
+    } else {
+      fleet_.note(machine, "cuts its power");
+      machine.cut_power();
+      steps_.sleep(1);
+      steps_.then([&machine] { machine.power_on(); });
+    }
+  });
+  steps_.await([&machine] {
+    return machine.state() == Machine::State::idle ? "" : machine.name() + " does not stop";
+  });
+  if (rng_.chance(400)) steps_.sleep(rng_.below(3 * kUsPerSecond));
+}
+
+void Platform::start_again(Machine& machine) {
+  steps_.then([this, &machine] {
+    fleet_.note(machine, "starts it");
+    machine.let_start();
+  });
+  await_ready(machine);
+}
+
+void Platform::release(Machine& machine) {
+  steps_.then([this, &machine] {
+    rejoining_.erase(machine.index());
+    fleet_.release(machine);
+  });
+}
+
+void Platform::launch_successor(Machine& old, bool keeps_name) {
+  steps_.then([this, &old, keeps_name] {
+    Machine& successor = fleet_.allocate(old);
+    if (!keeps_name) fleet_.give_new_name(successor);
+    fleet_.launch(successor);
+    await_ready(successor);
+  });
+}
+
+void Platform::await_ready(Machine& machine) {
+  steps_.await([&machine] {
+    const std::string reason = probe_readiness(machine);
+    return reason.empty() ? reason : machine.name() + " does not become ready: " + reason;
+  });
+}
+
+void Platform::await_all_ready() {
+  for (Machine* machine : fleet_.members()) await_ready(*machine);
+}
+
+void Platform::await_service(FleetClients::Access access) {
+  steps_.then([this] { probe_error_ = "no reply"; });
+  steps_.await([this, access] {
+    if (probe_error_.empty()) return std::string();
+    if (!std::exchange(is_probing_, true)) {
+      clients_.probe(access, [this](const std::string& error) {
+        probe_error_ = error;
+        world_.queue().schedule(error.empty() ? 0 : kUsPerSecond, [this] { is_probing_ = false; });
+      });
+    }
+    return "service does not resume: " + probe_error_;
+  });
+}
+
+// --- choices -------------------------------------------------------------------------------------
+
+std::vector<Machine*> Platform::shuffled_members() {
+  std::vector<Machine*> machines = fleet_.members();
+  for (size_t i = machines.size(); i > 1; --i) std::swap(machines[i - 1], machines[rng_.below(i)]);
+  return machines;
+}
+
+Machine* Platform::draw_member_to_rejoin() {
+  for (Machine* machine : shuffled_members()) {
+    if (rejoining_.insert(machine->index()).second) return machine;
+  }
+  return nullptr;
+}
+
+bool Platform::may_exit(const Machine& machine) const {
+  return machine.is_kept_down() || rejoining_.contains(machine.index()) ||
+         std::ranges::count(fleet_.members(), &machine) == 0;
+}
+
+}  // namespace quoris::sim

@@ -1,0 +1,63 @@
+#include "sim/scenarios/platform/volumes.h"
+
+#include <fmt/format.h>
+
+#include <vector>
+
+#include "base/assert.h"
+#include "cluster/raft/raft_files.h"
+#include "persistence/manifest.h"
+#include "persistence/paths.h"
+
+namespace quoris::sim {
+
+namespace {
+
+// Returns the path of a file that holds data or Raft's state.
+std::string draw_volume_file(SimDisk& disk, SimRng& rng) {
+  const std::vector<std::string> names = disk.list(Machine::kDirectory).value();
+  std::vector<std::string> paths;
+  for (const std::string& name : names) {
+    const bool holds_state = name.starts_with("log-") || name.starts_with("snapshot-") ||
+                             name.starts_with("raft-") || name == raft::kStateName ||
+                             name == persistence::kManifestName;
+    const std::string path = persistence::join(Machine::kDirectory, name);
+    if (holds_state && !disk.content(path).value_or("").empty()) paths.push_back(path);
+  }
+  QUORIS_ASSERT(!paths.empty());
+  return paths[rng.below(paths.size())];
+}
+
+}  // namespace
+
+void copy_volume(Machine& from, Machine& to, SimRng& rng) {
+  // Simulated boot ids only count power cuts, but those of two real machines always differ.
+  if (to.disk().boot_id() == from.disk().boot_id()) to.disk().crash(rng);
+  const std::vector<std::string> names = from.disk().list(Machine::kDirectory).value();
+  for (const std::string& name : names) {
+    const std::string path = persistence::join(Machine::kDirectory, name);
+    if (const auto content = from.disk().content(path)) to.disk().put(path, *content);
+  }
+}
+
+std::string damage_volume(Machine& machine, SimRng& rng) {
+  if (rng.chance(333)) return delete_from_volume(machine, rng);
+  const std::string path = draw_volume_file(machine.disk(), rng);
+  const uint64_t size = machine.disk().content(path).value().size();
+  const uint64_t offset = rng.below(size);
+  if (rng.chance(500)) {
+    machine.disk().flip_byte(path, offset);
+    return fmt::format("corrupts byte {} of {} in {}", offset, size, path);
+  }
+  machine.disk().cut_off(path, offset);
+  return fmt::format("shortens {} from {} to {} bytes", path, size, offset);
+}
+
+std::string delete_from_volume(Machine& machine, SimRng& rng) {
+  const std::string path = draw_volume_file(machine.disk(), rng);
+  const Status removed = machine.disk().remove(path);
+  QUORIS_ASSERT(removed.has_value());
+  return "deletes " + path;
+}
+
+}  // namespace quoris::sim

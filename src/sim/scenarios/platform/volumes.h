@@ -1,0 +1,19 @@
+// What a platform does to data directories behind the server's back.
+#pragma once
+
+#include <string>
+
+#include "sim/machine.h"
+
+namespace quoris::sim {
+
+// Takes an atomic snapshot of a volume, and restores it on another, empty machine.
+void copy_volume(Machine& from, Machine& to, SimRng& rng);
+
+// Corrupts, shortens or deletes one file. Returns what it did. REQUIRES: no process runs there.
+[[nodiscard]] std::string damage_volume(Machine& machine, SimRng& rng);
+
+// Deletes one file, perhaps under a running process. Returns what it did.
+[[nodiscard]] std::string delete_from_volume(Machine& machine, SimRng& rng);
+
+}  // namespace quoris::sim
