@@ -30,6 +30,7 @@
 #include "program/server.h"
 #include "server/admin/rows/rows.h"
 #include "server/admin/start_users.h"
+#include "server/admin/verdict/condition_pages.h"
 #include "server/settings/command_line.h"
 #include "server/settings/config_file.h"
 #include "server/settings/container_values.h"
@@ -455,6 +456,10 @@ int run_action(const CommandLine& line) {
       return print(server::version_text());
     case CommandLine::Action::docs_settings:
       return print(server::settings_page());
+    case CommandLine::Action::docs_conditions:
+      return print(server::conditions_page());
+    case CommandLine::Action::docs_alerts:
+      return print(server::alert_rules());
     case CommandLine::Action::docs_man:
       return print(server::man_page());
     case CommandLine::Action::docs_commands:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/conditions/table.h"
 #include "base/units.h"
 #include "cluster/control/control.h"
 #include "cluster/member/switchboard.h"
@@ -206,6 +207,25 @@ void Member::set_slots_ports(const topology::SlotsPorts& ports) {
 void Member::set_slots_mode(bool has_mode) { control_->announcer().set_slots_mode(has_mode); }
 
 RaisedConditions& Member::conditions() { return control_->conditions(); }
+
+void Member::report_conditions(std::vector<ReportedCondition> own) {
+  control_->monitor().set_conditions(std::move(own));
+}
+
+std::optional<std::vector<ReportedCondition>> Member::conditions_of(NodeNumber peer) const {
+  const control::HealthReports& reports = control_->monitor().reports();
+  const auto report = reports.find(peer);
+  if (report == reports.end()) return std::nullopt;
+  std::vector<ReportedCondition> reported = report->second.conditions;
+  // A blocked node keeps reporting, but can't update its conditions.
+  if (control_->health().of(peer).activity == Activity::blocked)
+    reported.push_back({.name = std::string(condition_row(Condition::script_busy).name)});
+  return reported;
+}
+
+bool Member::is_raft_disk_failing() const {
+  return control_->storage() != nullptr && control_->storage()->has_failed();
+}
 
 void Member::set_keys(uint64_t keys) { control_->status().counts().keys = keys; }
 

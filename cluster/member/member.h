@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "base/conditions/raised.h"
+#include "base/conditions/reported.h"
 #include "base/env.h"
 #include "base/host_port.h"
 #include "base/log.h"
@@ -148,6 +149,11 @@ class Member final : public TurnHandler {
 
   // --- status ------------------------------------------------------------------------------------
   [[nodiscard]] RaisedConditions& conditions();
+  // Sets the conditions that other members show for this one.
+  void report_conditions(std::vector<ReportedCondition> own);
+  // Returns another member's conditions, or nothing if it has not reported recently.
+  [[nodiscard]] std::optional<std::vector<ReportedCondition>> conditions_of(NodeNumber peer) const;
+  [[nodiscard]] bool is_raft_disk_failing() const;
   [[nodiscard]] ClusterView view() const;
   [[nodiscard]] MemberDetails details(NodeNumber member) const;
   [[nodiscard]] BusStats channel() const;

@@ -36,6 +36,11 @@ void Readiness::update(const topology::ClusterMap& map, NodeNumber self,
                              QUORIS_PLANTED("member: a node is ready before its replicas arrive");
   }
   if (!has_received_replicas_) return;
+  const auto is_available = [&map](const auto& each) { return has_majority_alive(map, each); };
+  if (std::ranges::none_of(map.partitions, is_available) &&
+      !QUORIS_PLANTED("member: a node is ready although no key is available")) {
+    return;
+  }
   good_until_us_.resize(map.partitions.size());
   for (size_t i = 0; i < map.partitions.size(); ++i) {
     const topology::Partition& partition = map.partitions[i];

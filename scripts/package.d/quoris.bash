@@ -33,7 +33,7 @@ _quoris() {
       elif [ "$COMP_CWORD" -eq 1 ]; then
         words="backup check check-config docs export import leave recover restore sim status verify"
       elif [ "$before" = docs ]; then
-        words="commands man settings"
+        words="alerts commands conditions man settings"
       fi
       ;;
   esac

@@ -107,4 +107,6 @@ Outcome tell_live(Call& /*call*/) { return health({}); }
 
 Outcome tell_ready(Call& call) { return health(call.unready); }
 
+Outcome tell_ok_to_stop(Call& call) { return health(call.stop_obstacle); }
+
 }  // namespace quoris::http

@@ -142,11 +142,9 @@ void Connection::begin_body() {
 
 void Connection::run_request() {
   if (refusal_) return finish(std::move(*refusal_));
-  if (found_.route->begin == &tell_ready) port_.note_readiness_probe();
-  Call call{.request = parser_.request(),
-            .query = found_.query,
-            .rest = found_.rest,
-            .unready = port_.facts().unready};
+  Call call{.request = parser_.request(), .query = found_.query, .rest = found_.rest};
+  if (found_.route->begin == &tell_ready) call.unready = port_.probe_readiness();
+  if (found_.route->begin == &tell_ok_to_stop) call.stop_obstacle = port_.probe_stop();
   follow(found_.route->begin(call));
 }
 

@@ -77,7 +77,9 @@ struct Call {
   Request& request;
   std::string_view query;  // behind the '?', as it was sent
   std::string rest;        // of the path, behind the route's own; decoded
-  std::string unready;     // why this node is no good for clients now; empty: it is
+  // Why a health check fails. Each is set only for its own route.
+  std::string unready{};
+  std::string stop_obstacle{};
 };
 
 }  // namespace quoris::http

@@ -32,7 +32,6 @@ class Port final : public StreamAcceptor, public TurnHandler {
   struct Facts {
     uint64_t body_max = 0;      // the longest value that the node takes
     bool is_protected = false;  // protected mode: strangers are let in from this machine only
-    std::string unready{};      // why the node is no good for clients now; empty: it is
   };
 
   // All of it outlives this.
@@ -46,7 +45,9 @@ class Port final : public StreamAcceptor, public TurnHandler {
     std::function<bool(std::string_view)> is_password_prefix = [](std::string_view) {
       return false;
     };
-    std::function<void()> on_readiness_probe = [] {};
+    // Each returns why its health check fails, or an empty string.
+    std::function<std::string()> probe_readiness = [] { return std::string(); };
+    std::function<std::string()> probe_stop = [] { return std::string(); };
   };
 
   explicit Port(Parts parts);
@@ -75,7 +76,9 @@ class Port final : public StreamAcceptor, public TurnHandler {
     return parts_.is_password_prefix(text);
   }
 
-  void note_readiness_probe() const { parts_.on_readiness_probe(); }
+  [[nodiscard]] std::string probe_readiness() const { return parts_.probe_readiness(); }
+
+  [[nodiscard]] std::string probe_stop() const { return parts_.probe_stop(); }
 
   [[nodiscard]] uint64_t now_ms() const;
 

@@ -30,6 +30,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"POST", "/admin/leave", &leave_cluster},
     {"GET", "/health/live", &tell_live, "*", true},
     {"GET", "/health/ready", &tell_ready, "*", true},
+    {"GET", "/health/ok-to-stop", &tell_ok_to_stop, "*", true},
 });
 
 bool fits(const Route& route, std::string_view path) {

@@ -46,5 +46,6 @@ Outcome leave_cluster(Call& call);
 Outcome show_page(Call& call);
 Outcome tell_live(Call& call);
 Outcome tell_ready(Call& call);
+Outcome tell_ok_to_stop(Call& call);
 
 }  // namespace quoris::http

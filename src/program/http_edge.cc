@@ -17,7 +17,12 @@ HttpEdge::HttpEdge(net::EventLoop& loop, Clock& clock, Timers& timers, Encryptio
                    const server::Rights& rights = node.exec().rights();
                    return !rights.needs_no_password() && rights.find(text) == nullptr;
                  },
-             .on_readiness_probe = [&node] { node.runtime().drain().note_probe(); }}),
+             .probe_readiness =
+                 [&node] {
+                   node.runtime().drain().note_probe();
+                   return server::why_not_ready(node.modules());
+                 },
+             .probe_stop = [&node] { return server::why_not_ok_to_stop(node.modules()); }}),
       tls_(encryption.around(timers), encryption.context(), encryption.http_terms(), http_),
       tcp_({.loop = loop,
             .acceptor = tls_,
@@ -35,8 +40,7 @@ void HttpEdge::serve_while_busy() {
 http::Port::Facts HttpEdge::facts_of(server::Node& node) {
   return {.body_max = node.storage().data_settings().proto_max_bulk_len,
           .is_protected =
-              node.runtime().values().protected_mode && node.exec().rights().needs_no_password(),
-          .unready = std::string(server::why_not_ready(node.modules()))};
+              node.runtime().values().protected_mode && node.exec().rights().needs_no_password()};
 }
 
 }  // namespace quoris::program

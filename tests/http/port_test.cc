@@ -24,7 +24,8 @@ struct Place {
               .timers = node.node().runtime().env().timers,
               .clients = node.node().connections().clients(),
               .node = node.node(),
-              .facts = [this] { return facts; }}) {}
+              .facts = [this] { return facts; },
+              .probe_readiness = [this] { return unready; }}) {}
 
   void turn() {
     do {
@@ -39,6 +40,7 @@ struct Place {
 
   server::TestNode node;
   Port::Facts facts{.body_max = 1000};
+  std::string unready;
   Port port;
 };
 
@@ -452,7 +454,7 @@ TEST_CASE("http: health needs no login, and tells why a node isn't ready", "[htt
   Place place;
   Client client(place);
   CHECK(status_of(client.ask("GET /health/ready")) == 200);
-  place.facts.unready = "data is being loaded";
+  place.unready = "data is being loaded";
   CHECK(status_of(client.ask("GET /health/live")) == 200);
   const std::string answer = client.ask("GET /health/ready");
   CHECK(status_of(answer) == 503);

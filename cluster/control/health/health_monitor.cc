@@ -113,6 +113,7 @@ void HealthMonitor::send_probes(const membership::Gossip& gossip) {
 
 void HealthMonitor::report() {
   HealthReport own = load_.report();
+  own.conditions = conditions_;
   if (round_ <= syncs_.round + kHealthWindow) {
     own.sync_us = static_cast<uint32_t>(std::min<uint64_t>(syncs_.last_us, kUnreachableUs));
     own.awaits_syncs = syncs_.are_awaited;
@@ -267,6 +268,7 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_message(
         !std::ranges::is_sorted(received.links, {}, &LinkReport::peer)) {
       return Error{Errc::corrupt, "HEALTH has an invalid list of nodes"};
     }
+    received.conditions.resize(std::min(received.conditions.size(), kReportedConditionsMax));
     peer->second.report_round = round_;
     reports_[from.number] = std::move(received);
   }

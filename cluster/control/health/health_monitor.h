@@ -55,6 +55,11 @@ class HealthMonitor {
   // Called periodically with the number of the log's fsyncs so far, and the time of the last one.
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
 
+  // Sets the conditions that this node's next reports carry.
+  void set_conditions(std::vector<ReportedCondition> own) { conditions_ = std::move(own); }
+
+  [[nodiscard]] const HealthReports& reports() const { return reports_; }
+
   [[nodiscard]] const HealthJudge& judge() const { return judge_; }
 
   // Returns true if most of this node's data links are stuck, and no long command explains that.
@@ -108,6 +113,7 @@ class HealthMonitor {
   HealthJudge judge_;
   LoadMeter load_;
   Syncs syncs_;
+  std::vector<ReportedCondition> conditions_;
   std::map<NodeNumber, Peer> peers_;
   HealthReports reports_;
   uint64_t round_ = 0;

@@ -6,6 +6,7 @@
 #include <map>
 #include <vector>
 
+#include "base/conditions/reported.h"
 #include "base/fields.h"
 #include "base/ids.h"
 
@@ -37,6 +38,7 @@ struct HealthReport {
   // The nodes that report no progress on most of their own data links: the author, and the nodes
   // that have told the author so. Such a node's control link to the leader may be blocked too.
   std::vector<NodeNumber> stuck_nodes{};
+  std::vector<ReportedCondition> conditions{};  // the author's own; none before 0.5.0
 
   [[nodiscard]] bool lists_as_stuck(NodeNumber node) const {
     return std::ranges::find(stuck_nodes, node) != stuck_nodes.end();
@@ -50,8 +52,9 @@ struct HealthReport {
   static constexpr FieldList<&HealthReport::links, &HealthReport::cpu_permille,
                              &HealthReport::is_lagging, &HealthReport::is_busy,
                              &HealthReport::sync_us, &HealthReport::awaits_syncs,
-                             &HealthReport::stuck_nodes>
+                             &HealthReport::stuck_nodes, &HealthReport::conditions>
       kFields{};
+  static constexpr size_t kFieldsAtFirst = 7;
 };
 
 // The recent reports, by author.

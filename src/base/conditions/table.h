@@ -33,6 +33,7 @@ enum class Condition : uint8_t {
   no_majority,
   no_lease,
   keys_unavailable,
+  all_keys_unavailable,
   replicas_not_in_sync,
 
   newcomer_waiting,
@@ -46,14 +47,21 @@ enum class Condition : uint8_t {
   too_few_replicas,
   splitting,
   not_settled,
+  no_failure_tolerated,
   placement_risk,
+  replica_lagging,
+  clock_skew,
+  mixed_versions,
+  transaction_stuck,
 
   clients_paused,
   writes_paused,
   switchover_waiting,
   min_replicas_unmet,
   memory_full,
+  memory_high,
   split_advised,
+  connections_high,
 
   standby_never_synced,
   standby_stopped,
@@ -62,6 +70,7 @@ enum class Condition : uint8_t {
   standby_lagging,
   source_data_skipped,
   follower_silent,
+  follower_lagging,
 
   setting_pending,
   setting_overridden,
@@ -88,7 +97,9 @@ struct ConditionRow {
   bool is_unavailable = false;  // reads fail through that node
   std::string_view cause{};     // a clause, like a detail
   std::string_view remedy{};    // full sentences
-  std::string_view alert{};     // a released alert that covers it; otherwise one is generated
+  // The alert's name, if it doesn't derive from `name`. A notice without one has no alert.
+  std::string_view alert{};
+  uint8_t alert_minutes = 5;  // how long the condition lasts before its alert fires
 };
 
 [[nodiscard]] std::span<const ConditionRow> condition_rows();

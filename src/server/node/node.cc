@@ -316,6 +316,7 @@ void Node::tick() {
   failover_->tick();
   jobs_->tick();
   followers_->tick();
+  condition_reporter_.tick(modules_, now_ns);
   exec_.exports().tick();
   const uint64_t period_us = 1'000'000 / static_cast<uint64_t>(runtime_.values().hz);
   static_cast<void>(runtime_.env().timers.schedule(period_us, [this] { tick(); }));

@@ -19,6 +19,7 @@
 #include "base/time_share.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/modules.h"
+#include "server/admin/verdict/condition_reporter.h"
 
 namespace quoris::server {
 
@@ -131,6 +132,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<Followers> followers_;
   Modules modules_;
   std::unique_ptr<Recorder> recorder_;
+  ConditionReporter condition_reporter_;
   std::unique_ptr<Failover> failover_;
 
   uint64_t next_second_ns_ = 0;

@@ -36,7 +36,7 @@ constexpr auto kSubcommands = std::to_array<Subcommand>({
     {"import FILE --to ADDRESS", "Loads Redis's RDB or append-only files"},
     {"export --rdb FILE --from ADDRESS", "Writes an RDB file for Redis"},
     {"recover --new-cluster DIR", "Turns a surviving member into a new cluster"},
-    {"docs commands|settings|man", "Prints a reference page"},
+    {"docs PAGE", "Prints commands, settings, conditions, alerts or man"},
     {"sim", "Runs a simulated cluster"},
 });
 
@@ -159,10 +159,15 @@ Status take_leading(const std::vector<std::string>& leading, CommandLine& line) 
       line.action = CommandLine::Action::docs_commands;
     } else if (page == "settings") {
       line.action = CommandLine::Action::docs_settings;
+    } else if (page == "conditions") {
+      line.action = CommandLine::Action::docs_conditions;
+    } else if (page == "alerts") {
+      line.action = CommandLine::Action::docs_alerts;
     } else if (page == "man") {
       line.action = CommandLine::Action::docs_man;
     } else {
-      return Error{Errc::invalid_argument, "docs: name a page: 'commands', 'settings' or 'man'"};
+      return Error{Errc::invalid_argument,
+                   "docs: name a page: 'commands', 'settings', 'conditions', 'alerts' or 'man'"};
     }
     taken = 2;
   } else if (leading[0] == "-") {

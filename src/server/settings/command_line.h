@@ -2,7 +2,7 @@
 //
 //   quoris [config-file | -] [--name value...]...      a server
 //   quoris check-config [config-file | -] [--name value...]...    reads them and starts nothing
-//   quoris docs commands | settings | man              a page of the docs on standard output
+//   quoris docs PAGE                                   a page of the docs on standard output
 //   quoris check DIR [--dump | --repair]               the state of a data directory
 //   quoris check --help
 //   quoris recover --new-cluster DIR                   a cluster of one survivor
@@ -43,6 +43,8 @@ struct CommandLine {
     docs_commands,
     docs_settings,
     docs_man,
+    docs_conditions,
+    docs_alerts,
     check,
     check_dump,
     check_repair,

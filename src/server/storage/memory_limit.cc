@@ -83,11 +83,16 @@ bool MemoryLimit::make_room() {
   if (!may_evict_now()) return true;
   const Outcome outcome = evict();
   if (outcome == Outcome::running) go_on_later();
-  if (outcome != Outcome::stuck) return true;
+  was_stuck_ = outcome == Outcome::stuck;
+  if (!was_stuck_) return true;
   storage_.resident_memory().release_reserve();
   if (!storage_.over_memory_limit()) return true;
   if (remote_eviction() != nullptr) remote_eviction()->announce_stuck();
   return false;
+}
+
+bool MemoryLimit::refuses_writes() const {
+  return storage_.over_memory_limit() && (was_stuck_ || !eviction_rule());
 }
 
 std::optional<store::EvictionRule> MemoryLimit::eviction_rule() const { return rule_of(runtime_); }

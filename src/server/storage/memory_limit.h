@@ -33,6 +33,9 @@ class MemoryLimit {
   // REQUIRES: no batch of the outbox is open.
   [[nodiscard]] bool make_room();
 
+  // The same state for reports: this evicts nothing.
+  [[nodiscard]] bool refuses_writes() const;
+
   // Tells other nodes whether this one is above its limit, and does what those that are ask for.
   // Each turn. REQUIRES: the cluster shares data, no batch of the outbox is open.
   void evict_for_replicas();
@@ -72,6 +75,7 @@ class MemoryLimit {
   store::Evictor evictor_;
   store::Evictor copies_evictor_;
   bool has_met_locked_key_ = false;  // in the last pick()
+  bool was_stuck_ = false;           // in the last make_room() above the limit
   bool timer_runs_ = false;
 };
 

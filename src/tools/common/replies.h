@@ -37,6 +37,14 @@ namespace quoris::tools {
   return std::string(lines.empty() ? "" : lines.front());
 }
 
+// Returns a value from "ip=10.0.0.1,port=6379".
+[[nodiscard]] inline std::string info_attribute(const std::string& line, const std::string& name) {
+  const size_t at = ("," + line).find("," + name + "=");
+  if (at == std::string::npos) return {};
+  const size_t begin = at + name.size() + 1;
+  return line.substr(begin, line.find(',', begin) - begin);
+}
+
 [[nodiscard]] inline uint64_t info_number(const resp::Value& info, const std::string& name) {
   return parse_uint64(info_field(info, name)).value_or(0);
 }

@@ -14,6 +14,7 @@ struct StatusFindings {
   Health health = Health::healthy;
   std::vector<std::string> problems;
   std::vector<std::string> details;
+  std::vector<std::string> advice;  // printed last
 
   void add(Health level, std::string problem) {
     health = std::max(health, level);

@@ -14,36 +14,22 @@ namespace quoris::tools {
 
 namespace {
 
-// As in docs/alerts.yaml and the console.
-constexpr uint64_t kFollowingWarnsS = 10;
-
-// Returns a value from "ip=10.0.0.1,port=6379".
-std::string attribute_in(const std::string& line, const std::string& name) {
-  const size_t at = ("," + line).find("," + name + "=");
-  if (at == std::string::npos) return {};
-  const size_t begin = at + name.size() + 1;
-  return line.substr(begin, line.find(',', begin) - begin);
-}
-
 void describe_followers(const resp::Value& info, StatusFindings& report) {
   const uint64_t end = info_number(info, "master_repl_offset");
   for (size_t i = 0;; ++i) {
     const std::string line = info_field(info, fmt::format("slave{}", i));
     if (line.empty()) return;
     const auto number = [&line](const char* name) {
-      return parse_uint64(attribute_in(line, name)).value_or(0);
+      return parse_uint64(info_attribute(line, name)).value_or(0);
     };
     const std::string address = format_host_port(
-        {.host = attribute_in(line, "ip"), .port = static_cast<uint16_t>(number("port"))});
-    if (attribute_in(line, "state") != "online") {
+        {.host = info_attribute(line, "ip"), .port = static_cast<uint16_t>(number("port"))});
+    if (info_attribute(line, "state") != "online") {
       report.details.push_back(fmt::format("follower {}: full sync", address));
       continue;
     }
     report.details.push_back(fmt::format("follower {}: {} behind", address,
                                          counted(end - std::min(end, number("offset")), "byte")));
-    if (number("lag") <= kFollowingWarnsS) continue;
-    report.details.push_back(
-        fmt::format("warning: the follower {} has been silent for {} s", address, number("lag")));
   }
 }
 
@@ -94,27 +80,15 @@ void judge_role_of_source(Client& server, const HostPort& address, StatusFinding
                   format_host_port(next)));
 }
 
-void judge_source(Client& server, const resp::Value& info, StatusFindings& report) {
+void describe_source(Client& server, const resp::Value& info, StatusFindings& report) {
   const HostPort source = followed_address(info);
   const bool is_up = info_field(info, "master_link_status") == "up";
-  const std::string problem = info_field(info, "master_link_problem");
-  // Until all nodes run 0.4.0, only the one that holds the link knows its state.
-  const bool is_known = info_field(info, "cluster_state").empty() ||
-                        (!info_field(info, "master_link_needs_operator").empty() &&
-                         !problem.starts_with("ask master_link_node"));
-  if (!is_up && !is_known) return;
-  if (!is_up && info_field(info, "master_sync_in_progress") != "1") {
-    report.add(Health::degraded, "the link to the REPLICAOF source is down");
-    if (!problem.empty()) report.details.push_back("link: " + problem);
-  }
   report.details.push_back("standby of " + format_host_port(source));
   // Only a source that is Quoris tells the time.
   const std::optional<uint64_t> lag_ms = parse_uint64(info_field(info, "master_lag_ms"));
   if (!lag_ms) return;
   const std::string lag = fmt::format("{:.1f} s behind", static_cast<double>(*lag_ms) / 1000.0);
   report.details.back() += ": " + lag;
-  if (*lag_ms > kFollowingWarnsS * kMsPerSecond)
-    report.add(Health::degraded, "the standby is " + lag);
   if (!is_up) return;
   const Result<std::vector<std::string>> names = differing_users(server, source);
   if (!names) {
@@ -127,8 +101,8 @@ void judge_source(Client& server, const resp::Value& info, StatusFindings& repor
 
 }  // namespace
 
-void judge_following(Client& server, const resp::Value& info, StatusFindings& report) {
-  if (info_field(info, "role") == "slave") judge_source(server, info, report);
+void describe_following(Client& server, const resp::Value& info, StatusFindings& report) {
+  if (info_field(info, "role") == "slave") describe_source(server, info, report);
   if (info_field(info, "master_link_status") == "up" && !info_field(info, "slave0").empty())
     judge_role_of_source(server, followed_address(info), report);
   describe_followers(info, report);

@@ -141,7 +141,8 @@ TEST_CASE("command line: the first word is a config file, unless it is a subcomm
   CHECK(parse({"docs", "man"})->action == CommandLine::Action::docs_man);
   CHECK(parse({"docs", "commands"})->action == CommandLine::Action::docs_commands);
   CHECK(parse({"./docs"})->config_file == "./docs");
-  CHECK(error_of({"docs"}) == "docs: name a page: 'commands', 'settings' or 'man'");
+  CHECK(error_of({"docs"}) ==
+        "docs: name a page: 'commands', 'settings', 'conditions', 'alerts' or 'man'");
   CHECK(error_of({"docs", "commands", "x"}).find("not expected here") != std::string::npos);
   CHECK(error_of({"a.conf", "b.conf"}).find("\"b.conf\": not expected here") == 0);
   CHECK(error_of({""}) == "the name of the config file is empty");

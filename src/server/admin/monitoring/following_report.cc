@@ -8,6 +8,7 @@
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
+#include "server/admin/verdict/verdict.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/journal/disk_backlog.h"
 #include "server/interop/replicaof/replicaof.h"
@@ -86,6 +87,24 @@ constexpr auto kFollowingMetrics = std::to_array<Metric>({
 }  // namespace
 
 std::span<const Metric> following_metrics() { return kFollowingMetrics; }
+
+void add_follower_conditions(Modules& node, Verdict& verdict) {
+  constexpr uint64_t kSilenceMaxS = 10;
+  constexpr uint64_t kLagMaxMiB = 256;
+  for (const FollowerStatus& follower : node.followers->list()) {
+    if (!follower.is_online()) continue;
+    const std::string address = follower_address(follower);
+    if (follower.silent_s > kSilenceMaxS) {
+      verdict.add(
+          Condition::follower_silent,
+          fmt::format("the follower {} has been silent for {} s", address, follower.silent_s));
+    }
+    if (const uint64_t lag = follower_lag_bytes(node, follower) / kMiB; lag > kLagMaxMiB) {
+      verdict.add(Condition::follower_lagging,
+                  fmt::format("the follower {} is {} MiB behind", address, lag));
+    }
+  }
+}
 
 void write_following_status(Modules& node, JsonWriter& out) {
   out.name("followers");

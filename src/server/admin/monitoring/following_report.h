@@ -8,9 +8,13 @@
 
 namespace quoris::server {
 
+struct Verdict;
+
 [[nodiscard]] std::span<const Metric> following_metrics();
 
 // Writes the members `followers` and `source`.
 void write_following_status(Modules& node, JsonWriter& out);
+
+void add_follower_conditions(Modules& node, Verdict& verdict);
 
 }  // namespace quoris::server

@@ -16,6 +16,7 @@
 #include "server/admin/monitoring/memory_figures.h"
 #include "server/admin/monitoring/table_report.h"
 #include "server/admin/monitoring/transaction_info.h"
+#include "server/admin/verdict/verdict_report.h"
 #include "server/exec/min_replicas.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/replicaof/replicaof.h"
@@ -445,6 +446,10 @@ constexpr auto kSections = std::to_array<InfoSection>({
      .title = "Transactions",
      .needs_cluster = true,
      .write = &write_transactions_section},
+    {.name = "conditions",
+     .title = "Conditions",
+     .by_default = false,
+     .write = &write_conditions_section},
     {.name = "tables", .title = "Tables", .by_default = false, .write = &write_tables_section},
     {.name = "keyspace", .title = "Keyspace", .write_for_port = &write_keyspace},
 });
@@ -453,7 +458,8 @@ bool is_asked_for(const InfoSection& section, std::span<const std::string_view> 
   if (names.empty()) return section.by_default;
   return std::ranges::any_of(names, [&](std::string_view name) {
     // INFO all has the same sections as in Redis.
-    if (section.name == "tables") return equals_ignoring_case(name, section.name);
+    if (section.name == "tables" || section.name == "conditions")
+      return equals_ignoring_case(name, section.name);
     if (equals_ignoring_case(name, "all") || equals_ignoring_case(name, "everything")) return true;
     if (equals_ignoring_case(name, "default")) return section.by_default;
     if (section.name == "modules" && equals_ignoring_case(name, "module_list")) return true;

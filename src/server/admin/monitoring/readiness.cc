@@ -1,27 +1,61 @@
 #include "server/admin/monitoring/readiness.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/conditions/table.h"
 #include "base/planted.h"
 #include "cluster/member/member.h"
+#include "server/admin/cluster/failures.h"
 #include "server/admin/modules.h"
-#include "server/routing/shared_data.h"
+#include "server/admin/monitoring/node_figures.h"
+#include "server/admin/verdict/node_conditions.h"
 
 namespace quoris::server {
+namespace {
 
-std::string_view why_not_ready(Modules& node) {
-  const bool drains =
-      node.runtime.drain().is_active() && !QUORIS_PLANTED("server: a draining node is ready");
-  if (node.runtime.is_stopping() || drains) return "the server is stopping";
-  if (node.exec.scripts().runs_long()) return "a script is busy";
-  // The start script in docs/kubernetes.yaml looks for these words.
-  if (node.runtime.is_newcomer()) return "this node has not joined a cluster yet";
-  if (node.runtime.formation_gate().is_closed()) return "the cluster is forming";
-  if (node.storage.is_loading()) return "data is being loaded";
-  if (node.runtime.cluster() == nullptr) return {};
-  SharedData* const shared = node.shared_data;
-  if (shared != nullptr && shared->replication().is_ready()) return {};
-  if (!node.runtime.cluster()->has_lease())
-    return "this node cannot reach a majority of the cluster";
-  return shared == nullptr ? "" : "the replicas of this node are not in sync yet";
+bool is_silent_or_stopping(const member::Member& cluster, NodeNumber peer) {
+  if (QUORIS_PLANTED("verdict: a node may stop while another one drains")) return false;
+  const auto reported = cluster.conditions_of(peer);
+  return !reported || std::ranges::count(*reported, condition_row(Condition::stopping).name,
+                                         &ReportedCondition::name) > 0;
+}
+
+}  // namespace
+
+std::string why_not_ready(Modules& node) {
+  const RaisedConditions found = node_conditions(node);
+  for (const auto& [condition, detail] : found.all()) {
+    const ConditionRow& row = condition_row(condition);
+    if (row.is_unready) return detail.empty() ? std::string(row.cause) : detail;
+  }
+  return {};
+}
+
+std::string why_not_ok_to_stop(Modules& node) {
+  ClusterView view = cluster_view(node);
+  const topology::ClusterMap& map = view.map();
+  const topology::Member* const own = map.find(view.self);
+  if (map.members.size() < 2 || own == nullptr) return {};
+  if (!hears_majority(node)) return std::string(condition_row(Condition::no_majority).cause);
+  const auto self = static_cast<size_t>(own - map.members.data());
+  const PlanStatus shown = present_plan(node, view);
+  const std::vector<topology::Holding> holdings = topology::holdings(map);
+  size_t holders_going = 0;  // the primaries may still count their replicas as in sync
+  for (size_t i = 0; i < map.members.size(); ++i) {
+    member::MemberStatus& status = view.statuses[i];
+    const bool is_going = i != self && is_in_service(status) &&
+                          (!status.is_linked ||
+                           is_silent_or_stopping(*node.runtime.cluster(), map.members[i].number));
+    if (is_going && holdings[i].replica > 0) ++holders_going;
+    if (is_going || !is_in_service(status)) status.state = member::DisplayState::down;
+  }
+  const std::string_view effect = effects_of_failures(view, shown.details)[self];
+  if (effect != kNothingStops) return fmt::format("without this node, {}", effect);
+  if (holdings[self].replica == 0 || !is_in_service(view.statuses[self])) return {};
+  if (plan_state(map, shown).behind && shown.failures_tolerated > holders_going) return {};
+  return "too few replicas are known to be in sync";
 }
 
 }  // namespace quoris::server

@@ -1,14 +1,17 @@
-// The answer to /health/ready: whether load balancers should send clients to this node, and whether
-// a rolling update may take the next node away.
+// The answers to /health/ready and /health/ok-to-stop. Each is a reason, or empty for yes.
 #pragma once
 
-#include <string_view>
+#include <string>
 
 namespace quoris::server {
 
 struct Modules;
 
-// Returns the reason why the node is not ready, or nothing if it is.
-[[nodiscard]] std::string_view why_not_ready(Modules& node);
+// Whether load balancers should send clients to this node, and whether a rolling update may take
+// the next node away.
+[[nodiscard]] std::string why_not_ready(Modules& node);
+
+// Whether the other members keep every majority without this node. A node without peers may stop.
+[[nodiscard]] std::string why_not_ok_to_stop(Modules& node);
 
 }  // namespace quoris::server

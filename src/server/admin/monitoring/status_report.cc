@@ -16,6 +16,7 @@
 #include "server/admin/monitoring/following_report.h"
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/monitoring/recorder.h"
+#include "server/admin/verdict/verdict_report.h"
 #include "server/exec/access_level.h"
 #include "server/routing/shared_data.h"
 #include "server/settings/versions.h"
@@ -341,6 +342,7 @@ std::string status_text(Modules& node, Session* requester) {
   out.text("node", shown_name(node));
   out.number("time_ms", node.runtime.now_ms());
   out.number("uptime_s", node.runtime.now_us() / 1'000'000 - node.runtime.started_at_s());
+  write_verdict_status(node, out);
   write_cluster(look, out);
   write_members(look, out);
   write_partitions(look, out);

@@ -1,11 +1,55 @@
 #include "server/admin/verdict/verdict.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/append_format.h"
+#include "base/log_line.h"
+#include "cluster/member/member.h"
 #include "server/admin/modules.h"
+#include "server/admin/monitoring/following_report.h"
+#include "server/admin/verdict/cluster_conditions.h"
+#include "server/admin/verdict/node_conditions.h"
 
 namespace quoris::server {
+namespace {
+
+// Among equally severe conditions the table's order holds, so all nodes show the same headline.
+auto display_rank(const ActiveCondition& condition) {
+  const auto rows = condition_rows();
+  return std::pair(-int{raw(condition.severity)},
+                   std::ranges::find(rows, condition.name, &ConditionRow::name) - rows.begin());
+}
+
+void insert_condition(std::vector<ActiveCondition>& all, ActiveCondition added) {
+  if (std::ranges::find(all, added) != all.end()) return;
+  const auto place = std::ranges::upper_bound(all, display_rank(added), {}, &display_rank);
+  all.insert(place, std::move(added));
+}
+
+}  // namespace
+
+void Verdict::add(Condition condition, std::string_view detail, std::string_view peer) {
+  const ConditionRow& row = condition_row(condition);
+  if (row.is_unavailable && peer.empty()) is_unavailable = true;
+  insert_condition(conditions,
+                   {.name = std::string(row.name),
+                    .severity = row.severity,
+                    .node = std::string(row.scope == ConditionScope::cluster ? "" : peer),
+                    .detail = in_one_line(detail.empty() ? row.cause : detail),
+                    .remedy = row.remedy});
+}
+
+void Verdict::add(const ReportedCondition& reported, std::string_view peer) {
+  if (const ConditionRow* const row = find_condition(reported.name))
+    return add(row->id, reported.detail, peer);
+  insert_condition(
+      conditions, {.name = in_one_line(reported.name),
+                   .severity = std::min(Severity{reported.severity}, Severity::critical),
+                   .node = std::string(peer),
+                   .detail = in_one_line(reported.detail.empty() ? reported.name : reported.detail),
+                   .remedy = "Ask that node, which runs a later release."});
+}
 
 bool Verdict::has(Condition condition) const {
   return std::ranges::count(conditions, condition_row(condition).name, &ActiveCondition::name) > 0;
@@ -25,12 +69,13 @@ std::string Verdict::describe() const {
 
 Verdict verdict_of(Modules& node) {
   Verdict verdict;
-  for (const auto& [condition, detail] : node.runtime.conditions().all()) {
-    const ConditionRow& row = condition_row(condition);
-    verdict.conditions.push_back(
-        {.name = std::string(row.name), .severity = row.severity, .detail = detail});
-  }
-  std::ranges::stable_sort(verdict.conditions, std::greater(), &ActiveCondition::severity);
+  const RaisedConditions own = node_conditions(node);
+  for (const auto& [condition, detail] : own.all()) verdict.add(condition, detail);
+  node.runtime.edge().run_unmetered([&node, &verdict] {
+    const member::Member* const cluster = node.runtime.cluster();
+    if (cluster != nullptr && !node.runtime.is_newcomer()) add_cluster_conditions(node, verdict);
+    add_follower_conditions(node, verdict);
+  });
   return verdict;
 }
 

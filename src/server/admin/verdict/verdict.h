@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/conditions/reported.h"
 #include "base/conditions/table.h"
 
 namespace quoris::server {
@@ -22,11 +23,17 @@ struct ActiveCondition {
 
   // The detail, after the other member's name if there is one.
   [[nodiscard]] std::string text() const { return node.empty() ? detail : node + ": " + detail; }
+
+  bool operator==(const ActiveCondition&) const = default;
 };
 
 struct Verdict {
   std::vector<ActiveCondition> conditions{};  // the most severe first
   bool is_unavailable = false;
+
+  // Both keep the order, and drop duplicates. An empty detail stands for the row's cause.
+  void add(Condition condition, std::string_view detail = {}, std::string_view peer = {});
+  void add(const ReportedCondition& reported, std::string_view peer);
 
   [[nodiscard]] bool is_green() const {
     return conditions.empty() || conditions.front().severity == Severity::notice;

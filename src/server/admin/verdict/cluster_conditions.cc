@@ -1,0 +1,169 @@
+#include "server/admin/verdict/cluster_conditions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "base/planted.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/split.h"
+#include "server/admin/cluster/cluster_replies.h"
+#include "server/admin/cluster/failures.h"
+#include "server/admin/modules.h"
+#include "server/admin/monitoring/node_figures.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+constexpr int64_t kClockSkewMaxUs = 100'000;
+constexpr uint64_t kReplicaLagMaxUs = 1'000'000;
+constexpr uint64_t kUndecidedTransactionMaxS = 10;
+
+void add_member_state(const ClusterView& view, size_t index, Verdict& verdict) {
+  using enum member::DisplayState;
+  const topology::Member& member = view.map().members[index];
+  const member::DisplayState state = view.statuses[index].state;
+  if (state != alive) {
+    const bool is_planned = state == joining || state == leaving;
+    verdict.add(is_planned ? Condition::not_settled : Condition::member_down,
+                fmt::format("{} is {}", member.name, member::name_of(state)));
+  } else if (topology::is_degraded(view.map(), member.number)) {
+    verdict.add(Condition::member_degraded,
+                fmt::format("{} is DEGRADED ({})", member.name,
+                            name_of(topology::degradation_of(view.map(), member.number))));
+  }
+}
+
+void add_peer_report(const member::Member& cluster, const topology::Member& peer,
+                     const member::MemberStatus& status, Verdict& verdict) {
+  if (QUORIS_PLANTED("verdict: the conditions of other members are ignored")) return;
+  const auto reported = cluster.conditions_of(peer.number);
+  if (reported && status.is_linked) {
+    for (const ReportedCondition& condition : *reported) verdict.add(condition, peer.name);
+  } else if (is_in_service(status)) {
+    verdict.add(Condition::member_silent, peer.name + " has not reported its conditions");
+  }
+}
+
+void add_members(Modules& node, const ClusterView& view, const PlanStatus& shown,
+                 Verdict& verdict) {
+  const std::vector<topology::Member>& members = view.map().members;
+  for (size_t i = 0; i < members.size(); ++i) {
+    add_member_state(view, i, verdict);
+    if (members[i].program != members.front().program) verdict.add(Condition::mixed_versions);
+    if (members[i].number == view.self) continue;
+    add_peer_report(*node.runtime.cluster(), members[i], view.statuses[i], verdict);
+    const int64_t skew_us = std::abs(shown.details[i].clock_offset_us.value_or(0));
+    if (skew_us <= kClockSkewMaxUs) continue;
+    verdict.add(Condition::clock_skew,
+                fmt::format("the clocks of {} and {} differ by {} ms", shown_name(node),
+                            members[i].name, skew_us / 1'000));
+  }
+}
+
+void add_availability(const ClusterView& view, const PlanStatus& shown, Verdict& verdict) {
+  if (!cluster_stats(view).is_ok && !verdict.has(Condition::forming))
+    verdict.add(Condition::keys_unavailable);
+  for (size_t i = 0; i < shown.details.size(); ++i) {
+    if (!is_in_service(view.statuses[i]) || !shown.details[i].has_damaged_replicas) continue;
+    verdict.add(Condition::keys_unavailable,
+                "a failover waits, because the live replicas may lack acknowledged writes");
+  }
+}
+
+void add_redundancy(const topology::ClusterMap& map, const PlanStatus& shown, Verdict& verdict) {
+  // A node that never had a peer is judged like a standalone node.
+  const bool had_peers = map.members.size() > 1 || raw(map.next_number) > 2;
+  if (had_peers && map.replication_in_force < map.replication_wanted &&
+      !QUORIS_PLANTED("verdict: a cluster with too few replicas is green")) {
+    verdict.add(Condition::too_few_replicas,
+                fmt::format("keys have only {} of {} replicas", map.replication_in_force,
+                            map.replication_wanted));
+  }
+  if (shown.failures_tolerated == 0) {
+    if (map.members.size() > 2 && !verdict.is_unavailable)
+      verdict.add(Condition::no_failure_tolerated);
+    return;
+  }
+  const auto add_domain = [&verdict](const DomainLoss& loss, std::string_view kind) {
+    if (loss.domains < 2 || loss.is_survived || loss.is_unknown) return;
+    verdict.add(Condition::placement_risk,
+                fmt::format("the loss of one {} can make keys unavailable", kind));
+  };
+  add_domain(shown.losses.rack, "rack");
+  add_domain(shown.losses.host, "host");
+}
+
+void add_plan(const topology::ClusterMap& map, const PlanStatus& shown, Verdict& verdict) {
+  const topology::SplitStatus split = topology::split_status(map);
+  if (!split.detail.empty() && split.state != "unsplit") {
+    verdict.add(Condition::splitting,
+                fmt::format("a split is {} ({})", split.state == "due" ? "due" : "under way",
+                            split.detail));
+  }
+  const PlanState state = plan_state(map, shown);
+  // Voters are added after the replicas have arrived, and the plan doesn't wait for them.
+  if (state.is_settled && (shown.failures_tolerated > 0 || failures_tolerated_then(map) == 0))
+    return;
+  const uint64_t behind = state.behind.value_or(0);
+  const size_t to_move = shown.plan.moving + shown.plan.moves.size();
+  const size_t to_transfer = shown.plan.handovers.size();
+  if (state.down + behind + to_move + to_transfer > 0) {
+    verdict.add(Condition::not_settled,
+                fmt::format("not settled (replicas down: {}, partitions behind: {}, to move: {}, "
+                            "primaries to transfer: {}; {})",
+                            state.down, behind, to_move, to_transfer,
+                            shown.moves.is_paused ? "rebalancing is paused" : "see CLUSTER PLAN"));
+  } else if (!verdict.has(Condition::splitting)) {
+    verdict.add(Condition::not_settled,
+                "not settled (a node is not healthy, or has not reported its replicas yet)");
+  }
+}
+
+void add_replication(Modules& node, const topology::ClusterMap& map, Verdict& verdict) {
+  const member::Replication& replication = node.shared_data->replication();
+  for (const member::PeerProgress& progress : replication.peer_progress()) {
+    const topology::Member* const peer = map.find(progress.node);
+    if (peer == nullptr || !progress.is_linked) continue;
+    // This also covers members before 0.5.0, which report no conditions.
+    if (progress.is_full && !node.storage.memory_limit().eviction_rule())
+      verdict.add(Condition::memory_full, {}, peer->name);
+    if (progress.lag_us <= kReplicaLagMaxUs) continue;
+    verdict.add(Condition::replica_lagging, fmt::format("the replicas on {} are {} ms behind",
+                                                        peer->name, progress.lag_us / kUsPerMs));
+  }
+  if (replication.transaction_stats().prepare_age_seconds > kUndecidedTransactionMaxS)
+    verdict.add(Condition::transaction_stuck);
+}
+
+void advise_split(const ClusterView& view, Verdict& verdict) {
+  if (!verdict.has(Condition::memory_high) && !verdict.has(Condition::memory_full)) return;
+  if (!topology::is_unsplit(view.map()) || verdict.has(Condition::splitting)) return;
+  const auto alive =
+      std::ranges::count(view.statuses, member::DisplayState::alive, &member::MemberStatus::state);
+  if (static_cast<size_t>(alive) > view.map().replication_wanted)
+    verdict.add(Condition::split_advised);
+}
+
+}  // namespace
+
+void add_cluster_conditions(Modules& node, Verdict& verdict) {
+  const ClusterView view = node.runtime.cluster()->view();
+  const topology::ClusterMap& map = view.map();
+  if (!map.is_founded()) return;
+  const PlanStatus shown = present_plan(node, view);
+  add_members(node, view, shown, verdict);
+  add_availability(view, shown, verdict);
+  add_redundancy(map, shown, verdict);
+  add_plan(map, shown, verdict);
+  if (node.shared_data != nullptr && node.shared_data->has_begun())
+    add_replication(node, map, verdict);
+  advise_split(view, verdict);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,178 @@
+#include "server/admin/verdict/node_conditions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/conditions/table.h"
+#include "base/planted.h"
+#include "base/units.h"
+#include "cluster/member/member.h"
+#include "server/admin/cluster/failures.h"
+#include "server/admin/failover/failover.h"
+#include "server/admin/modules.h"
+#include "server/admin/monitoring/keyspace_figures.h"
+#include "server/exec/min_replicas.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+namespace {
+
+constexpr uint64_t kMemoryHighPercent = 80;
+constexpr uint64_t kConnectionsHighPercent = 90;
+constexpr int64_t kCertificateNoticeS = int64_t{14} * kSecondsPerDay;
+constexpr int64_t kStandbyLagMaxMs = 10'000;
+
+void find_phase(Modules& node, RaisedConditions& found) {
+  const bool drains =
+      node.runtime.drain().is_active() && !QUORIS_PLANTED("server: a draining node is ready");
+  if (node.runtime.is_stopping() || drains) found.raise(Condition::stopping);
+  if (node.exec.scripts().runs_long()) found.raise(Condition::script_busy);
+  if (node.runtime.is_newcomer()) {
+    found.raise(Condition::joining);
+  } else if (node.runtime.formation_gate().is_closed()) {
+    found.raise(Condition::forming);
+  } else if (node.storage.is_loading()) {
+    found.raise(Condition::loading);
+  }
+}
+
+void find_disk_faults(Modules& node, RaisedConditions& found) {
+  const Durability& durability = node.storage.durability();
+  if (durability.log_fails()) {
+    found.raise(Condition::disk_failing);
+  } else if (node.runtime.cluster() != nullptr && node.runtime.cluster()->is_raft_disk_failing()) {
+    found.raise(Condition::disk_failing, "the node can't write its Raft state");
+  }
+  if (!durability.saving().figures().last_was_good) found.raise(Condition::snapshot_failed);
+}
+
+// Says why member::Readiness is not satisfied. REQUIRES: find_disk_faults() has run.
+void find_standing(Modules& node, const member::Member& cluster, RaisedConditions& found) {
+  SharedData* const shared = node.shared_data;
+  if (shared == nullptr ? cluster.has_lease() : shared->replication().is_ready()) return;
+  if (!cluster.has_lease() && !cluster.is_held_back() && !cluster.reaches_majority())
+    return found.raise(Condition::no_majority);
+  if (node.storage.is_loading()) return;
+  const bool blames_disk = found.has(Condition::disk_failing) || found.has(Condition::disk_full);
+  if (!cluster.has_lease()) {
+    if (blames_disk)
+      return found.raise(Condition::no_lease, "this node is out of service: its disk is failing");
+    return found.raise(Condition::no_lease, cluster.is_held_back()
+                                                ? "this node is out of service: check its clock"
+                                                : "");
+  }
+  const topology::ClusterMap& map = cluster.map();
+  const auto is_available = [&map](const auto& partition) { return has_majority(map, partition); };
+  if (std::ranges::none_of(map.partitions, is_available))
+    return found.raise(Condition::all_keys_unavailable);
+  found.raise(Condition::replicas_not_in_sync,
+              blames_disk ? "the replicas of this node are behind: its disk takes no writes" : "");
+}
+
+bool lacks_min_replicas(Modules& node) {
+  if (!requires_replicas(node.runtime.values()) || node.storage.is_loading()) return false;
+  if (node.shared_data == nullptr) return lacks_good_replicas(node.runtime, DbIndex{0});
+  if (!node.shared_data->has_begun()) return false;
+  for (uint16_t i = 0; i < node.shared_data->partitions(); ++i) {
+    if (node.shared_data->is_led_here(DbIndex{i}) && lacks_good_replicas(node.runtime, DbIndex{i}))
+      return true;
+  }
+  return false;
+}
+
+void find_held_writes(Modules& node, RaisedConditions& found) {
+  if (node.runtime.pause() == Pause::write) found.raise(Condition::writes_paused);
+  if (node.runtime.pause() > Pause::write) found.raise(Condition::clients_paused);
+  if (node.failover->is_waiting() || node.failover->is_handing_over())
+    found.raise(Condition::switchover_waiting);
+  if (lacks_min_replicas(node)) found.raise(Condition::min_replicas_unmet);
+}
+
+void find_limits(Modules& node, RaisedConditions& found) {
+  const SettingValues& values = node.runtime.values();
+  const MemoryLimit& memory = node.storage.memory_limit();
+  if (memory.refuses_writes()) found.raise(Condition::memory_full);
+  if (values.maxmemory > 0 && !memory.eviction_rule() &&
+      node.storage.counted_memory() > values.maxmemory / 100 * kMemoryHighPercent) {
+    found.raise(Condition::memory_high);
+  }
+  if (node.connections.clients().count() * 100 >
+      static_cast<uint64_t>(values.maxclients) * kConnectionsHighPercent) {
+    found.raise(Condition::connections_high);
+  }
+}
+
+void find_certificates(Modules& node, RaisedConditions& found) {
+  for (const CertificateExpiry& expiry : node.runtime.edge().certificate_expiries()) {
+    const int64_t left_s = expiry.not_after_s - node.runtime.now_ms() / 1'000;
+    if (left_s < 0) {
+      found.raise(Condition::certificate_expired,
+                  fmt::format("a certificate in {} has expired", expiry.setting));
+    }
+    if (left_s < kCertificateNoticeS) {
+      found.raise(Condition::certificate_expiring,
+                  fmt::format("a certificate in {} has less than 14 days left", expiry.setting));
+    }
+  }
+}
+
+bool is_site_empty(Modules& node) {
+  if (held_keys(node) > 0) return false;
+  const member::Member* const cluster = node.runtime.cluster();
+  return cluster == nullptr ||
+         std::ranges::none_of(cluster->map().members, [cluster](const topology::Member& member) {
+           return cluster->details(member.number).keys.value_or(0) > 0;
+         });
+}
+
+void find_source_faults(Modules& node, RaisedConditions& found) {
+  const member::Member* const cluster = node.runtime.cluster();
+  if (node.runtime.upstream().is_copying ||
+      (cluster != nullptr && is_loading_from_source(cluster->map()))) {
+    found.raise(Condition::loading, "a full sync is loading the source's data");
+  }
+  if (!node.replicaof.knows_status()) return;
+  const SourceStatus link = node.replicaof.status();
+  const auto raise_with_problem = [&](Condition condition) {
+    const std::string_view cause = condition_row(condition).cause;
+    found.raise(condition, link.problem.empty() ? "" : fmt::format("{} ({})", cause, link.problem));
+  };
+  // A site with keys stays ready: it may have restarted while its source is down.
+  if (!link.is_up() && link.replication_id.empty() && is_site_empty(node))
+    found.raise(Condition::standby_never_synced);
+  if (link.needs_operator) raise_with_problem(Condition::standby_stopped);
+  if (link.phase == SourceStatus::Phase::syncing) {
+    raise_with_problem(Condition::standby_syncing);
+  } else if (!link.is_up()) {
+    raise_with_problem(Condition::source_link_down);
+  }
+  if (link.lag_ms > kStandbyLagMaxMs) {
+    found.raise(Condition::standby_lagging,
+                fmt::format("the standby is {} s behind", link.lag_ms / 1'000));
+  }
+  if (link.not_taken > 0) {
+    found.raise(Condition::source_data_skipped,
+                fmt::format("data of the source was skipped ({})", link.not_taken_kinds));
+  }
+}
+
+}  // namespace
+
+RaisedConditions node_conditions(Modules& node) {
+  RaisedConditions found = node.runtime.conditions();
+  node.runtime.edge().run_unmetered([&node, &found] {
+    find_phase(node, found);
+    find_disk_faults(node, found);
+    const member::Member* const cluster = node.runtime.cluster();
+    if (cluster != nullptr && !node.runtime.is_newcomer()) find_standing(node, *cluster, found);
+    find_held_writes(node, found);
+    find_limits(node, found);
+    find_certificates(node, found);
+    if (node.replicaof.is_active() && !node.storage.is_loading()) find_source_faults(node, found);
+  });
+  return found;
+}
+
+}  // namespace quoris::server
