@@ -55,6 +55,7 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
       forming_(context_, peers_, status_, config.shares_data),
       bootstrap_(context_, self_, map_, links_, peers_, forming_, config) {
   announcer_.set_host_identity(config.host);
+  announcer_.set_declaration(config.declaration);
 }
 
 Control::~Control() { context_.env.timers.cancel(timer_); }

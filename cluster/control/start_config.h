@@ -39,6 +39,8 @@ struct StartConfig {
   bool bootstraps_with_seeds = false;
   std::optional<std::string> alternate_secret{};  // see bus::LocalNode
   std::optional<topology::HostIdentity> host{};
+  // What this node announces as its configuration (topology/declarations.h).
+  std::optional<std::vector<topology::Setting>> declaration{};
   // Without `partitions`, a new cluster can split into this many. With 0 it is not growable.
   uint16_t capacity = 0;
   bool serves_slots = false;  // this node has a slots port or `cluster-client-mode slots`

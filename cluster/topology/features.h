@@ -30,6 +30,7 @@ enum class Feature : uint8_t {
   absent_watches,     // WATCH gets a token for an absent key, and grants carry the valid tokens
   handover_requests,  // the primary of the only partition hands over when the map asks for it
   swap_records,       // SWAPDB replicates a record instead of the keys
+  declarations,       // the cluster adopts the settings that its members are started with
   splitting,          // one partition can split into the cluster's capacity
   journal,            // store::DataFormat::journal, and all requests and messages about followers
   key_moves,          // store::DataFormat::key_moves

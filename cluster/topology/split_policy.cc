@@ -12,6 +12,7 @@
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split.h"
+#include "cluster/topology/declarations.h"
 
 namespace quoris::topology {
 
@@ -52,7 +53,10 @@ std::string member_obstacle(const Member& member) {
 }
 
 std::string why_unsplit(const ClusterMap& map) {
-  if (has_outgrown_partition(map)) return "auto-split is off; CLUSTER SPLIT spreads the data";
+  if (has_outgrown_partition(map)) {
+    return (splits_automatically(map) ? declaration_against_split(map) : "auto-split is off") +
+           "; CLUSTER SPLIT spreads the data";
+  }
   for (const Replacement& pair : split_state(map).replacements) {
     const Member& replaced = *map.find(pair.replaced);
     if (replaced.state != MemberState::down || replaced.departs) continue;
@@ -65,6 +69,10 @@ std::string why_unsplit(const ClusterMap& map) {
       "{} joined while {} was down, and counts as its replacement; remove one of them, or spread "
       "the data with CLUSTER SPLIT",
       map.find(doubled.front().newcomer)->name, map.find(doubled.front().replaced)->name);
+}
+
+bool wants_split(const ClusterMap& map) {
+  return is_unsplit(map) && splits_automatically(map) && has_outgrown_partition(map);
 }
 
 std::string unconfirmed_names(const ClusterMap& map) {
@@ -85,13 +93,13 @@ bool splits_automatically(const ClusterMap& map) {
 }
 
 bool is_split_due(const ClusterMap& map) {
-  return is_unsplit(map) && splits_automatically(map) && has_outgrown_partition(map);
+  return wants_split(map) && declaration_against_split(map).empty();
 }
 
 std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
   if (!is_growable(map)) return "the number of partitions was fixed when the cluster was created";
   if (is_split(map)) return "the cluster is already split";
-  if (is_automatic && !is_split_due(map)) return "the split is no longer due";
+  if (is_automatic && !wants_split(map)) return "the split is no longer due";
   // The split would make the full sync start again.
   if (follows_source(map) && map.find_setting(kSourceLoadingSetting) != nullptr &&
       !QUORIS_PLANTED("split: it runs during a full sync")) {
@@ -119,7 +127,7 @@ std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
 }
 
 bool is_split_imminent(const ClusterMap& map) {
-  return is_unsplit(map) && (is_splitting(map) || split_obstacle(map, true).empty());
+  return is_unsplit(map) && (is_splitting(map) || (is_split_due(map) && split_obstacle(map, true).empty()));
 }
 
 SplitStatus split_status(const ClusterMap& map) {

@@ -23,6 +23,7 @@
 #include "server/settings/client_port.h"
 #include "server/settings/special_settings.h"
 #include "server/settings/versions.h"
+#include "server/admin/declared/declaration.h"
 
 namespace quoris::program {
 
@@ -233,7 +234,9 @@ member::StartConfig ClusterEdge::start_config() const {
   const SettingValues& values = context_.settings.values();
   const bool is_secret_said = context_.settings.is_given("cluster-secret");
   std::vector<topology::Setting> settings = server::settings_to_found_with(context_.settings);
-  std::ranges::move(own_functions(), std::back_inserter(settings));
+  std::vector<topology::Setting> functions = own_functions();
+  std::ranges::move(server::adoption_at_bootstrap(context_.settings, has_own_data_ || !functions.empty()), std::back_inserter(settings));
+  std::ranges::move(functions, std::back_inserter(settings));
   return {.cluster_name = values.cluster_name,
           .secret = is_secret_said ? std::optional(values.cluster_secret) : std::nullopt,
           .name = values.node_id,
@@ -255,6 +258,7 @@ member::StartConfig ClusterEdge::start_config() const {
           .bootstraps_with_seeds = values.bootstrap_expect > 0 && !values.seeds.empty(),
           .alternate_secret = alternate_secret(values),
           .host = topology::HostIdentity{.name = values.host_id, .kernel = disk_->boot_id()},
+          .declaration = server::declaration_to_announce(context_.settings),
           .capacity = topology::kPartitionsDefault,
           .serves_slots = values.cluster_client_mode == server::ClusterClientMode::slots ||
                           announced_slots_ports(values) != topology::SlotsPorts()};

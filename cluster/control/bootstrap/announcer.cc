@@ -6,6 +6,7 @@
 #include "cluster/topology/features.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/tls_ports.h"
+#include "cluster/topology/declarations.h"
 
 namespace quoris::control {
 
@@ -16,6 +17,7 @@ void Announcer::run(bool has_leader) {
   save_secret();
   if (context_.phase != Phase::member) return;
   if (has_leader) correct_addresses();
+  declare();
   announce_self();
 }
 
@@ -36,6 +38,19 @@ void Announcer::save_secret() {
            : "must stay in its configuration, because it could not be saved in the data "
              "directory: " +
                  kept.error().message);
+}
+
+// Proposed ahead of the new boot number, but without delaying it.
+void Announcer::declare() {
+  const Member* self = context_.own_entry();
+  if (self == nullptr || !declaration_ || context_.now_us() < declare_due_us_) return;
+  const auto change = topology::announce_declaration(context_.map, *self, *declaration_);
+  if (!change) return;
+  declare_due_us_ = UINT64_MAX;
+  propose_(*change, [this](const ProposalResult& result) {
+    const bool is_refused = result.kind == ProposalResult::Kind::refused;
+    declare_due_us_ = is_refused ? context_.now_us() + context_.options.join_refused_us : 0;
+  });
 }
 
 void Announcer::announce_self() {

@@ -1,5 +1,5 @@
 // Announcer: brings the map up to date after restarts. Proposes this node's new boot number,
-// addresses, ports and host, and the addresses of members that it has found elsewhere. Also saves a
+// addresses, ports, host and declaration, and the addresses of members that it has found elsewhere. Also saves a
 // new cluster secret once a member has accepted it.
 #pragma once
 
@@ -28,11 +28,16 @@ class Announcer {
 
   void set_host_identity(const std::optional<topology::HostIdentity>& host) { host_ = host; }
 
+  void set_declaration(const std::optional<std::vector<topology::Setting>>& declaration) {
+    declaration_ = declaration;
+  }
+
   // Called periodically on a member.
   void run(bool has_leader);
 
  private:
   void save_secret();
+  void declare();
   void announce_self();
   void correct_addresses();
 
@@ -45,6 +50,8 @@ class Announcer {
   topology::SlotsPorts slots_ports_;
   bool has_slots_mode_ = false;
   std::optional<topology::HostIdentity> host_;
+  std::optional<std::vector<topology::Setting>> declaration_;
+  uint64_t declare_due_us_ = 0;  // never while a proposal of declare() is pending
   uint64_t retry_due_us_ = 0;   // after a refused announcement
   bool is_announcing_ = false;  // a proposal of announce_self() is pending
   bool is_correcting_ = false;  // a proposal of correct_addresses() is pending

@@ -34,7 +34,7 @@ Status check_identity(const Self& self, const topology::ClusterMap& map) {
 }
 
 // A member's names are fixed. Its addresses may change, and so may its secret if the others accept
-// it. Its rack, weight and replication factor come from the map, and flags for them are ignored.
+// it. Its rack, weight and replication factor come from the map, which adopts changed flags.
 Status check_names(const NodeFile& file, const StartConfig& config) {
   const auto differs = [](const std::string& was, const std::string& is) {
     return !is.empty() && !was.empty() && was != is;

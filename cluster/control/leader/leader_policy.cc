@@ -21,6 +21,7 @@
 #include "cluster/topology/split.h"
 #include "cluster/topology/stranded_moves.h"
 #include "cluster/topology/tls_ports.h"
+#include "cluster/topology/declarations.h"
 
 namespace quoris::control {
 
@@ -186,6 +187,7 @@ class Decider {
     std::ranges::move(topology::obsolete_placement_settings(map_),
                       std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
+    std::ranges::move(topology::forget_declarations(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_slots_ports(map_), std::back_inserter(orders_.changes));
     for (const std::string_view prefix : {topology::kHostOf, topology::kSlotsModeOf}) {
       std::ranges::move(topology::forget_member_settings(map_, prefix),
@@ -276,7 +278,7 @@ class Decider {
         if (is_gone) {
           change(member, MemberState::down, seen);
         } else if (is_here(member, seen) && !is_unfit(member, seen) &&
-                   !topology::awaits_host_name(map_, member)) {
+                   !topology::awaits_host_name(map_, member) && !topology::awaits_declaration(map_, member)) {
           // Admission has already checked its clock.
           change(member, MemberState::up, seen);
         }

@@ -274,7 +274,10 @@ void Node::tick() {
   if (member::Replication* const replication = runtime_.replication()) {
     replication->set_stopping(runtime_.drain().is_active() || runtime_.is_stopping());
   }
-  if (map_watch_ != nullptr) map_watch_->users.refresh();  // also where nobody asks anything
+  if (map_watch_ != nullptr) {
+    map_watch_->users.refresh();  // also where nobody asks anything
+    map_watch_->declared.tick();
+  }
   if (runtime_.cluster() != nullptr) {
     runtime_.cluster()->set_keys(held_keys(modules_));
     runtime_.cluster()->set_load({.memory = storage_.counted_memory(),

@@ -18,6 +18,7 @@ constexpr auto kSourceFlags = std::to_array<std::pair<std::string_view, bool Sou
      {"forced", &SourceSetting::is_handover_forced},
      {"demoted", &SourceSetting::was_demoted},
      {"guarded", &SourceSetting::is_guarded},
+     {"redirected", &SourceSetting::is_redirected},
      {"stopped", &SourceSetting::is_stopped}});
 constexpr std::string_view kHandoverTag = "handover=";
 constexpr std::string_view kOtherAddressTag = "also=";

@@ -4,6 +4,7 @@
 //   "host port holder boot generation origin home"
 //                        With the journal feature, words follow for the link's state.
 //   "host port holder"   as stored by release 0.1.0: unfenced
+//   "host port 0"        in a cluster that was created with `replicaof`, until it has formed
 //   "none number"        after REPLICAOF NO ONE. The number is random, so that a delayed proposal
 //                        that was made against an earlier value is refused.
 // Pure.
@@ -45,6 +46,8 @@ struct SourceSetting {
   // command that fails stops the link.
   bool is_guarded = false;
   bool is_stopped = false;  // such a command has failed; a repeated REPLICAOF starts a full sync
+  // The address comes from a changed configuration, which is no consent to replace the data.
+  bool is_redirected = false;
   std::vector<HostPort> other_addresses{};  // of the source's cluster
 
   [[nodiscard]] bool is_fenced() const { return generation != 0; }

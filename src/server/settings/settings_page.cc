@@ -38,8 +38,8 @@ Settings have the same names and values as in Redis and Valkey. Their settings w
 (`loadmodule`, `cluster-enabled`) make startup fail, unless they are off (`cluster-enabled no`).
 
 Some settings are stored in the cluster map. `CONFIG SET` changes them, one at a time, for all nodes
-including those that join later; `rack` and `weight` apply to the node that you ask. If a node
-starts with a different value, it logs a warning and uses the map's value.
+including those that join later; `rack` and `weight` apply to the node that you ask. A rolling
+restart with a new value also [changes them](operations.md#change-the-configuration).
 
 Sizes take a unit: `k` is 1000 and `kb` 1024; likewise `m`, `mb`, `g` and `gb`. Unlike in Redis, a
 size that overflows 64 bits is refused. At startup, but not in `CONFIG SET`, a single size can also

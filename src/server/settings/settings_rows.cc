@@ -107,7 +107,7 @@ constexpr SettingRow kRows[] = {
                     .allowed = "a name and the rules of ACL SETUSER"},
      .help = "Defines an ACL user, one per line: `user alice on >secret ~cached:* +@read`. The "
              "user `default` covers clients that have not logged in. CONFIG REWRITE saves changes "
-             "made by ACL SETUSER. Ignored if the cluster already has users."},
+             "made by ACL SETUSER. If the cluster already has users, a difference is only reported."},
     {.name = "aclfile",
      .group = SettingGroup::network,
      .flags = immutable,
@@ -469,7 +469,7 @@ constexpr SettingRow kRows[] = {
                     .allowed = "host and port, or `no one`"},
      .help = "Host and port of a Redis or Valkey server to replicate from, until REPLICAOF NO "
              "ONE. Existing data is replaced. The command REPLICAOF changes the source at run "
-             "time. In a cluster, use that command instead of this setting."},
+             "time. A new cluster without data follows this setting, and a standby follows a change of it. Any other cluster needs the command."},
     {.name = "masterauth",
      .alias = "primaryauth",
      .group = SettingGroup::data,
@@ -528,7 +528,7 @@ constexpr SettingRow kRows[] = {
      .kind = Text{.field = &V::rack, .rule = Text::Rule::name},
      .help = "This node's failure domain, such as a rack or an availability zone. Replicas of a "
              "partition go to different racks where possible. To change the rack of a member, "
-             "send CONFIG SET to that node, which starts rebalancing."},
+             "restart it with the new value or send it CONFIG SET, which starts rebalancing."},
     {.name = "primary-rack",
      .group = SettingGroup::cluster,
      .flags = not_in_redis | in_map,
@@ -548,8 +548,8 @@ constexpr SettingRow kRows[] = {
      .flags = not_in_redis | immutable | in_map,
      .kind = Integer{.field = &V::weight, .low = 0, .high = topology::kWeightMax},
      .help = "This node's relative share of the data: a node with weight 2 holds twice as much "
-             "as a node with weight 1. To change the weight of a member, send CONFIG SET to that "
-             "node, which starts rebalancing. 0: a member keeps its weight, and a new node gets "
+             "as a node with weight 1. To change the weight of a member, restart it with the "
+             "new value or send it CONFIG SET, which starts rebalancing. 0: a member keeps its weight, and a new node gets "
              "1."},
     {.name = "replication-factor",
      .group = SettingGroup::cluster,

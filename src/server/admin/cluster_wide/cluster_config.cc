@@ -236,6 +236,8 @@ void set_on_all_nodes(NodeContext& context, const Settings::Change& change) {
   replace_config_entries(context, {name}, {{.name = name, .value = *value}});
 }
 
+bool can_be_cluster_wide(const SettingRow& row) { return why_not_cluster_wide(row).empty(); }
+
 void handle_cluster_config(NodeContext& context) {
   const std::string_view action = context.argument(2);
   const bool is_get = command::is(action, "GET");

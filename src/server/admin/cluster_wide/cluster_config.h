@@ -19,6 +19,9 @@ struct Modules;
 // Makes that change, and replies. Inside MULTI the reply does not wait for it.
 void set_on_all_nodes(NodeContext& context, const Settings::Change& change);
 
+// True if CLUSTER CONFIG SET accepts the setting.
+[[nodiscard]] bool can_be_cluster_wide(const SettingRow& row);
+
 void handle_cluster_config(NodeContext& context);
 
 }  // namespace quoris::server

@@ -42,17 +42,13 @@ std::string_view name_in_map(const SettingRow& row) {
   return row.alias == topology::kMoveRateSetting ? row.alias : row.name;
 }
 
-std::string default_value(const SettingRow& row) {
-  static const SettingValues defaults;
-  return format_setting(row, defaults);
-}
-
-// Returns false for the default of a topology setting, which at startup means "not specified".
-bool says_something(const SettingRow& row, std::string_view value) {
-  return !row.is_fixed() || value != default_value(row);
-}
-
-std::vector<ChangeStep> steps_to(const PlacementSetting& placement) {
+std::vector<ChangeStep> steps_to(const SettingRow& row, NodeNumber member, const std::string& value) {
+  const std::optional<PlacementSetting> found = placement_setting_of(row, member);
+  if (!found) {
+    const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = value};
+    return {[change](const ClusterMap& /*map*/) { return topology::MapChange(change); }};
+  }
+  const PlacementSetting placement{.kind = found->kind, .node = found->node, .value = value};
   return {[placement](const ClusterMap& map) { return note_before(map, placement); },
           [placement](const ClusterMap& map) -> std::optional<topology::MapChange> {
             if (present_value(map, placement) == placement.value) return std::nullopt;
@@ -61,6 +57,27 @@ std::vector<ChangeStep> steps_to(const PlacementSetting& placement) {
 }
 
 }  // namespace
+
+std::string default_value(const SettingRow& row) {
+  static const SettingValues defaults;
+  return format_setting(row, defaults);
+}
+
+bool is_usable_rack(const ClusterMap& map, std::string_view rack) {
+  return rack.empty() || std::ranges::any_of(map.members, [&](const topology::Member& member) {
+    return topology::rack_of(map, member) == rack;
+  });
+}
+
+std::vector<topology::MapChange> changes_to_set(const ClusterMap& map, const SettingRow& row,
+                                                NodeNumber member, const std::string& value) {
+  std::vector<topology::MapChange> changes;
+  if (value_in_map(map, row, member) == value) return changes;
+  for (const ChangeStep& step : steps_to(row, member, value)) {
+    if (std::optional<topology::MapChange> change = step(map)) changes.push_back(*std::move(change));
+  }
+  return changes;
+}
 
 std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow& row,
                                         NodeNumber self) {
@@ -92,11 +109,6 @@ void MapSettings::refresh() {
     if (!is_first) {
       node_.runtime.log().write(LogLevel::notice, "cluster: the setting {} is now {}", row.name,
                                 shown_word(*value));
-    } else if (node_.runtime.settings().is_given(row.name) && says_something(row, own)) {
-      node_.runtime.log().write(LogLevel::warning,
-                                "Ignoring the configured {} {}: the cluster-wide value is {}, "
-                                "which takes precedence. Use CONFIG SET to change it",
-                                row.name, shown_word(own), shown_word(*value));
     }
   }
   if (has_changed) node_.control.settings_changed();
@@ -132,24 +144,14 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
   const Result<std::string> value = node.runtime.settings().parsed(wanted);
   if (!value) return context.reply().error(value.error().message);
   const SettingRow& row = *find_setting(wanted.name);
-  std::optional<PlacementSetting> placement = placement_setting_of(row, cluster.number());
+  const std::optional<PlacementSetting> placement = placement_setting_of(row, cluster.number());
   if (placement && placement->kind != PlacementSetting::Kind::rack && *value == "0") {
     return refuse("argument must be at least 1");
   }
-  const auto is_in_rack = [&](const topology::Member& member) {
-    return topology::rack_of(cluster.map(), member) == *value;
-  };
-  if (row.name == topology::kPrimaryRackSetting && !value->empty() &&
-      std::ranges::none_of(cluster.map().members, is_in_rack)) {
+  if (row.name == topology::kPrimaryRackSetting && !is_usable_rack(cluster.map(), *value)) {
     return refuse("no member is in that rack");
   }
-  if (placement) {
-    placement->value = *value;
-    return change_map(context, steps_to(*placement), {}, std::move(then));
-  }
-  const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = *value};
-  change_map(context, {[change](const ClusterMap& /*map*/) { return topology::MapChange(change); }},
-             {}, std::move(then));
+  change_map(context, steps_to(row, cluster.number(), *value), {}, std::move(then));
 }
 
 std::vector<topology::Setting> settings_to_found_with(const Settings& settings) {

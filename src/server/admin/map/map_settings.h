@@ -1,7 +1,7 @@
 // MapSettings: applies the settings stored in the cluster map (rows with `in_map`) to this node.
 //
 // Most are cluster-wide; `weight` and `rack` are per node. The map overrides a node's startup
-// configuration, with a warning in the log. Each node uses its own `consistency` and
+// configuration until that is adopted (../declared). Each node uses its own `consistency` and
 // `repair-interval` until they are set for the cluster.
 #pragma once
 
@@ -51,6 +51,14 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
 // Returns the setting's value in the map, or nullopt if each node uses its own value.
 [[nodiscard]] std::optional<std::string> value_in_map(const topology::ClusterMap& map,
                                                       const SettingRow& row, NodeNumber self);
+
+// Returns the changes that CONFIG SET on `member` would make, or none if the map has that value.
+[[nodiscard]] std::vector<topology::MapChange> changes_to_set(const topology::ClusterMap& map, const SettingRow& row, NodeNumber member, const std::string& value);
+
+// True if `primary-rack` may have this value.
+[[nodiscard]] bool is_usable_rack(const topology::ClusterMap& map, std::string_view rack);
+
+[[nodiscard]] std::string default_value(const SettingRow& row);
 
 // Returns the initial map settings for a cluster that this node bootstraps.
 [[nodiscard]] std::vector<topology::Setting> settings_to_found_with(const Settings& settings);

@@ -18,6 +18,7 @@
 #include "server/admin/modules.h"
 #include "server/admin/rows/rows.h"
 #include "server/exec/node_context.h"
+#include "server/admin/declared/password_rotation.h"
 
 namespace quoris::server {
 
@@ -46,6 +47,10 @@ bool has_users(const ClusterMap& map) {
   return map.find_setting(topology::kUsersSetting) != nullptr;
 }
 
+const std::string* default_line(const ClusterMap& map) {
+  return has_users(map) ? map.find_setting(setting_of_user(User::kDefaultName)) : nullptr;
+}
+
 // A setting of the map that bars nodes too old to parse some user's line.
 struct Marker {
   std::string_view setting;
@@ -66,7 +71,28 @@ size_t bytes_of_users(const ClusterMap& map) {
   return bytes;
 }
 
+access::RuleContext stored_line_context() {
+  return {.commands = command_table(), .skips_unknown = true};
+}
+
+std::string_view name_in_user_line(std::string_view line) {
+  line.remove_prefix(std::string_view("user ").size());
+  return line.substr(0, line.find(' '));
+}
+
+// The rule `reset` leaves this flag behind, which has no effect here.
+std::string without_sanitize_flag(std::string line) {
+  constexpr std::string_view kFlag = " sanitize-payload";
+  if (const size_t at = line.find(kFlag); at != std::string::npos) line.erase(at, kFlag.size());
+  return line;
+}
+
 }  // namespace
+
+MapUsers::MapUsers(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {
+  const std::string& password = node.runtime.values().requirepass;
+  if (!password.empty()) declared_password_ = access::hash_password(password);
+}
 
 void MapUsers::refresh() {
   const ClusterMap& map = cluster_.map();
@@ -79,7 +105,9 @@ void MapUsers::refresh() {
   for (const Setting& setting : map.settings) {
     if (setting.name.starts_with(kUserSetting)) lines += setting.value + '\n';
   }
-  if (lines == lines_) return;
+  std::vector<std::string> pending = pending_passwords(map, declared_password_);
+  if (lines == lines_ && pending == pending_passwords_) return;
+  pending_passwords_ = std::move(pending);
   lines_ = std::move(lines);
   access::RuleContext context = node_.exec.rights().rule_context();
   context.skips_unknown = true;
@@ -91,13 +119,11 @@ void MapUsers::refresh() {
                                      "current ones: {}. Check that all nodes run the same release",
                                      users.error());
   }
-  const auto is_missing = [this](const std::string& line) {
-    return lines_.find('\n' + line + '\n') == std::string::npos;
-  };
-  if (before == LogIndex{0} && std::ranges::any_of(node_.runtime.values().users, is_missing)) {
-    node_.runtime.log().write(LogLevel::notice,
-                              "Ignoring locally configured ACL users: the cluster's users apply. "
-                              "Use ACL SETUSER to change them");
+  for (User& user : *users) {
+    if (user.name() != User::kDefaultName || user.needs_no_password()) continue;
+    for (const std::string& hash : pending_passwords_) {
+      static_cast<void>(user.apply('#' + hash, context));
+    }
   }
   // This node missed changes while it was down: close connections authenticated by outdated users.
   if (cluster_.is_from_before(before))
@@ -265,22 +291,53 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
 }
 
 bool has_default_user_in_map(Modules& node) {
-  return node.runtime.cluster() != nullptr && has_users(node.runtime.cluster()->map()) &&
-         node.runtime.cluster()->map().find_setting(setting_of_user(User::kDefaultName)) != nullptr;
+  return node.runtime.cluster() != nullptr && default_line(node.runtime.cluster()->map()) != nullptr;
+}
+
+std::optional<User> default_user_in(const ClusterMap& map) {
+  const std::string* const line = default_line(map);
+  if (line == nullptr) return std::nullopt;
+  auto user = access::user_of_line(*line, stored_line_context());
+  if (!user) return std::nullopt;
+  return std::move(user).value();
+}
+
+std::optional<topology::MapChange> change_default_user(const ClusterMap& map, std::span<const std::string> rules) {
+  const std::string* const line = default_line(map);
+  std::optional<User> user = default_user_in(map);
+  if (line == nullptr || !user) return std::nullopt;
+  for (const std::string& rule : rules) static_cast<void>(user->apply(rule, stored_line_context()));
+  return topology::ReplaceSetting{.name = setting_of_user(User::kDefaultName), .seen = *line, .value = access::line_of(*user)};
+}
+
+UserComparison compare_users(const ClusterMap& map, std::span<const std::string> lines) {
+  if (!has_users(map)) return {};
+  std::map<std::string_view, const std::string*> stored;
+  for (const Setting& setting : map.settings) {
+    if (!setting.name.starts_with(kUserSetting) || !setting.value.starts_with("user ")) continue;
+    stored[name_in_user_line(setting.value)] = &setting.value;
+  }
+  size_t differing = 0;
+  for (const std::string& line : lines) {
+    const auto found = stored.extract(name_in_user_line(line));
+    if (found.empty() || without_sanitize_flag(*found.mapped()) != without_sanitize_flag(line)) {
+      ++differing;
+    }
+  }
+  stored.erase(User::kDefaultName);
+  return {.differing = differing, .undeclared = stored.size()};
 }
 
 std::vector<Setting> users_to_found_with(const SettingValues& values) {
   std::vector<Setting> found;
   if (values.users.empty()) return found;
   found.push_back({.name = std::string(topology::kUsersSetting), .value = "yes"});
-  const access::RuleContext context{.commands = command_table(), .skips_unknown = true};
+  const access::RuleContext context = stored_line_context();
   std::vector<User> users;
   for (const std::string& line : values.users) {
     const auto user = access::user_of_line(line, context);
     if (user) users.push_back(*user);
-    constexpr std::string_view kWord = "user ";
-    const std::string_view name = std::string_view(line).substr(kWord.size());
-    found.push_back({.name = setting_of_user(name.substr(0, name.find(' '))), .value = line});
+    found.push_back({.name = setting_of_user(name_in_user_line(line)), .value = line});
   }
   for (const Marker& marker : kMarkers) {
     if (std::ranges::none_of(users, marker.is_needed_by)) continue;

@@ -8,13 +8,14 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "access/user.h"
-#include "cluster/topology/cluster_map.h"
+#include "cluster/topology/map_change.h"
 #include "resp/reply_writer.h"
 #include "server/settings/settings.h"
 
@@ -34,7 +35,7 @@ class MapUsers {
   // With a higher limit, the map could grow too large for any node to join.
   static constexpr size_t kBytesMax = size_t{256} << 10;
 
-  MapUsers(Modules& node, member::Member& cluster) : node_(node), cluster_(cluster) {}
+  MapUsers(Modules& node, member::Member& cluster);
 
   // Applies the users of a newer map. Does nothing while a command or a script runs.
   void refresh();
@@ -65,10 +66,26 @@ class MapUsers {
   member::Member& cluster_;
   LogIndex seen_{0};
   std::string lines_;  // the ACL lines of all users, as last applied
+  std::string declared_password_;  // the hash of `requirepass` at the start, or empty
+  std::vector<std::string> pending_passwords_;  // as last applied
 };
 
-// Returns true if the map defines the default user, in which case `requirepass` has no effect.
+// Returns true if the map defines the default user. CONFIG SET can't change its password then.
 [[nodiscard]] bool has_default_user_in_map(Modules& node);
+
+[[nodiscard]] std::optional<access::User> default_user_in(const topology::ClusterMap& map);
+
+// Returns the change that applies ACL rules to the map's default user, if there is one. Rules that
+// don't apply, such as the removal of a password that the user lacks, are skipped.
+[[nodiscard]] std::optional<topology::MapChange> change_default_user(const topology::ClusterMap& map, std::span<const std::string> rules);
+
+struct UserComparison {
+  size_t differing = 0;   // given users that the map lacks, or has with other rules
+  size_t undeclared = 0;  // other users in the map, apart from the default user
+};
+
+// Compares ACL lines with the map. There is no difference while each node uses its own users.
+[[nodiscard]] UserComparison compare_users(const topology::ClusterMap& map, std::span<const std::string> lines);
 
 // Returns the startup users as map settings, for a cluster that this node bootstraps.
 [[nodiscard]] std::vector<topology::Setting> users_to_found_with(const SettingValues& values);

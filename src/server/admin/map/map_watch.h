@@ -6,6 +6,7 @@
 #include "server/admin/map/map_settings.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/map/move_watch.h"
+#include "server/admin/declared/declared_settings.h"
 
 namespace quoris::server {
 
@@ -16,7 +17,8 @@ struct MapWatch {
         config(node, cluster),
         moves(node, cluster),
         functions(node, cluster),
-        users(node, cluster) {}
+        users(node, cluster),
+ declared(node, cluster) {}
 
   // REQUIRES: no data command is running.
   void refresh() {
@@ -25,6 +27,7 @@ struct MapWatch {
     moves.refresh();
     functions.refresh();
     users.refresh();
+    declared.refresh();
   }
 
   MapSettings settings;
@@ -32,6 +35,7 @@ struct MapWatch {
   MoveWatch moves;
   MapFunctions functions;
   MapUsers users;
+  DeclaredSettings declared;
 };
 
 }  // namespace quoris::server

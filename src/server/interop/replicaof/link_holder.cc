@@ -161,6 +161,8 @@ std::string LinkHolder::objection_to(const StreamPlace& offer, bool is_full) {
   } else if (is_foreign && peer_.is_quoris && link_->peer().is_quoris &&
              !QUORIS_PLANTED("server: a standby copies a source that has lost its data")) {
     stop("the source has a new replication id, and may have lost its data");
+  } else if (is_foreign && source_.is_redirected) {
+    stop("the configured source has another history than this site's data");
   }
   return stop_reason_;
 }

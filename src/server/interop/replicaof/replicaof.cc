@@ -14,6 +14,7 @@
 #include "server/stats/info_writer.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
+#include "cluster/topology/formation.h"
 
 namespace quoris::server {
 
@@ -113,6 +114,7 @@ void Replicaof::claim_if_due() {
   member::Member* const cluster = runtime_.cluster();
   if (!source_ || is_claiming_ || !can_fence_links(runtime_) || !cluster->has_lease()) return;
   if (source_->is_fenced() && keeps_link()) return;
+  if (source_->holder == topology::kNoNode && topology::is_forming(cluster->map())) return;
   if (preferred_holder(cluster->map(), *source_) != cluster->number()) return;
   QUORIS_REACHED("server: a node takes over the link to a source");
   is_claiming_ = true;

@@ -1,0 +1,118 @@
+#include "cluster/topology/declarations.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/field_codec.h"
+#include "base/planted.h"
+#include "base/text.h"
+#include "cluster/topology/features.h"
+#include "cluster/topology/split_policy.h"
+
+namespace quoris::topology {
+
+namespace {
+
+constexpr std::string_view kDeclaredBy = "declared-by-";
+constexpr std::string_view kAdoptedFor = "adopted-for-";
+
+// These settings name their owner, because the next holder of a node number may find them: the list
+// in member_settings.h has to stay as 0.4.0 applies it.
+struct OwnedDeclaration {
+  std::string identity{};
+  Declaration values{};
+
+  static constexpr FieldList<&OwnedDeclaration::identity, &OwnedDeclaration::values> kFields{};
+};
+
+std::string owned_setting(std::string_view prefix, const Member& member) {
+  return fmt::format("{}{}", prefix, raw(member.number));
+}
+
+std::optional<Declaration> read_owned(const ClusterMap& map, std::string_view prefix,
+                                      const Member& member) {
+  const std::string* const encoded = map.find_setting(owned_setting(prefix, member));
+  if (encoded == nullptr) return std::nullopt;
+  std::optional<OwnedDeclaration> owned = decode_fields<OwnedDeclaration>(*encoded);
+  if (!owned || owned->identity != member.identity) return std::nullopt;
+  return std::move(owned->values);
+}
+
+SetSetting write_owned(std::string_view prefix, const Member& member, const Declaration& values) {
+  return {.name = owned_setting(prefix, member),
+          .value = encode_fields(OwnedDeclaration{.identity = member.identity, .values = values})};
+}
+
+bool would_prevent_split(const ClusterMap& map, const Setting& declared) {
+  if (declared.name == kAutoSplitSetting) return declared.value == "no";
+  if (declared.name != "replication-factor") return false;
+  const int64_t factor = parse_int64(declared.value).value_or(0);
+  return factor > map.replication_wanted &&
+         factor >= std::ranges::count(map.members, false, &Member::departs);
+}
+
+}  // namespace
+
+const std::string* declared_value(const Declaration& declaration, std::string_view name) {
+  const auto found = std::ranges::find(declaration, name, &Setting::name);
+  return found == declaration.end() ? nullptr : &found->value;
+}
+
+std::optional<Declaration> declaration_of(const ClusterMap& map, const Member& member) {
+  if (!supports(member, Feature::declarations)) return std::nullopt;
+  return read_owned(map, kDeclaredBy, member);
+}
+
+std::optional<SetSetting> announce_declaration(const ClusterMap& map, const Member& member,
+                                               const Declaration& declaration) {
+  if (read_owned(map, kDeclaredBy, member) == declaration) return std::nullopt;
+  return write_owned(kDeclaredBy, member, declaration);
+}
+
+bool awaits_declaration(const ClusterMap& map, const Member& member) {
+  return map.find_setting(kAdoptedSetting) != nullptr && supports(member, Feature::declarations) &&
+         !declaration_of(map, member) && map.settings.size() < kSettingsMax;
+}
+
+bool Adopted::has(const Setting& declared) const {
+  return std::ranges::find(values, declared) != values.end();
+}
+
+std::optional<Adopted> adopted_in(const ClusterMap& map) {
+  const std::string* const encoded = map.find_setting(kAdoptedSetting);
+  if (encoded == nullptr) return std::nullopt;
+  return decode_fields<Adopted>(*encoded);
+}
+
+Declaration adopted_placement(const ClusterMap& map, const Member& member) {
+  return read_owned(map, kAdoptedFor, member)
+      .value_or(Declaration{{.name = "rack", .value = member.rack},
+                            {.name = "weight", .value = fmt::to_string(member.weight)}});
+}
+
+SetSetting record_placement(const Member& member, const Declaration& placement) {
+  return write_owned(kAdoptedFor, member, placement);
+}
+
+std::string declaration_against_split(const ClusterMap& map) {
+  if (QUORIS_PLANTED("declared: a split ignores pending declarations")) return {};
+  const Adopted adopted = adopted_in(map).value_or(Adopted());
+  for (const Member& member : map.members) {
+    for (const Setting& declared : declaration_of(map, member).value_or(Declaration())) {
+      if (!would_prevent_split(map, declared) || adopted.has(declared)) continue;
+      return fmt::format("{} is configured with {} {}", member.name, declared.name, declared.value);
+    }
+  }
+  return {};
+}
+
+std::vector<MapChange> forget_declarations(const ClusterMap& map) {
+  std::vector<MapChange> changes = forget_member_settings(map, kDeclaredBy);
+  std::ranges::move(forget_member_settings(map, kAdoptedFor), std::back_inserter(changes));
+  return changes;
+}
+
+}  // namespace quoris::topology

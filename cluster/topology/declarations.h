@@ -1,0 +1,68 @@
+// Declarations: the settings that each member was started with, as the map stores them.
+//
+// Beside the values in force, the map keeps the declarations that were adopted last. Commands
+// change only the values, so a restart with an adopted declaration undoes no command.
+// src/server/admin/declared decides what is adopted. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/topology/map_change.h"
+
+namespace quoris::topology {
+
+// Values are in the form of CONFIG GET, except that secrets are hashed.
+using Declaration = std::vector<Setting>;
+
+// Returns null if the setting is omitted.
+[[nodiscard]] const std::string* declared_value(const Declaration& declaration,
+                                                std::string_view name);
+
+// Returns nothing if the member has announced none, or has been downgraded since.
+[[nodiscard]] std::optional<Declaration> declaration_of(const ClusterMap& map,
+                                                        const Member& member);
+
+// Returns nothing if the map already has this declaration.
+[[nodiscard]] std::optional<SetSetting> announce_declaration(const ClusterMap& map,
+                                                             const Member& member,
+                                                             const Declaration& declaration);
+
+// True if this member is about to announce its first declaration, which may forbid a split.
+[[nodiscard]] bool awaits_declaration(const ClusterMap& map, const Member& member);
+
+inline constexpr std::string_view kAdoptedSetting = "adopted-declarations";
+
+struct Adopted {
+  // A name occurs more than once if the members disagreed when the cluster was upgraded.
+  Declaration values{};
+  // Hashes of earlier values of `requirepass`, oldest first.
+  std::vector<std::string> retired_passwords{};
+  // The upgrade recorded a `requirepass` that the default user did not have.
+  bool has_unapplied_password = false;
+
+  [[nodiscard]] bool has(const Setting& declared) const;
+
+  bool operator==(const Adopted&) const = default;
+  static constexpr FieldList<&Adopted::values, &Adopted::retired_passwords,
+                             &Adopted::has_unapplied_password>
+      kFields{};
+};
+
+// Returns nothing for a cluster of an older release, until all its members have been upgraded.
+[[nodiscard]] std::optional<Adopted> adopted_in(const ClusterMap& map);
+
+// Returns the member's adopted `rack` and `weight`: at first those that it joined with.
+[[nodiscard]] Declaration adopted_placement(const ClusterMap& map, const Member& member);
+[[nodiscard]] SetSetting record_placement(const Member& member, const Declaration& placement);
+
+// Describes a pending declaration that would prevent an automatic split; empty if there is none.
+// Applying a map change must not depend on it, because an older release may replay that change.
+[[nodiscard]] std::string declaration_against_split(const ClusterMap& map);
+
+// Removes the declarations of former members.
+[[nodiscard]] std::vector<MapChange> forget_declarations(const ClusterMap& map);
+
+}  // namespace quoris::topology

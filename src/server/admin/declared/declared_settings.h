@@ -1,0 +1,44 @@
+// DeclaredSettings: reports where this node's declaration is not in force. On the leader it also
+// proposes the adoptions.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "server/admin/declared/adoption.h"
+#include "server/admin/declared/differences.h"
+
+namespace quoris::member {
+class Member;
+}
+
+namespace quoris::server {
+
+class Runtime;
+struct Modules;
+
+class DeclaredSettings {
+ public:
+  // Both must outlive this object. REQUIRES: no map has been applied to the settings yet.
+  DeclaredSettings(Modules& node, member::Member& cluster);
+
+  // Updates the conditions and the log for a newer map.
+  void refresh();
+
+  // Called periodically.
+  void tick();
+
+ private:
+  void propose(size_t step);
+
+  Runtime& runtime_;
+  member::Member& cluster_;
+  const topology::Declaration declaration_;
+  std::vector<SettingDifference> differences_;
+  LogIndex compared_{0};
+  LogIndex decided_{0};  // the last map in which no adoption was due
+  Adoption adoption_;    // has changes while they are being proposed
+  uint64_t retry_due_ns_ = 0;
+};
+
+}  // namespace quoris::server
