@@ -7,12 +7,12 @@
 
 #include "base/join_strings.h"
 #include "base/planted.h"
+#include "cluster/topology/declarations.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split.h"
-#include "cluster/topology/declarations.h"
 
 namespace quoris::topology {
 
@@ -127,7 +127,8 @@ std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
 }
 
 bool is_split_imminent(const ClusterMap& map) {
-  return is_unsplit(map) && (is_splitting(map) || (is_split_due(map) && split_obstacle(map, true).empty()));
+  return is_unsplit(map) &&
+         (is_splitting(map) || (is_split_due(map) && split_obstacle(map, true).empty()));
 }
 
 SplitStatus split_status(const ClusterMap& map) {

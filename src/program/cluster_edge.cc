@@ -17,13 +17,13 @@
 #include "persistence/other_databases.h"
 #include "persistence/paths.h"
 #include "program/slots_listener.h"
+#include "server/admin/declared/declaration.h"
 #include "server/admin/failover/role_file.h"
 #include "server/admin/map/map_functions.h"
 #include "server/admin/map/map_settings.h"
 #include "server/settings/client_port.h"
 #include "server/settings/special_settings.h"
 #include "server/settings/versions.h"
-#include "server/admin/declared/declaration.h"
 
 namespace quoris::program {
 
@@ -235,7 +235,9 @@ member::StartConfig ClusterEdge::start_config() const {
   const bool is_secret_said = context_.settings.is_given("cluster-secret");
   std::vector<topology::Setting> settings = server::settings_to_found_with(context_.settings);
   std::vector<topology::Setting> functions = own_functions();
-  std::ranges::move(server::adoption_at_bootstrap(context_.settings, has_own_data_ || !functions.empty()), std::back_inserter(settings));
+  std::ranges::move(
+      server::adoption_at_bootstrap(context_.settings, has_own_data_ || !functions.empty()),
+      std::back_inserter(settings));
   std::ranges::move(functions, std::back_inserter(settings));
   return {.cluster_name = values.cluster_name,
           .secret = is_secret_said ? std::optional(values.cluster_secret) : std::nullopt,

@@ -86,6 +86,11 @@ Status Encryption::load() {
   if (!status) return status;
   const std::string warning = context_.warning();
   if (!warning.empty()) log_.write(LogLevel::warning, "{}", warning);
+  if (values.tls_cluster && values.tls_cluster_accept_plain) {
+    log_.write(LogLevel::warning,
+               "the cluster port accepts links without TLS or a certificate. Remove "
+               "tls-cluster-accept-plain once all nodes have tls-cluster");
+  }
   if ((values.tls_cluster || values.tls_replication) && !context_.allows_client_auth()) {
     log_.write(
         LogLevel::warning,
@@ -120,9 +125,10 @@ tls::ServerTerms Encryption::http_terms() const {
 }
 
 tls::ServerTerms Encryption::node_terms() const {
-  return {.client_certificate = tls::PeerCertificate::required,
-          .takes_plain = !settings_.values().tls_cluster,
-          .answer_to_plain = "-ERR this cluster port speaks TLS (tls-cluster yes)\r\n"};
+  return {
+      .client_certificate = tls::PeerCertificate::required,
+      .takes_plain = !settings_.values().tls_cluster || settings_.values().tls_cluster_accept_plain,
+      .answer_to_plain = "-ERR this cluster port speaks TLS (tls-cluster yes)\r\n"};
 }
 
 }  // namespace quoris::program

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "cluster/topology/declarations.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/tls_ports.h"
-#include "cluster/topology/declarations.h"
 
 namespace quoris::control {
 

@@ -52,9 +52,9 @@ class Announcer {
   std::optional<topology::HostIdentity> host_;
   std::optional<std::vector<topology::Setting>> declaration_;
   uint64_t declare_due_us_ = 0;  // never while a proposal of declare() is pending
-  uint64_t retry_due_us_ = 0;   // after a refused announcement
-  bool is_announcing_ = false;  // a proposal of announce_self() is pending
-  bool is_correcting_ = false;  // a proposal of correct_addresses() is pending
+  uint64_t retry_due_us_ = 0;    // after a refused announcement
+  bool is_announcing_ = false;   // a proposal of announce_self() is pending
+  bool is_correcting_ = false;   // a proposal of correct_addresses() is pending
 };
 
 }  // namespace quoris::control

@@ -8,6 +8,7 @@
 #include "cluster/control/leader/voters.h"
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/declarations.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/host_identity.h"
@@ -21,7 +22,6 @@
 #include "cluster/topology/split.h"
 #include "cluster/topology/stranded_moves.h"
 #include "cluster/topology/tls_ports.h"
-#include "cluster/topology/declarations.h"
 
 namespace quoris::control {
 
@@ -278,7 +278,8 @@ class Decider {
         if (is_gone) {
           change(member, MemberState::down, seen);
         } else if (is_here(member, seen) && !is_unfit(member, seen) &&
-                   !topology::awaits_host_name(map_, member) && !topology::awaits_declaration(map_, member)) {
+                   !topology::awaits_host_name(map_, member) &&
+                   !topology::awaits_declaration(map_, member)) {
           // Admission has already checked its clock.
           change(member, MemberState::up, seen);
         }

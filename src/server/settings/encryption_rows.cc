@@ -105,6 +105,12 @@ constexpr SettingRow kEncryptionRows[] = {
      .flags = on_edge,
      .kind = YesNo{&V::tls_cluster},
      .help = "Whether links between nodes use TLS. It must be the same on all nodes."},
+    {.name = "tls-cluster-accept-plain",
+     .group = SettingGroup::encryption,
+     .flags = on_edge | protects,
+     .kind = YesNo{&V::tls_cluster_accept_plain},
+     .help = "Accepts unencrypted links from other nodes despite `tls-cluster`. Use it only while "
+             "a rolling restart turns `tls-cluster` on or off."},
     {.name = "tls-http",
      .group = SettingGroup::encryption,
      .flags = on_edge,

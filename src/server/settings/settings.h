@@ -105,6 +105,7 @@ struct SettingValues {
   int64_t tls_auto_reload_interval_s = 0;  // 0: never
   bool tls_replication = false;
   bool tls_cluster = false;
+  bool tls_cluster_accept_plain = false;
   bool tls_http = false;
   std::string tls_protocols;
   std::string tls_ciphers;

@@ -105,9 +105,10 @@ constexpr SettingRow kRows[] = {
                     .format = &special::format_users,
                     .lines = &special::user_lines,
                     .allowed = "a name and the rules of ACL SETUSER"},
-     .help = "Defines an ACL user, one per line: `user alice on >secret ~cached:* +@read`. The "
-             "user `default` covers clients that have not logged in. CONFIG REWRITE saves changes "
-             "made by ACL SETUSER. If the cluster already has users, a difference is only reported."},
+     .help =
+         "Defines an ACL user, one per line: `user alice on >secret ~cached:* +@read`. The "
+         "user `default` covers clients that have not logged in. CONFIG REWRITE saves changes "
+         "made by ACL SETUSER. If the cluster already has users, a difference is only reported."},
     {.name = "aclfile",
      .group = SettingGroup::network,
      .flags = immutable,
@@ -469,7 +470,8 @@ constexpr SettingRow kRows[] = {
                     .allowed = "host and port, or `no one`"},
      .help = "Host and port of a Redis or Valkey server to replicate from, until REPLICAOF NO "
              "ONE. Existing data is replaced. The command REPLICAOF changes the source at run "
-             "time. A new cluster without data follows this setting, and a standby follows a change of it. Any other cluster needs the command."},
+             "time. A new cluster without data follows this setting, and a standby follows a "
+             "change of it. Any other cluster needs the command."},
     {.name = "masterauth",
      .alias = "primaryauth",
      .group = SettingGroup::data,
@@ -549,7 +551,8 @@ constexpr SettingRow kRows[] = {
      .kind = Integer{.field = &V::weight, .low = 0, .high = topology::kWeightMax},
      .help = "This node's relative share of the data: a node with weight 2 holds twice as much "
              "as a node with weight 1. To change the weight of a member, restart it with the "
-             "new value or send it CONFIG SET, which starts rebalancing. 0: a member keeps its weight, and a new node gets "
+             "new value or send it CONFIG SET, which starts rebalancing. 0: a member keeps its "
+             "weight, and a new node gets "
              "1."},
     {.name = "replication-factor",
      .group = SettingGroup::cluster,

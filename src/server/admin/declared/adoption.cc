@@ -34,7 +34,8 @@ using topology::Setting;
 bool may_redirect_link(const ClusterMap& map) {
   const std::optional<SourceSetting> source = source_in(map);
   return source && source->is_guarded && !source->is_stopped && !source->is_promoting &&
-         source->handover_id.empty() && map.find_setting(topology::kSourceLoadingSetting) == nullptr;
+         source->handover_id.empty() &&
+         map.find_setting(topology::kSourceLoadingSetting) == nullptr;
 }
 
 class Adopter {
@@ -107,7 +108,8 @@ class Adopter {
       const bool forbids_split = declared.name == topology::kAutoSplitSetting &&
                                  declared.value == "no" &&
                                  map_.find_setting(declared.name) == nullptr;
-      if (forbids_split || QUORIS_PLANTED("declared: an upgrade applies old declarations")) continue;
+      if (forbids_split || QUORIS_PLANTED("declared: an upgrade applies old declarations"))
+        continue;
       // A local setting is adopted only unanimously, so one value is enough. It may have many.
       if (declared_kind(*find_setting(declared.name)) == DeclaredKind::local &&
           topology::declared_value(first.values, declared.name) != nullptr) {

@@ -94,7 +94,8 @@ std::vector<topology::Setting> adoption_at_bootstrap(const Settings& settings, b
     }
     adopted.values.push_back(std::move(declared));
   }
-  found.push_back({.name = std::string(topology::kAdoptedSetting), .value = encode_fields(adopted)});
+  found.push_back(
+      {.name = std::string(topology::kAdoptedSetting), .value = encode_fields(adopted)});
   return found;
 }
 

@@ -14,7 +14,9 @@
 namespace quoris::server {
 
 DeclaredSettings::DeclaredSettings(Modules& node, member::Member& cluster)
-    : runtime_(node.runtime), cluster_(cluster), declaration_(full_declaration(node.runtime.settings())) {}
+    : runtime_(node.runtime),
+      cluster_(cluster),
+      declaration_(full_declaration(node.runtime.settings())) {}
 
 void DeclaredSettings::refresh() {
   const topology::ClusterMap& map = cluster_.map();

@@ -35,9 +35,9 @@ class DifferenceFinder {
         if (row.name == topology::kBootstrapExpectSetting && !topology::is_forming(map_)) break;
         return in_value(declared, value_in_map(map_, row, self_.number), is_new(declared));
       case DeclaredKind::placement:
-        return in_value(
-            declared, value_in_map(map_, row, self_.number),
-            adopted_ && std::ranges::count(topology::adopted_placement(map_, self_), declared) == 0);
+        return in_value(declared, value_in_map(map_, row, self_.number),
+                        adopted_ && std::ranges::count(topology::adopted_placement(map_, self_),
+                                                       declared) == 0);
       case DeclaredKind::password:
         return in_password(declared);
       case DeclaredKind::users:

@@ -9,7 +9,8 @@
 
 namespace quoris::server {
 
-std::vector<std::string> pending_passwords(const topology::ClusterMap& map, const std::string& own) {
+std::vector<std::string> pending_passwords(const topology::ClusterMap& map,
+                                           const std::string& own) {
   const std::optional<topology::Adopted> adopted = topology::adopted_in(map);
   if (!adopted) return {};
   std::set<std::string> pending;

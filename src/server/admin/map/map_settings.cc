@@ -42,7 +42,8 @@ std::string_view name_in_map(const SettingRow& row) {
   return row.alias == topology::kMoveRateSetting ? row.alias : row.name;
 }
 
-std::vector<ChangeStep> steps_to(const SettingRow& row, NodeNumber member, const std::string& value) {
+std::vector<ChangeStep> steps_to(const SettingRow& row, NodeNumber member,
+                                 const std::string& value) {
   const std::optional<PlacementSetting> found = placement_setting_of(row, member);
   if (!found) {
     const topology::SetSetting change{.name = std::string(name_in_map(row)), .value = value};
@@ -65,8 +66,8 @@ std::string default_value(const SettingRow& row) {
 
 bool is_usable_rack(const ClusterMap& map, std::string_view rack) {
   return rack.empty() || std::ranges::any_of(map.members, [&](const topology::Member& member) {
-    return topology::rack_of(map, member) == rack;
-  });
+           return topology::rack_of(map, member) == rack;
+         });
 }
 
 std::vector<topology::MapChange> changes_to_set(const ClusterMap& map, const SettingRow& row,
@@ -74,7 +75,8 @@ std::vector<topology::MapChange> changes_to_set(const ClusterMap& map, const Set
   std::vector<topology::MapChange> changes;
   if (value_in_map(map, row, member) == value) return changes;
   for (const ChangeStep& step : steps_to(row, member, value)) {
-    if (std::optional<topology::MapChange> change = step(map)) changes.push_back(*std::move(change));
+    if (std::optional<topology::MapChange> change = step(map))
+      changes.push_back(*std::move(change));
   }
   return changes;
 }

@@ -53,7 +53,10 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
                                                       const SettingRow& row, NodeNumber self);
 
 // Returns the changes that CONFIG SET on `member` would make, or none if the map has that value.
-[[nodiscard]] std::vector<topology::MapChange> changes_to_set(const topology::ClusterMap& map, const SettingRow& row, NodeNumber member, const std::string& value);
+[[nodiscard]] std::vector<topology::MapChange> changes_to_set(const topology::ClusterMap& map,
+                                                              const SettingRow& row,
+                                                              NodeNumber member,
+                                                              const std::string& value);
 
 // True if `primary-rack` may have this value.
 [[nodiscard]] bool is_usable_rack(const topology::ClusterMap& map, std::string_view rack);

@@ -14,11 +14,11 @@
 #include "cluster/topology/operator_settings.h"
 #include "command/errors.h"
 #include "server/admin/cluster_wide/barrier.h"
+#include "server/admin/declared/password_rotation.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
 #include "server/admin/rows/rows.h"
 #include "server/exec/node_context.h"
-#include "server/admin/declared/password_rotation.h"
 
 namespace quoris::server {
 
@@ -291,7 +291,8 @@ void MapUsers::change(NodeContext& context, std::vector<User> changed,
 }
 
 bool has_default_user_in_map(Modules& node) {
-  return node.runtime.cluster() != nullptr && default_line(node.runtime.cluster()->map()) != nullptr;
+  return node.runtime.cluster() != nullptr &&
+         default_line(node.runtime.cluster()->map()) != nullptr;
 }
 
 std::optional<User> default_user_in(const ClusterMap& map) {
@@ -302,12 +303,14 @@ std::optional<User> default_user_in(const ClusterMap& map) {
   return std::move(user).value();
 }
 
-std::optional<topology::MapChange> change_default_user(const ClusterMap& map, std::span<const std::string> rules) {
+std::optional<topology::MapChange> change_default_user(const ClusterMap& map,
+                                                       std::span<const std::string> rules) {
   const std::string* const line = default_line(map);
   std::optional<User> user = default_user_in(map);
   if (line == nullptr || !user) return std::nullopt;
   for (const std::string& rule : rules) static_cast<void>(user->apply(rule, stored_line_context()));
-  return topology::ReplaceSetting{.name = setting_of_user(User::kDefaultName), .seen = *line, .value = access::line_of(*user)};
+  return topology::ReplaceSetting{
+      .name = setting_of_user(User::kDefaultName), .seen = *line, .value = access::line_of(*user)};
 }
 
 UserComparison compare_users(const ClusterMap& map, std::span<const std::string> lines) {

@@ -65,8 +65,8 @@ class MapUsers {
   Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
-  std::string lines_;  // the ACL lines of all users, as last applied
-  std::string declared_password_;  // the hash of `requirepass` at the start, or empty
+  std::string lines_;                           // the ACL lines of all users, as last applied
+  std::string declared_password_;               // the hash of `requirepass` at the start, or empty
   std::vector<std::string> pending_passwords_;  // as last applied
 };
 
@@ -77,7 +77,8 @@ class MapUsers {
 
 // Returns the change that applies ACL rules to the map's default user, if there is one. Rules that
 // don't apply, such as the removal of a password that the user lacks, are skipped.
-[[nodiscard]] std::optional<topology::MapChange> change_default_user(const topology::ClusterMap& map, std::span<const std::string> rules);
+[[nodiscard]] std::optional<topology::MapChange> change_default_user(
+    const topology::ClusterMap& map, std::span<const std::string> rules);
 
 struct UserComparison {
   size_t differing = 0;   // given users that the map lacks, or has with other rules
@@ -85,7 +86,8 @@ struct UserComparison {
 };
 
 // Compares ACL lines with the map. There is no difference while each node uses its own users.
-[[nodiscard]] UserComparison compare_users(const topology::ClusterMap& map, std::span<const std::string> lines);
+[[nodiscard]] UserComparison compare_users(const topology::ClusterMap& map,
+                                           std::span<const std::string> lines);
 
 // Returns the startup users as map settings, for a cluster that this node bootstraps.
 [[nodiscard]] std::vector<topology::Setting> users_to_found_with(const SettingValues& values);

@@ -1,12 +1,12 @@
 // MapWatch: applies each newer cluster map to this node, whether or not it replicates data yet.
 #pragma once
 
+#include "server/admin/declared/declared_settings.h"
 #include "server/admin/map/map_config.h"
 #include "server/admin/map/map_functions.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/map/move_watch.h"
-#include "server/admin/declared/declared_settings.h"
 
 namespace quoris::server {
 
@@ -18,7 +18,7 @@ struct MapWatch {
         moves(node, cluster),
         functions(node, cluster),
         users(node, cluster),
- declared(node, cluster) {}
+        declared(node, cluster) {}
 
   // REQUIRES: no data command is running.
   void refresh() {

@@ -9,12 +9,12 @@
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "cluster/topology/formation.h"
 #include "server/exec/link_gate.h"
 #include "server/interop/replicaof/link_holder.h"
 #include "server/stats/info_writer.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
-#include "cluster/topology/formation.h"
 
 namespace quoris::server {
 
