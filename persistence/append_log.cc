@@ -84,11 +84,12 @@ Status AppendLog::open_files(const Start& start) {
     last_sequence_ = std::max(last_sequence_, head.sequence);
     segments_.push_back(std::move(segment));
   }
-  if (segments_.empty()) return begin_first_segment();
+  if (segments_.empty() || start.needs_new_segment) return begin_segment();
   return open_segment(disk_, current().path, current().files);
 }
 
-Status AppendLog::begin_first_segment() {
+Status AppendLog::begin_segment() {
+  if (!segments_.empty() && current().head.begin == written_) segments_.pop_back();
   auto segment = std::make_shared<Segment>();
   segment->head = {.begin = written_, .synced = written_, .sequence = ++last_sequence_};
   segment->path = join(options_.directory, segment_name(written_));
@@ -116,6 +117,10 @@ void AppendLog::finish_turn() {
 // Does whatever there is to do now.
 void AppendLog::pump() {
   if (failed_) return;
+  if (is_renewing_) {
+    if (!write_in_flight_ && !sync_in_flight_) rewrite();
+    return;
+  }
   const bool has_bytes = written_ < buffer_.sealed();
   if (options_.policy == SyncPolicy::always) {
     if (has_bytes && !write_in_flight_ && !sync_in_flight_ && !is_held_back()) submit_write(true);
@@ -145,10 +150,15 @@ void AppendLog::write_inline() {
   const uint64_t ended_ns = clock_.monotonic_ns();
   slow_until_ns_ = ended_ns - began_ns > kSlowWriteNs ? ended_ns + kSlowForNs : 0;
   if (written) {
-    written_ = to;
+    note_written(to);
   } else {
     fail(written.error());
   }
+}
+
+void AppendLog::note_written(LogPosition to) {
+  written_ = to;
+  if (options_.end_mark != nullptr) options_.end_mark->advance(to);
 }
 
 void AppendLog::hold_back(uint64_t served) {
@@ -200,7 +210,7 @@ void AppendLog::submit_write(bool and_sync) {
         log.write_in_flight_ = false;
         if (and_sync) log.end_sync();
         if (!status) return log.fail(status.error());
-        log.written_ = to;
+        log.note_written(to);
         if (and_sync) {
           log.note_synced(job->sync, to);
           log.hold_back(served);
@@ -232,8 +242,17 @@ WriteTask AppendLog::next_write() {
 
 AppendLog::Start AppendLog::stop() const {
   QUORIS_ASSERT(is_idle());
-  Start start{.end = appended(), .segments = {}};
-  for (const SegmentPtr& segment : segments_) start.segments.push_back(segment->head);
+  return written_segments();
+}
+
+AppendLog::Start AppendLog::written_segments() const {
+  Start start{.end = written_, .segments = {}};
+  if (failed_ || is_renewing_) return start;
+  for (const SegmentPtr& segment : segments_) {
+    // A segment gets its name with its first write.
+    const bool has_name = segment->name_is_durable || segment->head.begin < written_;
+    if (has_name) start.segments.push_back(segment->head);
+  }
   return start;
 }
 
@@ -353,7 +372,7 @@ void AppendLog::set_policy(SyncPolicy policy) {
 }
 
 bool AppendLog::is_idle() const {
-  return !failed_ && synced_ == buffer_.sealed() && !write_in_flight_ && !sync_in_flight_;
+  return !failed_ && !is_renewing_ && synced_ == buffer_.sealed() && !write_in_flight_ && !sync_in_flight_;
 }
 
 // Not under `never`: nobody would sync it.
@@ -419,6 +438,12 @@ void AppendLog::fail(const Error& error) {
   if (retry_timer_ == TimerId{0}) arm_retry();
 }
 
+void AppendLog::renew() {
+  is_renewing_ = true;
+  prepared_ = SegmentFiles();
+  pump();
+}
+
 void AppendLog::arm_retry() {
   retry_timer_ = timers_.schedule(retry_us_, [this] {
     retry_timer_ = TimerId{0};
@@ -457,10 +482,10 @@ void AppendLog::on_rewritten(const SegmentPtr& segment, LogPosition to) {
   }
   if (!segments_.empty()) segments_.back()->files = SegmentFiles();
   segments_.push_back(segment);
-  written_ = to;
+  note_written(to);
   note_synced({.segments = {segment}, .directory = {}}, to);
-  failed_ = false;
-  owner_.on_log_recovered();
+  is_renewing_ = false;
+  if (std::exchange(failed_, false)) owner_.on_log_recovered();
   owner_.on_log_advanced();
   pump();
 }

@@ -35,6 +35,7 @@
 
 #include "base/env.h"
 #include "base/weak_self.h"
+#include "persistence/end_mark.h"
 #include "persistence/log_tasks.h"
 
 namespace quoris::persistence {
@@ -82,6 +83,8 @@ class AppendLog {
     uint64_t sync_bytes = uint64_t{32} << 20;
     // The same limit under `never`, where nothing else begins a sync for a long time.
     uint64_t kept_bytes = uint64_t{8} << 20;
+    // Follows written(). It may be null, and must outlive the log.
+    EndMark* end_mark = nullptr;
   };
 
   // What settle_log() (persistence/log_files.h) left: where the log ends and its files, in order.
@@ -89,6 +92,7 @@ class AppendLog {
   struct Start {
     LogPosition end{0};
     std::vector<SegmentHead> segments;
+    bool needs_new_segment = false;  // the last one may have been deleted
   };
 
   // Blocks. REQUIRES: all of the log is durable.
@@ -168,6 +172,16 @@ class AppendLog {
   // What open() goes on with later. REQUIRES: is_idle().
   [[nodiscard]] Start stop() const;
 
+  // Returns the segments that must have files now, and how far they are written. While the log is
+  // being rewritten, it returns none.
+  [[nodiscard]] Start written_segments() const;
+
+  // Continues in a new segment, which begins at or before appended(). Writes are still accepted.
+  void renew();
+
+  // Returns true until that segment is durable; on_log_advanced() tells.
+  [[nodiscard]] bool is_renewing() const { return is_renewing_; }
+
   // Beginning of what is kept.
   [[nodiscard]] LogPosition first() const { return segments_.front()->head.begin; }
 
@@ -177,10 +191,11 @@ class AppendLog {
   AppendLog(const Env& env, LogOwner& owner, Options options, const Start& start);
 
   [[nodiscard]] Status open_files(const Start& start);
-  [[nodiscard]] Status begin_first_segment();
+  [[nodiscard]] Status begin_segment();
 
   void pump();
   void write_inline();
+  void note_written(LogPosition to);
   void submit_write(bool and_sync);
   [[nodiscard]] WriteTask next_write();
 
@@ -230,7 +245,7 @@ class AppendLog {
 
   bool write_in_flight_ = false;
   bool sync_in_flight_ = false;
-  bool rewrite_in_flight_ = false;
+  bool is_renewing_ = false;
   bool sync_is_late_ = false;
   bool failed_ = false;
   uint64_t slow_until_ns_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/planted.h"
 #include "persistence/journal_files.h"
 #include "persistence/paths.h"
 #include "persistence/restore_files.h"
@@ -84,6 +85,21 @@ Status DataDirectory::load(Rng& rng) {
   identity_ = make_identity(rng);
   marked_ = identity_;
   return write_identity(disk_, path_, identity_);
+}
+
+Status DataDirectory::keep_locked() {
+  if (lock_->is_effective()) return ok();
+  auto lock = disk_.lock(path_);
+  if (!lock) return lock.error();
+  // The files may be another node's, or a backup that someone has put here for the next start.
+  const Result<Identity> found = read_identity(disk_, path_);
+  const bool is_foreign = found && (found->node_id != marked_.node_id ||
+      found->durable_end != marked_.durable_end || found->clean_end != marked_.clean_end);
+  if (is_foreign && !QUORIS_PLANTED("files: another node's files are overwritten")) {
+    return Error{Errc::already_exists, "the directory " + path_ + " now holds other data"};
+  }
+  lock_ = std::move(lock).value();
+  return ok();
 }
 
 Status DataDirectory::remove_leftovers() {

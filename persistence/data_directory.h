@@ -4,6 +4,7 @@
 //   LOCK                   held while a node runs
 //   quoris.identity        node id, hash secret, how the node last ended (persistence/identity.h)
 //   quoris.ceiling         the version ceiling
+//   quoris.written         how far a member's log is written (persistence/end_mark.h)
 //   quoris.reserve         room for the next manifest on a disk that is full
 //   quoris.manifest        the good snapshots, the beginning of the log (persistence/manifest.h)
 //   log-<position>.qlog    segments (persistence/segment.h)
@@ -72,6 +73,13 @@ class DataDirectory {
   // written any more. Blocks.
   [[nodiscard]] Status mark_clean(LogPosition end);
 
+  // Locks the directory again if the lock's file was deleted, and blocks only then. Errors:
+  // already_exists if another node has used it meanwhile; not_found if it was removed or moved.
+  [[nodiscard]] Status keep_locked();
+
+  // Blocks.
+  [[nodiscard]] Status rewrite_identity() { return write(marked_); }
+
  private:
   DataDirectory(Disk& disk, std::string path) : disk_(disk), path_(std::move(path)) {}
 
@@ -108,6 +116,9 @@ class CeilingKeeper {
   // At a clean end: no version above `last` was issued, and the next life goes on from there.
   // Blocks.
   [[nodiscard]] Status settle(store::Version last);
+
+  // Writes the file again, unless a job is doing so. Blocks.
+  [[nodiscard]] Status rewrite() { return in_flight_ ? ok() : settle(durable_); }
 
   // Called once a second or so. `last`: what the clock issued or saw last.
   void tick(store::Version last);

@@ -24,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "persistence/end_mark.h"
 #include "persistence/log_reader.h"
 #include "persistence/manifest.h"
 #include "persistence/snapshot_reader.h"
@@ -96,6 +97,7 @@ class Recovery {
     LogEnd log;              // with the torn tail and what was not used: cut
     std::string kept_tail;   // the file with the torn tail (persistence/cut_tail.h); empty: none
     LogFiles files;          // as they are now: what the log goes on with
+    LogTail tail = LogTail::unknown;  // set by the owner of the end mark
   };
 
   // REQUIRES: step() said true.

@@ -25,6 +25,8 @@
 #include "net/uv_disk.h"
 #include "net/uv_rng.h"
 #include "persistence/check.h"
+#include "persistence/identity.h"
+#include "persistence/paths.h"
 #include "program/client_edge.h"
 #include "program/entry.h"
 #include "program/server.h"
@@ -226,6 +228,7 @@ int run_check(const CommandLine& line) {
   const auto loop = net::EventLoop::open();
   if (!loop) return fail(loop.error(), kNotChecked);
   net::UvDisk disk(**loop);
+  disk.adopt_owner_of(persistence::join(line.data_dir, persistence::kIdentityName));
   if (tools::continuous::is_backup(disk, line.data_dir)) {
     if (line.action != CommandLine::Action::check) return refuse_backup_repair();
     tools::continuous::Reader reader = continuous_reader(disk, line.data_dir);
@@ -260,6 +263,7 @@ int run_recover(const CommandLine& line) {
   const auto loop = net::EventLoop::open();
   if (!loop) return fail(loop.error());
   net::UvDisk disk(**loop);
+  disk.adopt_owner_of(persistence::join(line.data_dir, persistence::kIdentityName));
   net::UvRng rng;
   const tools::restore::Survivor survivor =
       tools::restore::inspect_survivor(disk, line.data_dir, net::UvClock().wall_us() / 1000);

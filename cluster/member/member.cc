@@ -238,6 +238,10 @@ void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
   control_->monitor().note_syncs(count, last_us, are_awaited);
 }
 
+Result<std::string_view> Member::rewrite_lost_files() { return control_->rewrite_lost_files(); }
+
+void Member::note_bottleneck(NodeNumber peer) { control_->monitor().note_bottleneck(peer); }
+
 void Member::note_transfer(NodeNumber peer) { control_->monitor().note_transfer(peer); }
 
 void Member::set_behind(LogIndex map_version, uint32_t partitions) {

@@ -201,6 +201,11 @@ class Member final : public TurnHandler {
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
   // Reports that a large item is advancing on the data link to or from `peer`.
   void note_transfer(NodeNumber peer);
+  // Called while the peer takes large changes much more slowly than a majority does.
+  void note_bottleneck(NodeNumber peer);
+  // Writes quoris.cluster and Raft's files again if they were deleted. Returns the name of one such
+  // file, or an empty name.
+  [[nodiscard]] Result<std::string_view> rewrite_lost_files();
 
   // Sets how many partitions led by this node have a replica out of sync, as of `map_version`.
   void set_behind(LogIndex map_version, uint32_t partitions);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/planted.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/topology/node_numbers.h"
 
@@ -33,13 +34,18 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
   const bool may_lack_epochs = was_unlogged || identity.awaited == Awaited::starting;
   const bool lost_power =
       !is_clean && !directory.is_same_boot() && identity.awaited != Awaited::synced;
+  // Without an end mark, a torn write looks the same as a file that has lost its end.
+  const bool is_unmarked = report.tail == persistence::LogTail::unknown ||
+      QUORIS_PLANTED("files: a torn write counts as a loss");
+  const bool may_lack_tail =
+      is_unmarked ? report.log.torn_bytes > 0 : report.tail != persistence::LogTail::complete;
 
   RecoveredReplicas found{.replica_states = state_scanner_.replica_states(),
                           .tombstones = std::move(tombstones_)};
   if (is_first_life) return found;
   // Repairing a log may drop changes anywhere, so the replicas' positions are no longer valid.
   found.is_forgotten = report.log.follows_repair || !state_scanner_.has_states();
-  found.is_truncated = may_lack_epochs || lost_power || report.log.torn_bytes > 0;
+  found.is_truncated = may_lack_epochs || lost_power || may_lack_tail;
   found.was_unlogged = was_unlogged;
   if (!may_lack_epochs) return found;
   for (data::ReplicaState& state : found.replica_states) {

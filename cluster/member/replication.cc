@@ -322,6 +322,8 @@ void Replication::receive() {
     replicator_->tick();
     for (const NodeNumber peer : replicator_->transfers().moving_links())
       parts_.member.note_transfer(peer);
+    for (const NodeNumber peer : replicator_->transfers().bottlenecks())
+      parts_.member.note_bottleneck(peer);
     if (++ticks_ % kTicksBetweenScans == 0) {
       send_skip_notices(true);
       renew_sequencer_epoch();

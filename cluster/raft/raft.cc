@@ -114,6 +114,12 @@ void Raft::truncate_from(LogIndex index) {
   for (Write& write : writes_) write.last = std::min(write.last, index - 1);
 }
 
+void Raft::persist_all() {
+  hard_state_is_new_ = true;
+  snapshot_is_new_ = snapshot_ != nullptr;
+  log_restarts_ = true;
+}
+
 bool Raft::has_commit_to_note() const {
   return role_ != Role::stopped && std::min(commit_, durable_) > hard_state_.commit;
 }

@@ -146,6 +146,8 @@ class Raft {
   [[nodiscard]] Result<Done, Refusal> hand_over(uint64_t now_us, NodeNumber target);
   // `data` is the state after `index`: the log up to there may go. Refused: senseless, too_large.
   [[nodiscard]] Result<Done, Refusal> compact(LogIndex index, std::string data);
+  // Makes the next output persist hard state, snapshot and log in full.
+  void persist_all();
 
   // Entries are known to be committed that a restart now would not know to be.
   [[nodiscard]] bool has_commit_to_note() const;

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "cluster/raft/raft_files.h"
+#include "persistence/paths.h"
 
 namespace quoris::raft {
 
@@ -124,6 +125,7 @@ Result<RaftStorage::Opened> RaftStorage::open(Disk& disk, StorageOwner& owner,
   opened.storage.reset(new RaftStorage(disk, owner, std::move(directory)));
   opened.storage->log_->file = std::move(file).value();
   opened.storage->log_->end = opened.storage->log_bytes_ = bytes.size();
+  opened.storage->has_snapshot_ = opened.state.snapshot != nullptr;
   return opened;
 }
 
@@ -140,11 +142,23 @@ Result<StoredState> RaftStorage::found(SnapshotPtr snapshot) {
   const Job job{.batches = {std::move(batch)}, .directory = directory_, .log = log_};
   if (const Status written = job.run(disk_); !written) return written.error();
   log_bytes_ = log_->end;
+  has_snapshot_ = true;
   state.snapshot = std::move(snapshot);
   return state;
 }
 
+std::string_view RaftStorage::find_lost_file() const {
+  if (new_logs_ > 0) return {};
+  const auto is_lost = [this](std::string_view name, uint64_t size_min) {
+    return disk_.is_lost(persistence::join(directory_, name), size_min);
+  };
+  if (is_lost(kLogName, log_bytes_)) return kLogName;
+  if (is_lost(kStateName, 1)) return kStateName;
+  return has_snapshot_ && is_lost(kSnapshotName, 1) ? kSnapshotName : std::string_view();
+}
+
 void RaftStorage::persist(Persist batch) {
+  if (batch.base) ++new_logs_;
   waiting_.push_back(std::move(batch));
   pump();
 }
@@ -177,6 +191,10 @@ void RaftStorage::on_done(const std::shared_ptr<Job>& job, const Status& status)
                     std::make_move_iterator(job->batches.end()));
     if (!std::exchange(has_failed_, true)) owner_.on_storage_failed(status.error());
     return;
+  }
+  for (const Persist& batch : job->batches) {
+    if (batch.base) --new_logs_;
+    if (batch.snapshot != nullptr) has_snapshot_ = true;
   }
   const uint64_t sequence = job->batches.back().sequence;
   log_bytes_ = log_->end;

@@ -58,6 +58,10 @@ class RaftStorage {
 
   [[nodiscard]] bool has_failed() const { return has_failed_; }
 
+  // Returns the name of a file that was deleted or truncated, unless a batch is about to replace the
+  // log. Raft::persist_all() is the remedy.
+  [[nodiscard]] std::string_view find_lost_file() const;
+
   // Nothing is in flight or waits.
   [[nodiscard]] bool is_idle() const { return !is_in_flight_ && waiting_.empty(); }
 
@@ -83,6 +87,8 @@ class RaftStorage {
   bool is_in_flight_ = false;
   bool has_failed_ = false;
   uint64_t log_bytes_ = 0;
+  bool has_snapshot_ = false;
+  size_t new_logs_ = 0;  // batches with a base that are not durable yet
   WeakSelf<RaftStorage> self_{*this};
 };
 

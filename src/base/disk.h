@@ -60,10 +60,33 @@ class DirectoryLock {
  public:
   virtual ~DirectoryLock() = default;
 
+  // Returns false if the lock's file was deleted or replaced, so that the lock excludes nobody.
+  [[nodiscard]] virtual bool is_effective() const = 0;
+
  protected:
   DirectoryLock() = default;
   DirectoryLock(const DirectoryLock&) = delete;
   DirectoryLock& operator=(const DirectoryLock&) = delete;
+};
+
+// A few numbers in a memory-mapped file. A store is atomic and needs no system call. It survives a
+// kill of the process, but not a power cut.
+class MappedWords {
+ public:
+  static constexpr size_t kCount = 3;
+
+  virtual ~MappedWords() = default;
+
+  [[nodiscard]] virtual uint64_t load(size_t index) const = 0;
+  // If the file can't take the store, it is removed, so that nobody reads outdated numbers.
+  virtual void store(size_t index, uint64_t value) = 0;
+  // Differs for a copy of the file, and after its file system was mounted again, if that shows.
+  [[nodiscard]] virtual uint64_t origin() const = 0;
+
+ protected:
+  MappedWords() = default;
+  MappedWords(const MappedWords&) = delete;
+  MappedWords& operator=(const MappedWords&) = delete;
 };
 
 class Disk {
@@ -77,6 +100,13 @@ class Disk {
   virtual ~Disk() = default;
 
   [[nodiscard]] virtual Result<std::unique_ptr<File>> open(const std::string& path, Open how) = 0;
+
+  // Creates the file with zeros if it is missing or too short.
+  [[nodiscard]] virtual Result<std::unique_ptr<MappedWords>> map_words(const std::string& path) = 0;
+
+  // Returns true if the file is certainly missing, or shorter than `size_min`. It reads only cached
+  // metadata, so it needs no job.
+  [[nodiscard]] virtual bool is_lost(const std::string& path, uint64_t size_min) = 0;
 
   // Names of the files in a directory (no directories), in the order of their bytes.
   [[nodiscard]] virtual Result<std::vector<std::string>> list(const std::string& directory) = 0;

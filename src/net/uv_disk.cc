@@ -20,6 +20,7 @@
 #include "base/assert.h"
 #include "net/file_descriptor.h"
 #include "net/files.h"
+#include "net/mapped_words.h"
 #include "net/os_error.h"
 #include "net/process_copies.h"
 
@@ -130,6 +131,14 @@ class UvFile final : public File {
     return ok();
   }
 
+  // Returns false if the path certainly no longer leads to this file.
+  [[nodiscard]] bool has_name() const {
+    struct stat named = {};
+    struct stat own = {};
+    if (::stat(path_.c_str(), &named) != 0) return errno != ENOENT;
+    return fstat(file_.get(), &own) != 0 || (own.st_dev == named.st_dev && own.st_ino == named.st_ino);
+  }
+
  private:
   [[nodiscard]] Error failed(const char* what) const {
     const int error = errno;
@@ -142,10 +151,12 @@ class UvFile final : public File {
 
 class UvDirectoryLock final : public DirectoryLock {
  public:
-  explicit UvDirectoryLock(std::unique_ptr<File> file) : file_(std::move(file)) {}
+  explicit UvDirectoryLock(std::unique_ptr<UvFile> file) : file_(std::move(file)) {}
+
+  [[nodiscard]] bool is_effective() const override { return file_->has_name(); }
 
  private:
-  std::unique_ptr<File> file_;  // the lock goes when it is closed
+  std::unique_ptr<UvFile> file_;  // the lock goes when it is closed
 };
 
 [[nodiscard]] std::string without_line_end(std::string text) {
@@ -196,6 +207,12 @@ UvDisk::~UvDisk() {
   }
 }
 
+void UvDisk::adopt_owner_of(const std::string& path) {
+  struct stat state = {};
+  if (geteuid() != 0 || ::stat(path.c_str(), &state) != 0 || state.st_uid == 0) return;
+  owner_ = Owner{.user = state.st_uid, .group = state.st_gid};
+}
+
 Result<std::unique_ptr<File>> UvDisk::open(const std::string& path, Open how) {
   // A pipe would be waited for.
   int flags = how == Open::read ? O_RDONLY | O_NONBLOCK : O_RDWR;
@@ -206,6 +223,11 @@ Result<std::unique_ptr<File>> UvDisk::open(const std::string& path, Open how) {
     const int error = errno;
     return os_error((how == Open::create ? "cannot create " : "cannot open ") + path, error);
   }
+  if (how == Open::create && owner_ && fchown(file.get(), owner_->user, owner_->group) != 0) {
+    const int error = errno;
+    static_cast<void>(remove_file(path));
+    return os_error("cannot set the owner of " + path, error);
+  }
 
   struct stat state {};
 
@@ -213,6 +235,16 @@ Result<std::unique_ptr<File>> UvDisk::open(const std::string& path, Open how) {
     return Error{Errc::io, "cannot open " + path + ": it is not a regular file"};
   }
   return std::unique_ptr<File>(std::make_unique<UvFile>(std::move(file), path));
+}
+
+Result<std::unique_ptr<MappedWords>> UvDisk::map_words(const std::string& path) {
+  return open_mapped_words(path, kDataMode);
+}
+
+bool UvDisk::is_lost(const std::string& path, uint64_t size_min) {
+  struct stat state = {};
+  if (::stat(path.c_str(), &state) != 0) return errno == ENOENT;
+  return static_cast<uint64_t>(state.st_size) < size_min;
 }
 
 Result<std::vector<std::string>> UvDisk::list(const std::string& directory) {
@@ -255,6 +287,7 @@ Result<uint64_t> UvDisk::free_bytes(const std::string& directory) {
 
 Result<std::unique_ptr<DirectoryLock>> UvDisk::lock(const std::string& directory) {
   const std::string path = directory + "/LOCK";
+  if (owner_) static_cast<void>(open(path, Open::create));  // fails if the file exists
   FileDescriptor file(
       retried([&] { return ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kDataMode); }));
   if (!file) {

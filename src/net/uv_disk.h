@@ -9,6 +9,9 @@
 // Limits: libuv's four threads (UV_THREADPOOL_SIZE); the queue of jobs has none, the submitters do.
 #pragma once
 
+#include <sys/types.h>
+
+#include <optional>
 #include <unordered_set>
 
 #include "base/disk.h"
@@ -26,7 +29,13 @@ class UvDisk final : public Disk {
 
   ~UvDisk() override;
 
+  // If this process is root, new files get the owner of the file at `path`, so that a service can
+  // read what a tool has written under sudo.
+  void adopt_owner_of(const std::string& path);
+
   [[nodiscard]] Result<std::unique_ptr<File>> open(const std::string& path, Open how) override;
+  [[nodiscard]] Result<std::unique_ptr<MappedWords>> map_words(const std::string& path) override;
+  [[nodiscard]] bool is_lost(const std::string& path, uint64_t size_min) override;
   [[nodiscard]] Result<std::vector<std::string>> list(const std::string& directory) override;
   [[nodiscard]] Status rename(const std::string& from, const std::string& to) override;
   [[nodiscard]] Status remove(const std::string& path) override;
@@ -44,7 +53,13 @@ class UvDisk final : public Disk {
  private:
   struct Work;
 
+  struct Owner {
+ uid_t user = 0;
+ gid_t group = 0;
+};
+
   EventLoop& loop_;
+  std::optional<Owner> owner_;
   std::unordered_set<Work*> pending_;
 };
 

@@ -107,6 +107,15 @@ class Comparison {
            });
   }
 
+  // One healthy primary's word suffices, because it has compared the member with other replicas.
+  [[nodiscard]] bool is_bottleneck(const ClusterMap& map, NodeNumber member) const {
+    const auto complains = [&](const auto& each) {
+      return each.first != member && each.second->link_to(member).round_trip_us == kBottleneckRoundTripUs &&
+             !topology::is_degraded(map, each.first);
+    };
+    return std::ranges::any_of(reports_, complains) && !is_slowed_by_work(member);
+  }
+
  private:
   [[nodiscard]] std::vector<uint64_t> round_trips_to(NodeNumber member) const {
     std::vector<uint64_t> seen;
@@ -169,8 +178,11 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
       record.stuck = Stuck::no;
       continue;
     }
-    // Only `slow` has hysteresis. Otherwise a distant member would keep any mark for ever.
-    const bool was_slow = mark == Degradation::slow;
+    const bool is_tolerable = comparison.symptom(member.number, limit_us) == Degradation::none &&
+        !comparison.has_slow_disk(member.number, floor_us, options_.slow_ratio);
+    record.tolerable_us = is_tolerable ? record.tolerable_us + step_us : 0;
+    // Only `slow` has hysteresis, and that ends. Otherwise a distant member would stay marked.
+    const bool was_slow = mark == Degradation::slow && record.tolerable_us < 2 * record.hold_us;
     record.symptom = comparison.symptom(member.number, was_slow ? limit_us / 2 : limit_us);
     if (record.symptom == Degradation::slow) {
       record.slowness = Slowness{.latency_us = comparison.round_trip_us(member.number),
@@ -189,6 +201,10 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
       record.slowness = Slowness{.is_disk = true,
                                  .latency_us = reports.at(member.number).sync_us,
                                  .usual_us = comparison.usual_sync_us(member.number)};
+    }
+    if (record.symptom != Degradation::unreachable && comparison.is_bottleneck(map, member.number)) {
+      record.symptom = Degradation::slow;
+      record.slowness = Slowness{.is_bottleneck = true};
     }
     if (without_map.contains(member.number)) record.symptom = Degradation::unreachable;
     if (record.symptom == Degradation::none) {

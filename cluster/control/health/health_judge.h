@@ -25,6 +25,7 @@ class HealthJudge {
     bool is_disk = false;  // of its fsyncs; otherwise of round trips to it
     uint64_t latency_us = 0;
     uint64_t usual_us = 0;
+    bool is_bottleneck = false;  // it lacks bandwidth instead, and the latencies are not set
   };
 
   explicit HealthJudge(const HealthOptions& options) : options_(options) {}
@@ -61,6 +62,7 @@ class HealthJudge {
     uint64_t evidence_us = 0;                 // rises with a symptom and falls without one
     uint64_t confirmed_us = 0;                // time since the evidence became sufficient
     uint64_t well_us = 0;                     // time in service without a symptom
+    uint64_t tolerable_us = 0;  // time below the limits that set the mark `slow`
     uint64_t marked_us = 0;                   // time since the mark appeared; 0: there is none
     uint64_t hold_us = 0;                     // the `well_us` that removes the mark
     BootNumber boot{0};                       // when the member was last in service

@@ -122,7 +122,10 @@ void HealthMonitor::report() {
   for (auto& [member, peer] : peers_) {
     const bool is_up = links_.is_up(member, bus::LinkKind::data);
     if (!is_up) peer.meter.on_link_down();
-    const LinkReport link = peer.meter.report(member, context_.now_us());
+    LinkReport link = peer.meter.report(member, context_.now_us());
+    if (std::exchange(peer.is_bottleneck, false)) {
+      link.round_trip_us = std::max(link.round_trip_us, kBottleneckRoundTripUs);
+    }
     LinkState state = link.is_unresponsive ? LinkState::unresponsive : LinkState::responsive;
     if (link.round_trip_us == kStuckUs) state = LinkState::stuck;
     if (health_.of(member).link != state) is_due = true;
@@ -240,6 +243,11 @@ void HealthMonitor::note_transfer(NodeNumber member) {
   if (QUORIS_PLANTED("large: a transfer counts as a slow link")) return;
   const auto peer = peers_.find(member);
   if (peer != peers_.end()) peer->second.meter.on_transfer();
+}
+
+void HealthMonitor::note_bottleneck(NodeNumber member) {
+  const auto peer = peers_.find(member);
+  if (peer != peers_.end()) peer->second.is_bottleneck = true;
 }
 
 void HealthMonitor::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {

@@ -51,6 +51,8 @@ class HealthMonitor {
   void note_data(NodeNumber from, size_t bytes);
   // Called while a large item advances on the member's data link.
   void note_transfer(NodeNumber member);
+  // Called while the member takes large changes much more slowly than a majority does.
+  void note_bottleneck(NodeNumber member);
 
   // Called periodically with the number of the log's fsyncs so far, and the time of the last one.
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);
@@ -81,6 +83,7 @@ class HealthMonitor {
     uint64_t linked_us = 0;      // when the control link was last open
     LogIndex match{0};           // on the leader: the end of its Raft log
     uint64_t match_round = 0;    // when that log last grew or had the whole map
+    bool is_bottleneck = false;  // in this round
   };
 
   struct Syncs {

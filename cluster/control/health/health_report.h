@@ -18,6 +18,10 @@ inline constexpr uint32_t kUnreachableUs = 60'000'000;
 // The round trip that is reported for an open link on which nothing at all makes progress.
 inline constexpr uint32_t kStuckUs = kUnreachableUs + 1;
 
+// The round trip that a primary reports for a replica that holds back a faster majority. Releases
+// before 0.5.0 take it for a slow link.
+inline constexpr uint32_t kBottleneckRoundTripUs = kUnreachableUs - 1;
+
 struct LinkReport {
   NodeNumber peer{0};
   uint32_t round_trip_us = 0;    // a third of the recent probes took at least this long

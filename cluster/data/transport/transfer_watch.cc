@@ -19,6 +19,13 @@ constexpr size_t kDiskBytesPerUsMin = 10;
 // transfers never do. The default timeout then lasts about 40 minutes.
 constexpr uint64_t kPausedSlowdown = 1'000;
 
+// A replica is reported after holding back an idle majority for this long. The health judge then
+// takes its own four seconds.
+constexpr uint64_t kBottleneckUs = 500'000;
+// Any other time counts this many times against that, so the majority must be four times as fast.
+// With less, heavy load would degrade whichever replica is the slowest.
+constexpr uint64_t kBottleneckDecay = 3;
+
 }  // namespace
 
 // --- the log ------------------------------------------------------------------------------------
@@ -74,6 +81,7 @@ void TransferWatch::follow_peer(NodeNumber node, Peers::Peer& peer) {
   }
   transfer.is_stalled = now_us_ > transfer.moved_us + member::timing().ack_timeout_us &&
                         !QUORIS_PLANTED("large: a stalled replica is waited for");
+  judge_bottleneck(node, pipe, transfer);
   if (!pipe.has_large_change()) return;
   may_lack_room_ = true;
   // Hints never wait for room, and a transaction sends its mutations twice.
@@ -84,6 +92,37 @@ void TransferWatch::follow_peer(NodeNumber node, Peers::Peer& peer) {
   if (!overflows) return;
   QUORIS_REACHED("data: a large change is dropped");
   pipe.drop_changes();
+}
+
+void TransferWatch::judge_bottleneck(NodeNumber node, const Pipe& pipe, PeerTransfer& transfer) {
+  const bool is_full = pipe.change_bytes() > parts_.waiting_bytes_max / 2;
+  const bool lags = topology::is_degraded(map_, node) || (is_full && has_delayed_write_);
+  uint64_t& evidence_us = transfer.bottleneck_us;
+  if (lags && pipe.has_large_change() && has_idle_majority_without(node)) {
+    evidence_us = std::min(evidence_us + busy_.tick_us(), 2 * kBottleneckUs);
+  } else {
+    evidence_us -= std::min(evidence_us, kBottleneckDecay * busy_.tick_us());
+  }
+  if (evidence_us >= kBottleneckUs && !QUORIS_PLANTED("large: a thin replica sets the pace")) {
+    bottlenecks_.push_back(node);
+  }
+}
+
+// Returns true if each partition that this node replicates to `node` has such a majority.
+bool TransferWatch::has_idle_majority_without(NodeNumber node) const {
+  if (QUORIS_PLANTED("large: a replica is degraded for mere load")) return true;
+  const auto is_idle = [this](NodeNumber other) {
+    if (other == parts_.self) return true;
+    const Peers::Peer* const peer = peers_.find(other);
+    return peer != nullptr && is_waited_for(other) && !peer->pipe.has_large_change();
+  };
+  bool is_replica = false;
+  for (const topology::Partition& entry : map_.partitions) {
+    if (entry.primary.node != parts_.self || std::ranges::count(entry.replicas, node) == 0) continue;
+    if (2 * std::ranges::count_if(entry.replicas, is_idle) <= std::ssize(entry.replicas)) return false;
+    is_replica = true;
+  }
+  return is_replica;
 }
 
 void TransferWatch::send_notices() {
@@ -103,8 +142,10 @@ void TransferWatch::send_notices() {
 void TransferWatch::tick() {
   now_us_ = busy_.working_us();
   moving_links_.clear();
+  bottlenecks_.clear();
   may_lack_room_ = !unsynced_.empty();
   for (const auto& [node, peer] : peers_.all()) follow_peer(node, peers_.at(node));
+  has_delayed_write_ = false;
   const bool is_logging =
       is_disk_working() && parts_.journal.acknowledged() < parts_.journal.appended();
   if (!moving_links_.empty() || is_logging || awaits_disk_) {
@@ -167,8 +208,9 @@ bool TransferWatch::has_room(const topology::Partition& entry, size_t request_by
                      : pipe.other_change_bytes() > limit / 4 * 3) &&
            is_waited_for(node);
   };
-  return std::ranges::none_of(entry.replicas, is_full) &&
-         std::ranges::none_of(entry.future, is_full);
+  if (std::ranges::none_of(entry.replicas, is_full)) return std::ranges::none_of(entry.future, is_full);
+  has_delayed_write_ = true;
+  return false;
 }
 
 }  // namespace quoris::data

@@ -1,7 +1,8 @@
 // TransferWatch: follows the large items that move between nodes or to the disk.
 //
 // While they move, it pauses the timeouts of the requests that may wait behind them, and makes
-// further large writes wait for room. A peer or a disk that stalls is not waited for.
+// further large writes wait for room. A peer or a disk that stalls is not waited for, and a
+// replica that holds back a much faster majority is reported, so that it becomes degraded.
 // docs/protocol.md, "Large values".
 #pragma once
 
@@ -40,6 +41,9 @@ class TransferWatch {
   // Returns the peers whose link has moved a part of such an item in the last tick.
   [[nodiscard]] const std::vector<NodeNumber>& moving_links() const { return moving_links_; }
 
+  // Returns the replicas that hold back an idle majority, or would if they were not degraded.
+  [[nodiscard]] const std::vector<NodeNumber>& bottlenecks() const { return bottlenecks_; }
+
   [[nodiscard]] bool is_responsive(NodeNumber node) const;
   // Returns how much to extend the timeouts of the partition's requests at `level` in this tick.
   [[nodiscard]] uint64_t paused_us(const topology::Partition& entry, Level level) const;
@@ -57,6 +61,7 @@ class TransferWatch {
     uint64_t moved_us = 0;          // when the transfer last advanced, or had a reason not to
     bool was_transferring = false;  // at the last tick
     bool is_stalled = false;
+    uint64_t bottleneck_us = 0;  // evidence that the peer is a bottleneck
   };
 
   struct LoggedBatch {
@@ -67,6 +72,8 @@ class TransferWatch {
 
   void follow_log();
   void follow_peer(NodeNumber node, Peers::Peer& peer);
+  void judge_bottleneck(NodeNumber node, const Pipe& pipe, PeerTransfer& transfer);
+  [[nodiscard]] bool has_idle_majority_without(NodeNumber node) const;
   void send_notices();
   [[nodiscard]] bool is_disk_working() const;
   [[nodiscard]] bool is_waited_for(NodeNumber node) const;
@@ -77,6 +84,8 @@ class TransferWatch {
   const BusyWatch& busy_;
   std::map<NodeNumber, PeerTransfer> transfers_;  // an entry ends with its transfer or its member
   std::vector<NodeNumber> moving_links_;
+  std::vector<NodeNumber> bottlenecks_;
+  mutable bool has_delayed_write_ = false;  // a replica lacked room since the last tick
   std::deque<LoggedBatch> unsynced_;
   size_t unsynced_bytes_ = 0;
   uint64_t now_us_ = 0;           // at the last tick

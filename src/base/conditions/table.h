@@ -25,6 +25,7 @@ enum class Condition : uint8_t {
   loading,
 
   disk_failing,
+  files_missing,
   snapshot_failed,
   disks_full,
   disk_full,

@@ -35,9 +35,13 @@ void Node::begin_stop(const Shutdown& how) {
         "the disk and try again, or use SHUTDOWN NOSAVE, which loses any data that is not on disk");
     return go_on();
   }
-  if (disk_fails || !how.save.value_or(!runtime_.values().save.empty())) return leave(how.now);
+  // Even NOSAVE must leave files that can be loaded, but it doesn't insist.
+  const bool lacks_files = durability.files().check() && durability.saving().lost_before();
+  const bool saves = lacks_files || how.save.value_or(!runtime_.values().save.empty());
+  if (disk_fails || !saves) return leave(how.now);
   auto saved = [this, how](const Error* error) {
-    if (!abort_stop_ && (error == nullptr || how.force)) return leave(how.now);
+    const bool may_fail = how.force || !how.save.value_or(true);
+    if (!abort_stop_ && (error == nullptr || may_fail)) return leave(how.now);
     runtime_.log().write(
         LogLevel::warning, "{}",
         abort_stop_ ? "shutdown aborted by SHUTDOWN ABORT: the server keeps running"

@@ -173,6 +173,8 @@ void Durability::end_loading() {
   }
   if (status && is_logged) status = open_log();
   if (!status) return fail_start(status.error());
+  if (runtime_.cluster() != nullptr) begin_end_mark();
+  watch_small_files();
   if (is_logged) saving_.ensure_restore_point();
   storage_.store().need_format(directory_->format());
   // A directory of a later format may hold a journal too.
@@ -182,6 +184,38 @@ void Durability::end_loading() {
   storage_.outbox().end_turn();
   start_end_ = log_->appended();
   log_->request_sync();
+}
+
+// The old mark may go only now that the identity says that a start is under way.
+void Durability::begin_end_mark() {
+  if (const Status opened = end_mark_.open(runtime_.env().disk, directory_->path()); !opened) {
+    return runtime_.log().write(LogLevel::warning,
+        "cannot keep a mark of the log's end: {}. If this node is killed during a write, it will recover as after a power cut. Check the disk", opened.error().message);
+  }
+  const Position end = report_->log.end;
+  const persistence::Identity& last_run = directory_->identity();
+  if (directory_->is_same_boot() && !last_run.clean_end && !directory_->was_unlogged()) {
+    report_->tail = end_mark_.compare({.begin = last_run.durable_end, .end = end});
+  }
+  if (report_->tail == persistence::LogTail::shortened) {
+    runtime_.log().write(LogLevel::warning,
+        "the append-only log is shorter than this node left it, although the machine has not rebooted. The node needs the other replicas for the missing writes. Check the disk");
+  }
+  end_mark_.begin({.begin = end, .end = end});
+  files_.keep(persistence::kEndMarkName, [this, end] {
+    Status opened = end_mark_.open(runtime_.env().disk, directory_->path());
+    end_mark_.begin({.begin = end, .end = written_segments().end});
+    return opened;
+  });
+}
+
+void Durability::watch_small_files() {
+  files_.keep(persistence::kIdentityName, [this] { return directory_->rewrite_identity(); });
+  files_.keep(persistence::kCeilingName, [this] { return ceiling_->rewrite(); });
+  files_.keep(persistence::kManifestName, [this] {
+    if (saving_.is_publishing()) return ok();
+    return write_manifest(runtime_.env().disk, directory_->path(), saving_.manifest());
+  });
 }
 
 persistence::Awaited Durability::awaited() const {
@@ -234,7 +268,7 @@ Status Durability::open_log() {
   if (log_) return ok();
   auto opened = AppendLog::open(
       runtime_.env(), *this,
-      {.directory = directory_->path(), .policy = policy_of(runtime_.values().appendfsync)},
+      {.directory = directory_->path(), .policy = policy_of(runtime_.values().appendfsync), .end_mark = &end_mark_},
       log_start_);
   if (!opened) return opened.error();
   log_ = std::move(opened).value();
@@ -242,6 +276,15 @@ Status Durability::open_log() {
   acknowledged_version_ = storage_.store().versions().last();
   storage_.outbox().add_first_listener(*this);
   return ok();
+}
+
+persistence::LogPosition Durability::renew_log() {
+  if (!log_) {
+    log_start_.needs_new_segment = true;
+    return log_start_.end;
+  }
+  log_->renew();
+  return log_->appended();
 }
 
 void Durability::close_log_if_unwanted() {
@@ -557,6 +600,7 @@ void Durability::tick() {
   if (ticks_making_room_ > 0) --ticks_making_room_;
   look_after_waiting();
   serve_sync_waiters();
+  files_.tick();
   // A snapshot may wait for it.
   close_log_if_unwanted();
   saving_.tick();

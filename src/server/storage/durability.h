@@ -23,6 +23,7 @@
 #include "persistence/data_directory.h"
 #include "persistence/recovery.h"
 #include "persistence/time_marks.h"
+#include "server/storage/file_watch.h"
 #include "server/storage/retention.h"
 #include "server/storage/saving.h"
 #include "store/write/outbox.h"
@@ -86,6 +87,15 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   [[nodiscard]] Retention& retention() { return retention_; }
 
   [[nodiscard]] const Retention& retention() const { return retention_; }
+
+  [[nodiscard]] FileWatch& files() { return files_; }
+
+  [[nodiscard]] persistence::AppendLog::Start written_segments() const {
+    return log_ ? log_->written_segments() : log_start_;
+  }
+
+  // Continues the log, open or not, in a new file. No older file is needed from the result on.
+  [[nodiscard]] persistence::LogPosition renew_log();
 
   // Null without a directory.
   [[nodiscard]] persistence::DataDirectory* directory() const { return directory_; }
@@ -180,6 +190,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   void load_slice();
   void end_loading();
   void report_torn_tail(const persistence::Recovery::Report& report);
+  void begin_end_mark();
+  void watch_small_files();
   void fail_start(const Error& error);
   void release_acknowledged();
   void look_after_size();
@@ -212,6 +224,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   int64_t load_began_s_ = 0;
   uint64_t load_began_ns_ = 0;
   std::unique_ptr<persistence::CeilingKeeper> ceiling_;
+  persistence::EndMark end_mark_;
+  FileWatch files_{runtime_, *this};
   std::unique_ptr<persistence::AppendLog> log_;
   persistence::AppendLog::Start log_start_;  // where a log that is opened goes on
   persistence::Awaited awaited_least_ = persistence::Awaited::synced;    // since the start

@@ -162,6 +162,8 @@ void Saving::log_closed() {
 }
 
 void Saving::begin_walk() {
+  if (const Status owned = durability_.files().check(); !owned) return conclude(&owned.error());
+  replaces_lost_files_ = lost_before_.has_value();
   if (const Status opened = durability_.open_log(); !opened) {
     const Error& error = opened.error();
     return conclude(&error);
@@ -246,7 +248,7 @@ void Saving::end_walk() {
 }
 
 void Saving::log_advanced() {
-  if (!end_ || durability_.log()->synced() < *end_) return;
+  if (!end_ || durability_.log()->synced() < *end_ || durability_.log()->is_renewing()) return;
   writer_->end_at(*std::exchange(end_, std::nullopt));
 }
 
@@ -285,7 +287,7 @@ void Saving::retry_when_there_is_room() {
 Manifest Saving::manifest_with(const SnapshotInfo& info) const {
   const bool is_logged_on = runtime_.values().appendonly;
   Manifest after = manifest_;
-  if (manifest_.log_end || !is_logged_on) {
+  if (manifest_.log_end || !is_logged_on || replaces_lost_files_) {
     // What changed before its beginning, or will have after its end, is in no log.
     after.snapshots.clear();
     after.log_begin = info.begin;
@@ -330,6 +332,7 @@ void Saving::publish(const SnapshotInfo& info) {
         publishing_ = false;
         if (written) {
           manifest_ = after;
+          if (replaces_lost_files_) lost_before_.reset();
           durability_.retention().adopt(manifest_);
         }
         if (const auto end = std::exchange(flush_end_, std::nullopt)) note_flush(*end);
@@ -402,6 +405,7 @@ void Saving::tick() {
   if (runtime_.env().clock.monotonic_ns() < retry_at_ns_) return;
   // Nothing else might ask for one for as long as writes are refused because the last one failed.
   if (!refusal().empty()) return begin(Kind::snapshot, {});
+  if (lost_before_) return begin(Kind::rewrite, {});
   if (is_due_by_gap() || is_due_by_repair() || is_due_by_log()) return begin(Kind::rewrite, {});
   if (is_due_by_save_points()) begin(Kind::snapshot, {});
 }

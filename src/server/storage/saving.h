@@ -68,6 +68,19 @@ class Saving {
   // goes on behind `end`. Works on a full disk. Blocks.
   [[nodiscard]] Status begin_anew(persistence::LogPosition end);
 
+  // A snapshot, or some of the log before `position`, was deleted. Makes a snapshot due that needs
+  // no earlier file.
+  void replace_files_before(persistence::LogPosition position) {
+    lost_before_ = position;
+    replaces_lost_files_ = false;
+  }
+
+  // Returns that position until the snapshot is complete.
+  [[nodiscard]] std::optional<persistence::LogPosition> lost_before() const { return lost_before_; }
+
+  // Returns true while a job replaces the manifest and removes snapshots.
+  [[nodiscard]] bool is_publishing() const { return publishing_; }
+
   // The log that was in the way of begin() is gone.
   void log_closed();
 
@@ -155,6 +168,8 @@ class Saving {
   Durability& durability_;
   persistence::Manifest manifest_;
   std::unique_ptr<persistence::SnapshotWriter> writer_;
+  std::optional<persistence::LogPosition> lost_before_;
+  bool replaces_lost_files_ = false;  // the running snapshot began after the loss was noticed
   Kind kind_ = Kind::snapshot;
   Kind next_kind_ = Kind::snapshot;
   std::vector<Waiter> waiters_;

@@ -103,7 +103,11 @@ void Losses::on_process(Machine& machine, ProcessEvent event) {
   if (event == ProcessEvent::ready) {
     start.log_end = machine.node()->storage().durability().end_of_turn();
     const auto* const report = machine.node()->storage().durability().recovered();
-    if (report != nullptr && report->log.torn_bytes > 0) incomplete_.insert(machine.index());
+    // A power cut takes the end mark along, even under `appendfsync always`. A kill is no excuse.
+    if (report != nullptr && report->log.torn_bytes > 0 &&
+        !machine.node()->storage().durability().directory()->is_same_boot()) {
+      incomplete_.insert(machine.index());
+    }
   }
   const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
   if (is_crash && now_us < start.until_us) has_broken_start_ = true;

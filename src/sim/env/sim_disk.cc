@@ -1,9 +1,11 @@
 #include "sim/env/sim_disk.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/hash.h"
 
 namespace quoris::sim {
 
@@ -115,12 +117,45 @@ class SimDisk::SimLock final : public DirectoryLock {
       : disk_(disk), directory_(std::move(directory)), life_(disk.life_) {}
 
   ~SimLock() override {
-    if (life_ == disk_.life_) disk_.locked_.erase(directory_);
+    if (life_ == disk_.life_ && is_effective()) disk_.locked_.erase(directory_);
+  }
+
+  [[nodiscard]] bool is_effective() const override {
+    const auto found = disk_.names_.find(directory_ + "/LOCK");
+    return life_ != disk_.life_ || (found != disk_.names_.end() && found->second == inode_);
   }
 
  private:
   SimDisk& disk_;
   std::string directory_;
+  uint64_t life_;
+  InodePtr inode_ = disk_.names_.at(directory_ + "/LOCK");
+};
+
+class SimDisk::SimWords final : public MappedWords {
+ public:
+  static constexpr size_t kBytes = kCount * sizeof(uint64_t);
+
+  SimWords(SimDisk& disk, InodePtr inode)
+      : disk_(disk), inode_(std::move(inode)), life_(disk.life_) {}
+
+  [[nodiscard]] uint64_t load(size_t index) const override {
+    uint64_t value = 0;
+    if (inode_->content.size() < kBytes) return value;
+    std::memcpy(&value, &inode_->content[index * sizeof value], sizeof value);
+    return value;
+  }
+
+  void store(size_t index, uint64_t value) override {
+    if (life_ != disk_.life_ || inode_->content.size() < kBytes) return;
+    std::memcpy(&inode_->content[index * sizeof value], &value, sizeof value);
+  }
+
+  [[nodiscard]] uint64_t origin() const override { return inode_->origin.value_or(0); }
+
+ private:
+  SimDisk& disk_;
+  InodePtr inode_;
   uint64_t life_;
 };
 
@@ -146,6 +181,23 @@ Result<std::unique_ptr<File>> SimDisk::open(const std::string& path, Open how) {
   change_name({.name = path, .inode = inode, .old_name = {}});
   note(Operation::create, path);
   return std::unique_ptr<File>(std::make_unique<SimFile>(*this, std::move(inode), path, true));
+}
+
+// The file never becomes durable, so a power cut removes it.
+Result<std::unique_ptr<MappedWords>> SimDisk::map_words(const std::string& path) {
+  if (stopped()) return stopped_at(path);
+  if (!directories_.contains(parent_of(path))) return missing("create", path);
+  InodePtr& inode = names_[path];
+  if (inode == nullptr) inode = std::make_shared<Inode>();
+  if (inode->content.size() < SimWords::kBytes) inode->content.assign(SimWords::kBytes, '\0');
+  // A copy begins with other content than its original did, on whichever disk it is.
+  if (!inode->origin) inode->origin = hash_bytes(inode->content, {});
+  return std::unique_ptr<MappedWords>(std::make_unique<SimWords>(*this, inode));
+}
+
+bool SimDisk::is_lost(const std::string& path, uint64_t size_min) {
+  const auto found = names_.find(path);
+  return found == names_.end() || found->second->content.size() < size_min;
 }
 
 Result<std::vector<std::string>> SimDisk::list(const std::string& directory) {
@@ -206,10 +258,10 @@ Status SimDisk::sync_directory(const std::string& path) {
 Result<std::unique_ptr<DirectoryLock>> SimDisk::lock(const std::string& directory) {
   if (Status status = begin(Operation::lock, directory); !status) return status.error();
   if (!directories_.contains(directory)) return missing("lock", directory);
-  if (!locked_.insert(directory).second) {
+  const std::string file = directory + "/LOCK";
+  if (!locked_.insert(directory).second && names_.contains(file)) {
     return Error{Errc::already_exists, "the directory " + directory + " is in use"};
   }
-  const std::string file = directory + "/LOCK";
   if (!names_.contains(file)) {
     change_name({.name = file, .inode = std::make_shared<Inode>(), .old_name = {}});
   }

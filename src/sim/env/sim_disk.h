@@ -67,6 +67,8 @@ class SimDisk final : public Disk {
 
   // --- Disk -----------------------------------------------------------------------------------
   [[nodiscard]] Result<std::unique_ptr<File>> open(const std::string& path, Open how) override;
+  [[nodiscard]] Result<std::unique_ptr<MappedWords>> map_words(const std::string& path) override;
+  [[nodiscard]] bool is_lost(const std::string& path, uint64_t size_min) override;
   [[nodiscard]] Result<std::vector<std::string>> list(const std::string& directory) override;
   [[nodiscard]] Status rename(const std::string& from, const std::string& to) override;
   [[nodiscard]] Status remove(const std::string& path) override;
@@ -141,6 +143,7 @@ class SimDisk final : public Disk {
  private:
   class SimFile;
   class SimLock;
+  class SimWords;
 
   // Written or cut, not synced.
   struct Change {
@@ -153,6 +156,7 @@ class SimDisk final : public Disk {
     std::string content;  // as everybody sees it
     std::string durable;
     std::vector<Change> unsynced;
+    std::optional<uint64_t> origin;  // once the file was mapped
   };
 
   using InodePtr = std::shared_ptr<Inode>;  // shared by its names, files and pending changes

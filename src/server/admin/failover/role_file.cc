@@ -22,6 +22,12 @@ std::string replicaof_text(const HostPort& address) {
   return address.host.empty() ? "" : fmt::format("{} {}", address.host, address.port);
 }
 
+void watch_role_file(Disk& disk, Durability& durability, const persistence::Record& record) {
+  durability.files().keep(kRoleFileName, [&disk, path = durability.directory()->path(), record] {
+    return persistence::replace_record(disk, path, kRoleFileName, kRoleFileKind, record);
+  });
+}
+
 }  // namespace
 
 Status check_not_standby(Disk& disk, const std::string& directory) {
@@ -53,6 +59,7 @@ Result<std::optional<SourceSetting>> RoleFile::load() {
     return value == nullptr ? std::string() : *value;
   };
   stored_ = persistence::record_text(kRoleFileKind, *record);
+  watch_role_file(runtime_.env().disk, storage_.durability(), *record);
   peer_ = field("peer");
   const std::string followed = field("role") == "replica" ? peer_ : "";
   if (!configured_.empty() && configured_ != followed && configured_ != field("configured")) {
@@ -98,8 +105,10 @@ Status RoleFile::store(const std::optional<SourceSetting>& source) {
                                                kRoleFileName, kRoleFileKind, record);
   // After an error the file may hold either role, so the next call must write it.
   stored_ = written ? std::move(text) : "unknown";
+  if (written) watch_role_file(runtime_.env().disk, storage_.durability(), record);
   if (written || source || !configured_.empty()) return written;
   // A full disk must not prevent a promotion. Without the file, this node starts as a master.
+  storage_.durability().files().forget(kRoleFileName);
   Disk& disk = runtime_.env().disk;
   if (!disk.remove(persistence::join(directory->path(), kRoleFileName))) return written;
   return disk.sync_directory(directory->path());

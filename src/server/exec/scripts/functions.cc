@@ -79,6 +79,12 @@ std::string Functions::path() const {
                               : persistence::join(directory->path(), persistence::kFunctionsName);
 }
 
+void Functions::watch_file() {
+  storage_.durability().files().keep(persistence::kFunctionsName, [this] {
+    return runtime_.edge().replace_file(path(), dump(libraries().all()));
+  });
+}
+
 void Functions::start() {
   if (path().empty()) return;
   const Result<std::string> file = runtime_.edge().read_file(path());
@@ -99,7 +105,10 @@ void Functions::start() {
   }
   script::LibrarySet set;
   const std::string error = read(*file, set);
-  if (error.empty()) return libraries().adopt(std::move(set));
+  if (error.empty()) {
+ watch_file();
+ return libraries().adopt(std::move(set));
+}
   // The next FUNCTION LOAD writes the file anew.
   const std::string kept = path() + ".damaged";
   const Status is_kept = runtime_.edge().replace_file(kept, *file);
@@ -119,6 +128,7 @@ Status Functions::replace(script::LibrarySet next) {
   const bool is_stored = payload == dump(libraries().all()) && (!next.empty() || has_no_file());
   if (!path().empty() && !is_stored) {
     if (Status kept = runtime_.edge().replace_file(path(), payload); !kept) return kept;
+    watch_file();
   }
   libraries().adopt(std::move(next));
   ++runtime_.stats().keyspace.changes;

@@ -50,6 +50,7 @@ class Functions {
 
  private:
   [[nodiscard]] std::string path() const;
+  void watch_file();
 
   Runtime& runtime_;
   Storage& storage_;

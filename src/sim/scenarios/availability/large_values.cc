@@ -83,9 +83,9 @@ class LargeTransfersScenario final : public FaultFreeScenario {
     return rng.chance(500) ? freeze_replica() : freeze_majority();
   }
 
-  void slow_down(size_t node) {
+  void slow_down(size_t node, uint64_t bytes_per_second = kLinkBytesPerSecond) {
     LinkQuality quality = world().options().link;
-    quality.bytes_per_second = kLinkBytesPerSecond;
+    quality.bytes_per_second = bytes_per_second;
     for (size_t from = 0; from < world().nodes(); ++from) {
       world().network().set_quality(world().machine(from).host(), world().machine(node).host(),
                                     quality);
@@ -122,8 +122,9 @@ class LargeTransfersScenario final : public FaultFreeScenario {
 
   void let_replica_lag(SimRng& rng) {
     slow_down(replicas_[0]);
-    // Two of three observers then see slow probes to the primary.
-    if (world().nodes() == 4) slow_down(replicas_[1]);
+    // With four nodes, two of three observers then see slow probes to the primary. Beside a much
+    // faster replica, the first one would rightly be degraded.
+    slow_down(replicas_[1], world().nodes() == 4 ? kLinkBytesPerSecond : 3 * kLinkBytesPerSecond / 2);
     const std::string value = patterned_value(2 * kMiB);
     run_among_bystanders(rng, std::vector<Words>(7, {"SET", kLargeValueKey, value}),
                          value.size() + kMiB);

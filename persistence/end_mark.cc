@@ -1,0 +1,36 @@
+#include "persistence/end_mark.h"
+
+#include <utility>
+
+#include "base/planted.h"
+#include "persistence/paths.h"
+
+namespace quoris::persistence {
+
+Status EndMark::open(Disk& disk, const std::string& directory) {
+  words_.reset();
+  Result<std::unique_ptr<MappedWords>> mapped = disk.map_words(join(directory, kEndMarkName));
+  if (!mapped) return mapped.error();
+  words_ = std::move(mapped).value();
+  return ok();
+}
+
+LogTail EndMark::compare(LogRange run) const {
+  if (words_ == nullptr || words_->load(kOrigin) == 0) return LogTail::unknown;
+  if (words_->load(kOrigin) != words_->origin() && !QUORIS_PLANTED("files: a copied log counts as complete")) {
+    return LogTail::copied;
+  }
+  if (words_->load(kBegin) != raw(run.begin)) return LogTail::unknown;
+  if (QUORIS_PLANTED("files: a shortened log counts as complete")) return LogTail::complete;
+  return raw(run.end) < words_->load(kEnd) ? LogTail::shortened : LogTail::complete;
+}
+
+void EndMark::begin(LogRange run) {
+  if (words_ == nullptr) return;
+  words_->store(kOrigin, 0);
+  words_->store(kBegin, raw(run.begin));
+  words_->store(kEnd, raw(run.end));
+  words_->store(kOrigin, words_->origin());
+}
+
+}  // namespace quoris::persistence

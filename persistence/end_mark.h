@@ -1,0 +1,54 @@
+// EndMark: quoris.written, in which a cluster member notes how far its log is written.
+//
+// The log can't tell a write that a kill has torn, which nobody has acknowledged, from a file that
+// has lost its end. The mark can, because it is set before a write is acknowledged. It is never
+// fsynced, so it says nothing after a reboot.
+//
+// The file holds three native 64-bit numbers: its own origin, the log's end at the start of the run,
+// and the written end. The second one exposes a later run of a release that keeps no mark.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/disk.h"
+#include "persistence/log_position.h"
+
+namespace quoris::persistence {
+
+inline constexpr std::string_view kEndMarkName = "quoris.written";
+
+// How a recovered log compares with the mark of the run that wrote it.
+enum class LogTail : uint8_t {
+  unknown,    // that run has left no mark
+  complete,   // the log has all that the run acknowledged
+  shortened,  // the log ends before the mark
+  copied,     // the directory is a copy or was mounted again, so both may be outdated
+};
+
+class EndMark {
+ public:
+  // Maps the file, and creates it if necessary. After an error no mark is kept.
+  [[nodiscard]] Status open(Disk& disk, const std::string& directory);
+
+  // `run` reaches from the log's end at the last start to its recovered end. REQUIRES: the machine
+  // has not rebooted since that start.
+  [[nodiscard]] LogTail compare(LogRange run) const;
+
+  // Replaces the mark with that of the current run.
+  void begin(LogRange run);
+
+  void advance(LogPosition written) {
+    if (words_ != nullptr) words_->store(kEnd, raw(written));
+  }
+
+ private:
+  static constexpr size_t kOrigin = 0;
+  static constexpr size_t kBegin = 1;
+  static constexpr size_t kEnd = 2;
+
+  std::unique_ptr<MappedWords> words_;
+};
+
+}  // namespace quoris::persistence

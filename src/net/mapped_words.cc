@@ -1,0 +1,126 @@
+#include "net/mapped_words.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <filesystem>
+#include <utility>
+
+#include "base/hash.h"
+#include "net/file_descriptor.h"
+#include "net/os_error.h"
+
+namespace quoris::net {
+
+namespace {
+
+constexpr size_t kMappedBytes = MappedWords::kCount * sizeof(uint64_t);
+
+class FileWords;
+
+thread_local const FileWords* volatile accessed_words = nullptr;
+struct sigaction earlier_bus_action = {};
+
+class FileWords final : public MappedWords {
+ public:
+  FileWords(std::string path, void* page, uint64_t origin)
+      : path_(std::move(path)), page_(page), origin_(origin) {}
+
+  ~FileWords() override { munmap(page_, kMappedBytes); }
+
+  [[nodiscard]] uint64_t load(size_t index) const override {
+    accessed_words = this;
+    const uint64_t value = static_cast<volatile uint64_t*>(page_)[index];
+    accessed_words = nullptr;
+    return value;
+  }
+
+  void store(size_t index, uint64_t value) override {
+    accessed_words = this;
+    static_cast<volatile uint64_t*>(page_)[index] = value;
+    accessed_words = nullptr;
+  }
+
+  [[nodiscard]] uint64_t origin() const override { return origin_; }
+
+  // Replaces the page with plain memory, in which the failed access succeeds. Async-signal-safe.
+  [[nodiscard]] bool detach() const {
+    const int error = errno;
+    unlink(path_.c_str());
+    const void* const plain = mmap(page_, kMappedBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
+    errno = error;
+    return plain == page_;
+  }
+
+ private:
+  std::string path_;
+  void* page_;
+  uint64_t origin_;
+};
+
+void on_bus_error(int signal, siginfo_t* info, void* context) {
+  const FileWords* const words = accessed_words;
+  if (words != nullptr && info->si_code != SI_USER && words->detach()) return;
+  if ((earlier_bus_action.sa_flags & SA_SIGINFO) != 0) {
+    return earlier_bus_action.sa_sigaction(signal, info, context);
+  }
+  sigaction(signal, &earlier_bus_action, nullptr);
+  raise(signal);
+}
+
+void handle_bus_errors() {
+  struct sigaction action = {};
+  sigaction(SIGBUS, nullptr, &action);
+  if (action.sa_sigaction == &on_bus_error) return;
+  sigemptyset(&action.sa_mask);
+  action.sa_sigaction = &on_bus_error;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER;
+  sigaction(SIGBUS, &action, &earlier_bus_action);
+}
+
+// ext4 and XFS create a directory in sysfs whenever they mount a device, with a new inode number.
+// The mount's own id would not do, because it changes with every restart of a container.
+uint64_t mount_number(dev_t device) {
+  std::error_code error;
+  const std::filesystem::path block = std::filesystem::read_symlink(
+      fmt::format("/sys/dev/block/{}:{}", major(device), minor(device)), error);
+  if (error) return 0;
+  for (const char* const type : {"ext4", "xfs"}) {
+    const std::string path = fmt::format("/sys/fs/{}/{}", type, block.filename().string());
+    struct stat state = {};
+    if (::stat(path.c_str(), &state) == 0) return state.st_ino;
+  }
+  return 0;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, mode_t mode) {
+  const auto failed = [&path] {
+    const int error = errno;
+    return os_error("cannot map " + path, error);
+  };
+  const FileDescriptor file(
+      retried([&] { return ::openat(AT_FDCWD, path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, mode); }));
+  struct stat state = {};
+  if (!file || fstat(file.get(), &state) != 0) return failed();
+  // A write allocates the block, which a store could not do on a full disk.
+  const std::array<char, kMappedBytes> zeros{};
+  if (state.st_size < std::ssize(zeros) && pwrite(file.get(), zeros.data(), zeros.size(), 0) != std::ssize(zeros)) {
+    return failed();
+  }
+  void* const page = mmap(nullptr, kMappedBytes, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
+  if (page == MAP_FAILED) return failed();
+  handle_bus_errors();
+  const uint64_t origin = mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(state.st_dev));
+  return std::unique_ptr<MappedWords>(std::make_unique<FileWords>(path, page, origin));
+}
+
+}  // namespace quoris::net
