@@ -372,7 +372,8 @@ void AppendLog::set_policy(SyncPolicy policy) {
 }
 
 bool AppendLog::is_idle() const {
-  return !failed_ && !is_renewing_ && synced_ == buffer_.sealed() && !write_in_flight_ && !sync_in_flight_;
+  return !failed_ && !is_renewing_ && synced_ == buffer_.sealed() && !write_in_flight_ &&
+         !sync_in_flight_;
 }
 
 // Not under `never`: nobody would sync it.

@@ -93,8 +93,9 @@ Status DataDirectory::keep_locked() {
   if (!lock) return lock.error();
   // The files may be another node's, or a backup that someone has put here for the next start.
   const Result<Identity> found = read_identity(disk_, path_);
-  const bool is_foreign = found && (found->node_id != marked_.node_id ||
-      found->durable_end != marked_.durable_end || found->clean_end != marked_.clean_end);
+  const bool is_foreign =
+      found && (found->node_id != marked_.node_id || found->durable_end != marked_.durable_end ||
+                found->clean_end != marked_.clean_end);
   if (is_foreign && !QUORIS_PLANTED("files: another node's files are overwritten")) {
     return Error{Errc::already_exists, "the directory " + path_ + " now holds other data"};
   }

@@ -17,7 +17,8 @@ Status EndMark::open(Disk& disk, const std::string& directory) {
 
 LogTail EndMark::compare(LogRange run) const {
   if (words_ == nullptr || words_->load(kOrigin) == 0) return LogTail::unknown;
-  if (words_->load(kOrigin) != words_->origin() && !QUORIS_PLANTED("files: a copied log counts as complete")) {
+  if (words_->load(kOrigin) != words_->origin() &&
+      !QUORIS_PLANTED("files: a copied log counts as complete")) {
     return LogTail::copied;
   }
   if (words_->load(kBegin) != raw(run.begin)) return LogTail::unknown;

@@ -61,7 +61,8 @@ std::string why_degraded(topology::Degradation reason,
   }
   if (!slowness) return "it responds much more slowly than the other nodes";
   if (slowness->is_bottleneck) {
-    return "it takes large values much more slowly than the other replicas; check its network bandwidth and disk";
+    return "it takes large values much more slowly than the other replicas; check its network "
+           "bandwidth and disk";
   }
   const uint64_t usual_ms = slowness->usual_us / kUsPerMs;
   return fmt::format("{} take {} ms, against {} for the other nodes; check its {}",

@@ -36,7 +36,7 @@ RecoveredReplicas ReplicaRecovery::take(const persistence::DataDirectory& direct
       !is_clean && !directory.is_same_boot() && identity.awaited != Awaited::synced;
   // Without an end mark, a torn write looks the same as a file that has lost its end.
   const bool is_unmarked = report.tail == persistence::LogTail::unknown ||
-      QUORIS_PLANTED("files: a torn write counts as a loss");
+                           QUORIS_PLANTED("files: a torn write counts as a loss");
   const bool may_lack_tail =
       is_unmarked ? report.log.torn_bytes > 0 : report.tail != persistence::LogTail::complete;
 

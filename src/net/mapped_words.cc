@@ -54,7 +54,8 @@ class FileWords final : public MappedWords {
   [[nodiscard]] bool detach() const {
     const int error = errno;
     unlink(path_.c_str());
-    const void* const plain = mmap(page_, kMappedBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
+    const void* const plain = mmap(page_, kMappedBytes, PROT_READ | PROT_WRITE,
+                                   MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
     errno = error;
     return plain == page_;
   }
@@ -107,19 +108,21 @@ Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, 
     const int error = errno;
     return os_error("cannot map " + path, error);
   };
-  const FileDescriptor file(
-      retried([&] { return ::openat(AT_FDCWD, path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, mode); }));
+  const FileDescriptor file(retried(
+      [&] { return ::openat(AT_FDCWD, path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, mode); }));
   struct stat state = {};
   if (!file || fstat(file.get(), &state) != 0) return failed();
   // A write allocates the block, which a store could not do on a full disk.
   const std::array<char, kMappedBytes> zeros{};
-  if (state.st_size < std::ssize(zeros) && pwrite(file.get(), zeros.data(), zeros.size(), 0) != std::ssize(zeros)) {
+  if (state.st_size < std::ssize(zeros) &&
+      pwrite(file.get(), zeros.data(), zeros.size(), 0) != std::ssize(zeros)) {
     return failed();
   }
   void* const page = mmap(nullptr, kMappedBytes, PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
   if (page == MAP_FAILED) return failed();
   handle_bus_errors();
-  const uint64_t origin = mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(state.st_dev));
+  const uint64_t origin =
+      mix_bits(mix_bits(mix_bits(state.st_dev) ^ state.st_ino) ^ mount_number(state.st_dev));
   return std::unique_ptr<MappedWords>(std::make_unique<FileWords>(path, page, origin));
 }
 

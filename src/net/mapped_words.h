@@ -10,6 +10,7 @@
 
 namespace quoris::net {
 
-[[nodiscard]] Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path, mode_t mode);
+[[nodiscard]] Result<std::unique_ptr<MappedWords>> open_mapped_words(const std::string& path,
+                                                                     mode_t mode);
 
 }  // namespace quoris::net

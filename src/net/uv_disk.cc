@@ -136,7 +136,8 @@ class UvFile final : public File {
     struct stat named = {};
     struct stat own = {};
     if (::stat(path_.c_str(), &named) != 0) return errno != ENOENT;
-    return fstat(file_.get(), &own) != 0 || (own.st_dev == named.st_dev && own.st_ino == named.st_ino);
+    return fstat(file_.get(), &own) != 0 ||
+           (own.st_dev == named.st_dev && own.st_ino == named.st_ino);
   }
 
  private:

@@ -54,9 +54,9 @@ class UvDisk final : public Disk {
   struct Work;
 
   struct Owner {
- uid_t user = 0;
- gid_t group = 0;
-};
+    uid_t user = 0;
+    gid_t group = 0;
+  };
 
   EventLoop& loop_;
   std::optional<Owner> owner_;

@@ -110,7 +110,8 @@ class Comparison {
   // One healthy primary's word suffices, because it has compared the member with other replicas.
   [[nodiscard]] bool is_bottleneck(const ClusterMap& map, NodeNumber member) const {
     const auto complains = [&](const auto& each) {
-      return each.first != member && each.second->link_to(member).round_trip_us == kBottleneckRoundTripUs &&
+      return each.first != member &&
+             each.second->link_to(member).round_trip_us == kBottleneckRoundTripUs &&
              !topology::is_degraded(map, each.first);
     };
     return std::ranges::any_of(reports_, complains) && !is_slowed_by_work(member);
@@ -178,7 +179,8 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
       record.stuck = Stuck::no;
       continue;
     }
-    const bool is_tolerable = comparison.symptom(member.number, limit_us) == Degradation::none &&
+    const bool is_tolerable =
+        comparison.symptom(member.number, limit_us) == Degradation::none &&
         !comparison.has_slow_disk(member.number, floor_us, options_.slow_ratio);
     record.tolerable_us = is_tolerable ? record.tolerable_us + step_us : 0;
     // Only `slow` has hysteresis, and that ends. Otherwise a distant member would stay marked.
@@ -202,7 +204,8 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
                                  .latency_us = reports.at(member.number).sync_us,
                                  .usual_us = comparison.usual_sync_us(member.number)};
     }
-    if (record.symptom != Degradation::unreachable && comparison.is_bottleneck(map, member.number)) {
+    if (record.symptom != Degradation::unreachable &&
+        comparison.is_bottleneck(map, member.number)) {
       record.symptom = Degradation::slow;
       record.slowness = Slowness{.is_bottleneck = true};
     }

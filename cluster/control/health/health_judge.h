@@ -62,7 +62,7 @@ class HealthJudge {
     uint64_t evidence_us = 0;                 // rises with a symptom and falls without one
     uint64_t confirmed_us = 0;                // time since the evidence became sufficient
     uint64_t well_us = 0;                     // time in service without a symptom
-    uint64_t tolerable_us = 0;  // time below the limits that set the mark `slow`
+    uint64_t tolerable_us = 0;                // time below the limits that set the mark `slow`
     uint64_t marked_us = 0;                   // time since the mark appeared; 0: there is none
     uint64_t hold_us = 0;                     // the `well_us` that removes the mark
     BootNumber boot{0};                       // when the member was last in service

@@ -118,8 +118,10 @@ bool TransferWatch::has_idle_majority_without(NodeNumber node) const {
   };
   bool is_replica = false;
   for (const topology::Partition& entry : map_.partitions) {
-    if (entry.primary.node != parts_.self || std::ranges::count(entry.replicas, node) == 0) continue;
-    if (2 * std::ranges::count_if(entry.replicas, is_idle) <= std::ssize(entry.replicas)) return false;
+    if (entry.primary.node != parts_.self || std::ranges::count(entry.replicas, node) == 0)
+      continue;
+    if (2 * std::ranges::count_if(entry.replicas, is_idle) <= std::ssize(entry.replicas))
+      return false;
     is_replica = true;
   }
   return is_replica;
@@ -208,7 +210,8 @@ bool TransferWatch::has_room(const topology::Partition& entry, size_t request_by
                      : pipe.other_change_bytes() > limit / 4 * 3) &&
            is_waited_for(node);
   };
-  if (std::ranges::none_of(entry.replicas, is_full)) return std::ranges::none_of(entry.future, is_full);
+  if (std::ranges::none_of(entry.replicas, is_full))
+    return std::ranges::none_of(entry.future, is_full);
   has_delayed_write_ = true;
   return false;
 }

@@ -75,8 +75,9 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .name = "files-missing",
      .severity = Severity::warning,
      .cause = "files of a running node were deleted",
-     .remedy = "Keep the node running until it has rewritten them from memory. If the data directory itself is gone, create it again."},
-{.id = Condition::snapshot_failed,
+     .remedy = "Keep the node running until it has rewritten them from memory. If the data "
+               "directory itself is gone, create it again."},
+    {.id = Condition::snapshot_failed,
      .name = "snapshot-failed",
      .severity = Severity::warning,
      .cause = "the node's last snapshot failed",

@@ -189,8 +189,11 @@ void Durability::end_loading() {
 // The old mark may go only now that the identity says that a start is under way.
 void Durability::begin_end_mark() {
   if (const Status opened = end_mark_.open(runtime_.env().disk, directory_->path()); !opened) {
-    return runtime_.log().write(LogLevel::warning,
-        "cannot keep a mark of the log's end: {}. If this node is killed during a write, it will recover as after a power cut. Check the disk", opened.error().message);
+    return runtime_.log().write(
+        LogLevel::warning,
+        "cannot keep a mark of the log's end: {}. If this node is killed during a write, it will "
+        "recover as after a power cut. Check the disk",
+        opened.error().message);
   }
   const Position end = report_->log.end;
   const persistence::Identity& last_run = directory_->identity();
@@ -198,8 +201,10 @@ void Durability::begin_end_mark() {
     report_->tail = end_mark_.compare({.begin = last_run.durable_end, .end = end});
   }
   if (report_->tail == persistence::LogTail::shortened) {
-    runtime_.log().write(LogLevel::warning,
-        "the append-only log is shorter than this node left it, although the machine has not rebooted. The node needs the other replicas for the missing writes. Check the disk");
+    runtime_.log().write(
+        LogLevel::warning,
+        "the append-only log is shorter than this node left it, although the machine has not "
+        "rebooted. The node needs the other replicas for the missing writes. Check the disk");
   }
   end_mark_.begin({.begin = end, .end = end});
   files_.keep(persistence::kEndMarkName, [this, end] {
@@ -266,10 +271,11 @@ Status Durability::open_log() {
   is_wanted_ = runtime_.values().appendonly;
   note_format();
   if (log_) return ok();
-  auto opened = AppendLog::open(
-      runtime_.env(), *this,
-      {.directory = directory_->path(), .policy = policy_of(runtime_.values().appendfsync), .end_mark = &end_mark_},
-      log_start_);
+  auto opened = AppendLog::open(runtime_.env(), *this,
+                                {.directory = directory_->path(),
+                                 .policy = policy_of(runtime_.values().appendfsync),
+                                 .end_mark = &end_mark_},
+                                log_start_);
   if (!opened) return opened.error();
   log_ = std::move(opened).value();
   log_->set_memory_budget(storage_.budget().log_sync, storage_.budget().log);

@@ -77,24 +77,28 @@ std::string FileWatch::find_lost_snapshot() const {
 }
 
 bool FileWatch::is_lost(std::string_view name, uint64_t size_min) const {
-  return runtime_.env().disk.is_lost(persistence::join(durability_.directory()->path(), name), size_min);
+  return runtime_.env().disk.is_lost(persistence::join(durability_.directory()->path(), name),
+                                     size_min);
 }
 
 void FileWatch::log_loss(std::string_view name) const {
   runtime_.log().write(LogLevel::warning,
-      "{} was deleted or truncated while in use, and is being rewritten from memory. Keep cleanup jobs and log rotation out of the data directory",
-      persistence::join(durability_.directory()->path(), name));
+                       "{} was deleted or truncated while in use, and is being rewritten from "
+                       "memory. Keep cleanup jobs and log rotation out of the data directory",
+                       persistence::join(durability_.directory()->path(), name));
 }
 
 void FileWatch::report(const Status& rewritten) {
   if (!rewritten && !has_failed_) {
     runtime_.log().write(LogLevel::warning,
-        "cannot rewrite deleted files: {}. The node keeps retrying, but may lose its data if it stops first. Check the data directory",
-        rewritten.error().message);
+                         "cannot rewrite deleted files: {}. The node keeps retrying, but may lose "
+                         "its data if it stops first. Check the data directory",
+                         rewritten.error().message);
   }
   has_failed_ = !rewritten;
   std::string detail = rewritten ? "" : rewritten.error().message;
-  if (rewritten && durability_.saving().lost_before()) detail = "a new snapshot is not complete yet";
+  if (rewritten && durability_.saving().lost_before())
+    detail = "a new snapshot is not complete yet";
   runtime_.conditions().set(Condition::files_missing, detail);
 }
 

@@ -19,7 +19,8 @@ class Runtime;
 
 class FileWatch {
  public:
-  FileWatch(Runtime& runtime, Durability& durability) : runtime_(runtime), durability_(durability) {}
+  FileWatch(Runtime& runtime, Durability& durability)
+      : runtime_(runtime), durability_(durability) {}
 
   // From now on the small file must exist. `rewrite` may block.
   void keep(std::string_view name, std::function<Status()> rewrite) {

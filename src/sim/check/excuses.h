@@ -35,7 +35,6 @@ namespace quoris::sim {
   X(health_flapping, "health: a member is degraded for flapping") \
   X(health_repeated, "health: a member is degraded again (skipped)") \
   X(hints_later_epoch, "hints: the write's epoch has ended (skipped)") \
-  X(liveness_split, "liveness: the split put a majority on sick nodes (skipped)") \
   X(liveness_relay, "liveness: a slow reply may have been relayed (skipped)") \
   X(long_script_failure, "long-scripts: a write is uncertain after a failure") \
   X(loss_discarded, "losses: the operator has discarded replicas") \

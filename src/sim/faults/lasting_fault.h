@@ -49,11 +49,6 @@ class LastingFault {
 
   [[nodiscard]] size_t sick_count() const { return sick_.size(); }
 
-  // Returns true if rebalancing has put most replicas of a partition on nodes that can't serve.
-  [[nodiscard]] bool has_lost_majority() {
-    return matrix_.empty() && sick_.size() > 1 && !leaves_core(sick_, true);
-  }
-
   // Returns true if the node has a bad link, so that it may take longer to reach a primary.
   [[nodiscard]] bool may_need_relay(size_t node) const;
 

@@ -162,7 +162,6 @@ class LivenessScenario final : public OutageScenario {
   void audit() override {
     if (!is_only_fault() || after_.empty() || split_us_ + kRecoveryUs + kJudgedMinUs > ends_us_)
       return;
-    if (split_us_ > began_us_ && fault_.has_lost_majority()) return excuse(Excuse::liveness_split);
     QUORIS_REACHED("sim: a healthy core is judged beside a lasting fault");
     const uint64_t rate_percent = 100 * cycle_us(before_) / cycle_us(after_);
     const bool has_few_slow = 100 * slow_replies_ <= kSlowPercentMax * direct_replies_;

@@ -106,9 +106,9 @@ void Functions::start() {
   script::LibrarySet set;
   const std::string error = read(*file, set);
   if (error.empty()) {
- watch_file();
- return libraries().adopt(std::move(set));
-}
+    watch_file();
+    return libraries().adopt(std::move(set));
+  }
   // The next FUNCTION LOAD writes the file anew.
   const std::string kept = path() + ".damaged";
   const Status is_kept = runtime_.edge().replace_file(kept, *file);
