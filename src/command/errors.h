@@ -126,6 +126,8 @@ inline constexpr std::string_view kMonitorOnKeys = "ERR Replica can't interact w
 inline constexpr std::string_view kTransactionTooLarge =
     "ERR transaction is larger than client-query-buffer-limit";
 inline constexpr std::string_view kLoading = "LOADING Redis is loading the dataset in memory";
+inline constexpr std::string_view kMasterDown =
+    "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 inline constexpr std::string_view kCopyingSource =
     "LOADING a full sync from the REPLICAOF source is in progress";
 inline constexpr std::string_view kLinkEndUncertain =

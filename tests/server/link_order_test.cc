@@ -27,6 +27,7 @@ struct Follower {
   Follower() {
     REQUIRE(machine.start());
     runtime().upstream().source.emplace().generation = kGeneration;
+    runtime().gate().set(GateReason::following, true);
   }
 
   Runtime& runtime() { return machine.node().runtime(); }

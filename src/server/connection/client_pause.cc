@@ -1,7 +1,6 @@
 #include "server/connection/client_pause.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "command/spec.h"
 #include "server/connection/connections.h"
@@ -46,22 +45,32 @@ void ClientPause::retry_postponed() {
 }
 
 bool ClientPause::holds_back(uint32_t flags) const {
-  if (!runtime_.is_paused()) return false;
-  return runtime_.pause() == Pause::all || (flags & kWriteFlags) != 0;
+  const WriteGate& gate = runtime_.gate();
+  return gate.holds(GateAction::client_command) ||
+         (gate.holds(GateAction::client_write) && (flags & kWriteFlags) != 0);
 }
 
 void ClientPause::set_awaits_map(bool awaits_map) {
-  if (std::exchange(awaits_map_, awaits_map) && !awaits_map) retry_postponed();
+  if (runtime_.gate().has(GateReason::awaiting_map) == awaits_map) return;
+  runtime_.gate().set(GateReason::awaiting_map, awaits_map);
+  if (!awaits_map) retry_postponed();
 }
 
 bool ClientPause::holds_back(const Session& session, const command::Command& command,
                              std::span<const std::string_view> arguments, uint32_t flags) const {
   if (session.is_follower && command.full_name == "replconf") return false;
   if (holds_back(flags)) return true;
-  if (runtime_.pause() == Pause::data) {
+  const WriteGate& gate = runtime_.gate();
+  if (gate.holds(GateAction::route) && depends_on_partitions(command, arguments)) return true;
+  // CONSISTENCY and TRACE are held back as a whole, because the command inside them cannot wait.
+  if (gate.holds(GateAction::use_data) &&
+      (uses_data(*command.spec) || runs_at_level(command, arguments) || command.has(command::traces))) {
+    return true;
+  }
+  if (gate.holds(GateAction::client_read)) {
     return command.spec->handler != nullptr || (flags & command::readonly) != 0;
   }
-  if (!awaits_map_) return false;
+  if (!gate.holds(GateAction::leased_write)) return false;
   if (!command.has(command::sets_levels)) {
     return (flags & kWriteFlags) != 0 && session.consistency.write != Level::any;
   }

@@ -1,7 +1,7 @@
 // ClientPause: CLIENT PAUSE, which holds back all commands of clients, or only those that write.
 //
-// A session whose command is held back executes nothing until the pause ends. Expiry and eviction
-// change no data meanwhile either.
+// A session whose command is held back executes nothing until the pause ends. Commands that the
+// write gate holds for another reason wait here too.
 // Source: redis.io, "CLIENT PAUSE"; redis-server 7.0.15.
 #pragma once
 
@@ -36,7 +36,11 @@ class ClientPause {
   void set_awaits_map(bool awaits_map);
 
   // False if no command has to wait.
-  [[nodiscard]] bool is_active() const { return runtime_.is_paused() || awaits_map_; }
+  [[nodiscard]] bool is_active() const {
+    using enum GateAction;
+    constexpr GateActions kOfCommands{client_command, client_read, client_write, leased_write, use_data, route};
+    return runtime_.gate().holds_any(kOfCommands);
+  }
 
   // True if the session's command has to wait. `flags` include those of a script or transaction.
   [[nodiscard]] bool holds_back(const Session& session, const command::Command& command,
@@ -65,7 +69,6 @@ class ClientPause {
 
   int64_t until_ms_ = 0;
   TimerId timer_{0};
-  bool awaits_map_ = false;
   std::vector<SessionId> postponed_;
 };
 

@@ -163,7 +163,7 @@ bool CommandMemory::may_evict(const MemoryNeed& need) const {
   }
   return parts_.runtime.values().maxmemory != 0 && parts_.command.has(command::denyoom) &&
          parts_.command.spec->handler != nullptr && !parts_.caller.in_exec() &&
-         !parts_.exec.undo().is_active() && !parts_.runtime.is_paused() &&
+         !parts_.exec.undo().is_active() && parts_.runtime.gate().allows(GateAction::evict) &&
          (need.kept > 0 || !reads_unnamed_keys(parts_.command));
 }
 

@@ -15,7 +15,7 @@ namespace quoris::server {
 [[nodiscard]] inline bool is_behind_demotion(Runtime& runtime, const Caller& caller) {
   const std::optional<SourceSetting>& source = runtime.upstream().source;
   const bool is_late = source ? source->was_demoted && runtime.refuses_writes_of(caller)
-                              : runtime.switchover() == Switchover::sealed;
+                              : runtime.gate().refuses(GateAction::forwarded_write);
   return is_late && !QUORIS_PLANTED("roles: a primary runs a late write");
 }
 

@@ -83,8 +83,11 @@ bool may_read_all(const Caller& caller, const command::Command& command,
 }
 
 // The error for a write while the node follows another server.
-std::string write_refusal(const Upstream& upstream, const Session& session) {
-  if (!session.follows_redirects) return std::string(errors::kReadOnlyReplica);
+std::string write_refusal(Runtime& runtime, const Session& session) {
+  const Upstream& upstream = runtime.upstream();
+  if (!session.follows_redirects || !upstream.is_active()) {
+    return std::string(runtime.gate().error(GateAction::client_write));
+  }
   return errors::redirect(upstream.source->address.host, upstream.source->address.port);
 }
 
@@ -97,7 +100,7 @@ size_t bytes_written(resp::ReplyWriter& reply, size_t size_before) {
 std::string refusal_since(Runtime& runtime, Exec& exec, const Session& session,
                           const Rerun& rerun) {
   if (rerun.command.spec->has(command::write) && runtime.refuses_writes_of(session)) {
-    return write_refusal(runtime.upstream(), session);
+    return write_refusal(runtime, session);
   }
   return exec.rights().refusal(session, Rights::Way::direct, rerun.command, rerun.sent);
 }
@@ -107,6 +110,16 @@ bool has_write(Session& session, const command::Command& command) {
   const bool runs_queue = session.in_multi() && is_exec(command);
   const uint32_t flags = runs_queue ? session.transaction()->flags_of_all : command.spec->flags;
   return (flags & command::write) != 0;
+}
+
+// Where expiry is refused, the key's removal is up to the source, whose writes must still find it.
+store::ExpiredKeys expired_keys_for(const WriteGate& gate, const Caller& caller,
+                                    const command::CommandSpec& spec) {
+  const bool is_write = spec.has(command::write);
+  const bool may_remove = is_write ? gate.allows(GateAction::expire_on_write) : gate.allows(GateAction::expire_on_read);
+  if (may_remove && !caller.keeps_expired) [[likely]]
+    return store::ExpiredKeys::remove;
+  return is_write && gate.refuses(GateAction::expire_on_write) ? store::ExpiredKeys::keep : store::ExpiredKeys::hide;
 }
 
 // CLIENT REPLY SKIP mutes its own reply and the next one.
@@ -208,14 +221,9 @@ bool Dispatcher::run(const Planned& planned) {
   session.last_command = is_known ? planned.command : nullptr;
   if (!refused(planned, reply)) {
     const command::Command& command = *planned.command;
-    const FormationGate& gate = runtime_.formation_gate();
     const ClientPause& pause = connections_.client_pause();
-    if ((pause.is_active() &&
-         pause.holds_back(session, command, planned.arguments,
-                          flags_to_run(session, command, planned.arguments))) ||
-        (gate.is_closed() && gate.holds_back(command, planned.arguments)) ||
-        (runtime_.split_gate() == SplitGate::holding &&
-         depends_on_partitions(command, planned.arguments))) {
+    if (pause.is_active() && pause.holds_back(session, command, planned.arguments,
+                          flags_to_run(session, command, planned.arguments))) {
       session.has_counted_next = true;
       return false;
     }
@@ -416,14 +424,15 @@ std::string Dispatcher::right_error(Session& session, const command::Command& co
   std::string error = is_traced ? std::string() : permission_error(session, command);
   if (session.is_limited) [[unlikely]]
     error = right_error(session, command, arguments, std::move(error));
-  if (error.empty() && runtime_.formation_gate().is_closed()) [[unlikely]]
-    error = runtime_.formation_gate().refusal(command);
   if (!error.empty()) return error;
-  if (runtime_.split_gate() == SplitGate::refusing && depends_on_partitions(command, arguments))
-    return std::string(errors::kLoading);
+  const WriteGate& gate = runtime_.gate();
+  if (gate.refuses(GateAction::use_data) && uses_data(*command.spec)) [[unlikely]]
+    return std::string(gate.error(GateAction::use_data));
+  if (gate.refuses(GateAction::route) && depends_on_partitions(command, arguments)) [[unlikely]]
+    return std::string(gate.error(GateAction::route));
   // What shared data is asked passes the gates of the data where it runs.
   const bool runs_away = command.spec->handler != nullptr && runtime_.replication() != nullptr &&
-                         !runtime_.is_merging();
+                         !gate.refuses(GateAction::run_on_data);
   if (!runs_away) {
     std::string data = data_error(*command.spec, flags_to_run(session, command, arguments));
     if (!data.empty()) return data;
@@ -465,12 +474,13 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
 
 [[gnu::always_inline]] inline std::string Dispatcher::data_error(const command::CommandSpec& spec,
                                                                  uint32_t flags) {
-  if (storage_.durability().is_loading()) [[unlikely]] {
-    return spec.has(command::loading) ? std::string() : std::string(errors::kLoading);
+  const WriteGate& gate = runtime_.gate();
+  if (gate.refuses(GateAction::run_command)) [[unlikely]] {
+    return std::string(spec.has(command::loading) ? "" : gate.error(GateAction::run_command));
   }
-  if (runtime_.is_newcomer() || runtime_.is_merging()) [[unlikely]] {
+  if (gate.refuses(GateAction::run_on_data)) [[unlikely]] {
     if (spec.handler != nullptr || saves_data(spec)) {
-      return std::string(runtime_.is_newcomer() ? errors::kNewcomer : errors::kLoading);
+      return std::string(gate.error(GateAction::run_on_data));
     }
   }
   const SequencedRun* const run = exec_.sequenced();
@@ -479,7 +489,7 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
   if (is_out_of_memory_ && (flags & command::denyoom) != 0) {
     return std::string(errors::kOutOfMemory);
   }
-  if (storage_.durability().refuses()) [[unlikely]] {
+  if (gate.refuses(GateAction::write)) [[unlikely]] {
     if ((flags & command::write) != 0 || spec.name == "PING")
       return storage_.durability().refusal();
   }
@@ -496,11 +506,13 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
     }
   }
   if (runtime_.refuses_writes_of(session) && has_write(session, command)) {
-    return write_refusal(runtime_.upstream(), session);
+    return write_refusal(runtime_, session);
   }
-  if (runtime_.upstream().hides_node_from(session)) [[unlikely]] {
+  if (runtime_.gate().refuses(GateAction::client_read) && !session.policy.is_preadmitted) [[unlikely]] {
     const bool is_on_data = spec.handler != nullptr && !spec.has(command::loading);
-    if (is_on_data || is_exec(command)) return std::string(errors::kCopyingSource);
+    if (is_on_data || is_exec(command)) {
+return std::string(runtime_.gate().error(GateAction::client_read));
+}
   }
   if (session.protocol == resp::Protocol::resp2 && session.is_subscribed() &&
       !spec.has(command::while_subscribed)) {
@@ -647,16 +659,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                           resp::ReplyWriter& reply, command::Blocker* blocker) {
   const command::CommandSpec& spec = *command.spec;
   if (spec.has(command::write)) has_only_read_ = false;
-  // While CLIENT PAUSE keeps the data as it is, reads don't remove what has expired.
-  const bool keeps_expired = caller.keeps_expired ||
-                             (runtime_.is_paused() && !spec.has(command::write)) ||
-                             storage_.durability().refuses();
-  store::ExpiredKeys expired =
-      keeps_expired ? store::ExpiredKeys::hide : store::ExpiredKeys::remove;
-  if (runtime_.upstream().is_active()) [[unlikely]] {
-    expired = spec.has(command::write) ? store::ExpiredKeys::keep : store::ExpiredKeys::hide;
-  }
-  store::Writer writer = exec_.writer(caller.db, expired);
+  store::Writer writer = exec_.writer(caller.db, expired_keys_for(runtime_.gate(), caller, spec));
   if (runtime_.replication() != nullptr &&
       storage_.store().has_needed(store::DataFormat::field_times) && spec.has(command::readonly))
       [[unlikely]] {

@@ -185,13 +185,14 @@ bool is_within_full_copy(Storage& storage, DbIndex partition) {
 }
 
 void mark_node_as_loading(Runtime& runtime, Storage& storage) {
-  if (runtime.cluster() != nullptr || !runtime.upstream().is_copying) return;
+  if (runtime.cluster() != nullptr || !runtime.is_copying_source()) return;
   write_link_marker(runtime, storage, DbIndex{0}, {.position = {.number = 1}});
 }
 
 void unmark_loaded_node(Runtime& runtime, Storage& storage) {
-  if (runtime.cluster() != nullptr || runtime.upstream().is_copying) return;
-  if (!storage.may_change_data() || storage.durability().refuses()) return;
+  if (runtime.cluster() != nullptr || runtime.is_copying_source()) return;
+  const WriteGate& gate = runtime.gate();
+  if (!gate.allows(GateAction::maintain) || !gate.allows(GateAction::write_marker)) return;
   if (!is_within_full_copy(storage, DbIndex{0})) return;
   const store::Mutation removal{.kind = store::MutationKind::remove,
                                 .version = storage.store().versions().next(runtime.data_time_ms()),

@@ -171,21 +171,24 @@ void Node::run_turn() {
   SharedData* const shared = shared_data();
   if (runtime_.is_merging()) [[unlikely]]
     look_for_merge();
-  if (shared != nullptr && !runtime_.is_sealed()) shared->receive(*cluster_admin_);
-  const bool hands_over = runtime_.is_merging() && shared != nullptr && !runtime_.is_sealed();
+  const bool may_run = runtime_.gate().allows(GateAction::run_requests);
+  if (shared != nullptr && may_run) shared->receive(*cluster_admin_);
+  const bool hands_over = runtime_.is_merging() && shared != nullptr && may_run;
   if (hands_over) [[unlikely]]
     shared->key_merge().go_on();
-  if (replicaof_->wants_turn() && !runtime_.is_sealed()) [[unlikely]]
+  if (replicaof_->wants_turn() && may_run) [[unlikely]]
     replicaof_->run_turn();
-  if (!runtime_.is_sealed()) exec_.command_batches().run();
+  if (runtime_.gate().has(GateReason::stale)) [[unlikely]]
+    replicaof_->update_gate();
+  if (may_run) exec_.command_batches().run();
   if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
     say_good_bye();
-  if (shared != nullptr && !runtime_.is_sealed()) shared->run();
+  if (shared != nullptr && may_run) shared->run();
   function_journal_->update();
   storage_.resident_memory().note_peak();
   storage_.outbox().end_turn();
   journal_->poll();
-  if (shared != nullptr && !runtime_.is_sealed()) shared->split_progress().end_turn();
+  if (shared != nullptr && may_run) shared->split_progress().end_turn();
   if (!tracer_->runs().empty()) [[unlikely]]
     tracer_->runs().end_turn();
   if (exec_.tracking().is_on()) [[unlikely]]
@@ -204,7 +207,7 @@ bool Node::wants_turn() const {
   const bool has_requests = !modules_.exec.command_batches().is_idle() ||
                             replicaof_->wants_turn() ||
                             (shared_data() != nullptr && shared_data_->has_work());
-  return (has_requests && !runtime_.is_sealed()) || !modules_.connections.replies().is_idle() ||
+  return (has_requests && runtime_.gate().allows(GateAction::run_requests)) || !modules_.connections.replies().is_idle() ||
          modules_.connections.clients().has_closed();
 }
 
@@ -226,6 +229,7 @@ void Node::settings_changed() {
   connections_.client_memory().settings_changed();
   storage_.durability().settings_changed();
   exec_.rights().settings_changed();
+  replicaof_->update_gate();
   if (shared_data_ != nullptr) {
     const MemoryBudget& budget = storage_.budget();
     shared_data_->replication().set_memory_limits({.backlog = budget.backlog,
@@ -297,7 +301,7 @@ void Node::tick() {
     if (stats.recent_latency.is_due(now_s)) {
       stats.recent_latency.note(client_latency(modules_), now_s);
     }
-    if (storage_.may_change_data()) {
+    if (runtime_.gate().allows(GateAction::maintain)) {
       storage_.defragmentation().begin_if_due(runtime_.host().allocator_stats());
     }
     function_journal_->update();
@@ -308,7 +312,7 @@ void Node::tick() {
     if (shared_data() != nullptr) shared_data_->router().waits().age_registrations();
   }
   runtime_.edge().run_unmetered([this, now_ns] { recorder_->tick(now_ns); });
-  if (storage_.may_change_data() && !storage_.durability().refuses() && !runtime_.is_paused()) {
+  if (runtime_.gate().allows(GateAction::retry_claims)) {
     exec_.waiting().retry_claims();
   }
   connections_.clients().tick();
@@ -329,9 +333,7 @@ void Node::tick() {
 void Node::expire_slice(const TimeShare& share) {
   runtime_.refresh_time();
   const uint64_t started = runtime_.env().clock.monotonic_ns();
-  // While CLIENT PAUSE holds writes back, expiry changes nothing either.
-  const bool may_expire = storage_.active_expire && !runtime_.is_paused() &&
-                          !replicaof_->is_active() && storage_.may_change_data();
+  const bool may_expire = storage_.active_expire && runtime_.gate().allows(GateAction::expire);
   const KeyExpiry::Slice slice =
       storage_.key_expiry().run(runtime_.data_time_ms(), listeners(), may_expire, share);
   if (!slice.finished) {

@@ -81,7 +81,7 @@ void SharedData::run() {
 }
 
 void SharedData::receive(ClusterObserver& observer) {
-  replication_.note_disk(!storage_.durability().refuses());
+  replication_.note_disk(runtime_.gate().allows(GateAction::lead));
   exec_.waiting().serve();
   replication_.receive();
   split_progress_.begin_turn();

@@ -98,7 +98,7 @@ member::Refusals TransactionRunner::on_locked(PartitionIndex partition, const Fo
   member::Refusals refusals;
   refusals.is_out_of_memory = !storage_.memory_limit().make_room() ||
                               !storage_.memory_limit().replicas_have_room(caller.db);
-  if (storage_.durability().refuses()) {
+  if (runtime_.gate().refuses(GateAction::write)) {
     refusals.of_writes = storage_.durability().refusal();
   } else if (lacks_good_replicas(runtime_, caller.db)) {
     refusals.of_writes = errors::kTooFewReplicas;

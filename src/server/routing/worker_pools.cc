@@ -37,7 +37,8 @@ WorkerPools::Pool& WorkerPools::join(std::string name) {
 }
 
 uint64_t WorkerPools::pause_left_us(const Pool& pool) const {
-  if (runtime_.is_paused()) return kPoolPauseMs * kUsPerMs;  // an attempt is a write
+  // An attempt is a write.
+  if (runtime_.gate().holds(GateAction::client_write)) return kPoolPauseMs * kUsPerMs;
   if (!pool.has_many_blocked()) return 0;
   return pool.paused_until_us - std::min(pool.paused_until_us, now_us());
 }

@@ -2,10 +2,10 @@
 
 #include <utility>
 
+#include "base/assert.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/formation.h"
-#include "command/errors.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -16,11 +16,11 @@ namespace {
 // if the new cluster has lost its leader.
 constexpr uint64_t kFormationHoldNs = 10 * kNsPerSecond;
 
+}  // namespace
+
 bool uses_data(const command::CommandSpec& spec) {
   return spec.handler != nullptr || spec.has(command::write) || saves_data(spec);
 }
-
-}  // namespace
 
 bool saves_data(const command::CommandSpec& spec) {
   return spec.has(command::no_async_loading) && !spec.has(command::stale);
@@ -43,21 +43,10 @@ FormationGate::State FormationGate::state_by_map() {
 
 bool FormationGate::follow_map() {
   const State before = std::exchange(state_, state_by_map());
+  QUORIS_ASSERT(before != State::open);
+  runtime_.gate().set(GateReason::founding, state_ == State::holding);
+  runtime_.gate().set(GateReason::forming, state_ == State::refusing);
   return before == State::holding && state_ != before;
-}
-
-// CONSISTENCY and TRACE are held back as a whole, because the command inside them cannot wait.
-bool FormationGate::holds_back(const command::Command& command,
-                               std::span<const std::string_view> arguments) const {
-  return state_ == State::holding &&
-         (uses_data(*command.spec) || runs_at_level(command, arguments) ||
-          command.has(command::traces));
-}
-
-std::string FormationGate::refusal(const command::Command& command) const {
-  if (state_ != State::refusing || !uses_data(*command.spec)) return {};
-  if (runtime_.is_newcomer()) return std::string(command::errors::kNewcomer);
-  return std::string(command::errors::kForming);
 }
 
 }  // namespace quoris::server

@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 
 #include "command/table.h"
@@ -20,6 +19,9 @@ class Runtime;
 
 // Returns true for commands that write out the data set, such as SAVE and SYNC.
 [[nodiscard]] bool saves_data(const command::CommandSpec& spec);
+
+// Returns true for the commands of GateAction::use_data.
+[[nodiscard]] bool uses_data(const command::CommandSpec& spec);
 
 // Returns true for a CONSISTENCY that wraps another command, as in CONSISTENCY ALL SET k v.
 [[nodiscard]] bool runs_at_level(const command::Command& command,
@@ -34,13 +36,6 @@ class FormationGate {
   [[nodiscard]] bool update() { return is_closed() && follow_map(); }
 
   [[nodiscard]] bool is_closed() const { return state_ != State::open; }
-
-  // Returns true if the command has to wait.
-  [[nodiscard]] bool holds_back(const command::Command& command,
-                                std::span<const std::string_view> arguments) const;
-
-  // Returns the error for the command, or an empty string if it is not refused.
-  [[nodiscard]] std::string refusal(const command::Command& command) const;
 
  private:
   enum class State : uint8_t { refusing, holding, open };

@@ -1,5 +1,6 @@
 #include "server/runtime/runtime.h"
 
+#include "base/assert.h"
 #include "base/units.h"
 #include "cluster/member/data_time.h"
 #include "cluster/member/member.h"
@@ -26,6 +27,8 @@ Runtime::Runtime(const Parts& parts,
     if (renamed != nullptr) commands_.rename(*renamed, other);
   }
   stats_.commands.resize(commands_.size());
+  gate_.set(GateReason::newcomer, is_newcomer());
+  gate_.set(GateReason::forming, formation_gate_.is_closed());
 }
 
 void Runtime::identify(const std::string* stored_id) {
@@ -76,6 +79,59 @@ command::ClusterDatabases Runtime::databases_of(const Caller& caller) const {
 size_t Runtime::client_databases() const {
   return cluster_ != nullptr ? cluster_databases().count()
                              : static_cast<size_t>(values().databases);
+}
+
+void Runtime::enter(DataPhase phase) {
+  QUORIS_ASSERT(phase != DataPhase::newcomer);
+  QUORIS_ASSERT((phase == DataPhase::loading) == is_newcomer());
+  if (phase == DataPhase::merging) QUORIS_ASSERT(data_phase_ != DataPhase::loading);
+  data_phase_ = phase;
+  gate_.set(GateReason::newcomer, false);
+  gate_.set(GateReason::merging, is_merging());
+}
+
+void Runtime::enter(StopPhase phase) {
+  QUORIS_ASSERT(phase != StopPhase::running);
+  if (phase == StopPhase::handing_over || phase == StopPhase::sealed) QUORIS_ASSERT(is_stopping());
+  stop_phase_ = std::max(stop_phase_, phase);
+  gate_.set(GateReason::stopping, true);
+  gate_.set(GateReason::sealed, is_sealed());
+}
+
+void Runtime::call_off_stop() {
+  QUORIS_ASSERT(!is_leaving());
+  stop_phase_ = StopPhase::running;
+  gate_.set(GateReason::stopping, false);
+}
+
+void Runtime::set_split_gate(SplitGate state) {
+  QUORIS_ASSERT(cluster_ != nullptr);
+  split_gate_ = state;
+  gate_.set(GateReason::splitting, state == SplitGate::holding);
+  gate_.set(GateReason::split_overdue, state == SplitGate::refusing);
+}
+
+void Runtime::set_pause(Pause pause) {
+  if (pause != Pause::none) QUORIS_ASSERT(pause >= pause_);
+  pause_ = pause;
+  gate_.set(GateReason::writes_paused, pause == Pause::write);
+  gate_.set(GateReason::reads_paused, pause == Pause::data);
+  gate_.set(GateReason::all_paused, pause == Pause::all);
+}
+
+void Runtime::set_switchover(Switchover phase) {
+  // A member follows the map, and may skip some of its versions.
+  if (cluster_ == nullptr && phase == Switchover::sealed) {
+    QUORIS_ASSERT(switchover_ == Switchover::pausing);
+  }
+  switchover_ = phase;
+  gate_.set(GateReason::switchover, phase == Switchover::pausing);
+  gate_.set(GateReason::switchover_sealed, phase == Switchover::sealed);
+}
+
+void Runtime::set_copying_source(bool is_copying) {
+  if (is_copying) QUORIS_ASSERT(upstream_.is_active());
+  gate_.set(GateReason::copying_source, is_copying);
 }
 
 void Runtime::stop_now(int exit_status) {

@@ -25,6 +25,7 @@
 #include "server/runtime/node_edge.h"
 #include "server/runtime/split_gate.h"
 #include "server/runtime/upstream.h"
+#include "server/runtime/write_gate.h"
 #include "server/settings/settings_table.h"
 #include "server/stats/hot_keys.h"
 #include "server/stats/latency_monitor.h"
@@ -203,9 +204,14 @@ class Runtime {
   }
 
   // --- state that gates requests ----------------------------------------------------------------
+  // Ask the gate whether an action is allowed. The states below are for their owners and displays.
+  [[nodiscard]] WriteGate& gate() { return gate_; }
+
+  [[nodiscard]] const WriteGate& gate() const { return gate_; }
+
   [[nodiscard]] DataPhase data_phase() const { return data_phase_; }
 
-  void enter(DataPhase phase) { data_phase_ = phase; }
+  void enter(DataPhase phase);
 
   [[nodiscard]] bool is_newcomer() const { return data_phase_ == DataPhase::newcomer; }
 
@@ -219,9 +225,9 @@ class Runtime {
   [[nodiscard]] StopPhase stop_phase() const { return stop_phase_; }
 
   // Never goes back: only call_off_stop() does.
-  void enter(StopPhase phase) { stop_phase_ = std::max(stop_phase_, phase); }
+  void enter(StopPhase phase);
 
-  void call_off_stop() { stop_phase_ = StopPhase::running; }
+  void call_off_stop();
 
   [[nodiscard]] bool is_stopping() const { return stop_phase_ != StopPhase::running; }
 
@@ -237,17 +243,17 @@ class Runtime {
   [[nodiscard]] SplitGate split_gate() const { return split_gate_; }
 
   // For SplitProgress only.
-  void set_split_gate(SplitGate state) { split_gate_ = state; }
+  void set_split_gate(SplitGate state);
 
   [[nodiscard]] Pause pause() const { return pause_; }
 
   // For ClientPause only.
-  void set_pause(Pause pause) { pause_ = pause; }
+  void set_pause(Pause pause);
 
   [[nodiscard]] Switchover switchover() const { return switchover_; }
 
   // For Failover only.
-  void set_switchover(Switchover phase) { switchover_ = phase; }
+  void set_switchover(Switchover phase);
 
   [[nodiscard]] bool is_paused() const {
     return pause_ != Pause::none || switchover_ != Switchover::none;
@@ -257,8 +263,14 @@ class Runtime {
 
   // True if the node follows another server, and is read-only for this caller.
   [[nodiscard]] bool refuses_writes_of(const Caller& caller) const {
-    return upstream_.is_active() && values().replica_read_only && !caller.policy.is_preadmitted;
+    return gate_.refuses(GateAction::client_write) && values().replica_read_only && !caller.policy.is_preadmitted;
   }
+
+  // True while a full sync is arriving over an unfenced link.
+  [[nodiscard]] bool is_copying_source() const { return gate_.has(GateReason::copying_source); }
+
+  // For Replicaof and its link only.
+  void set_copying_source(bool is_copying);
 
  private:
   [[nodiscard]] std::optional<int64_t> known_time_us();
@@ -269,6 +281,7 @@ class Runtime {
   Settings& settings_;
   member::Member* cluster_;
   member::Replication* replication_ = nullptr;
+  WriteGate gate_;
   DataPhase data_phase_;
   StopPhase stop_phase_ = StopPhase::running;
   Pause pause_ = Pause::none;

@@ -41,17 +41,11 @@ class LinkHooks {
 
 struct Upstream {
   std::optional<SourceSetting> source;  // unset: no server is followed
-  bool is_copying = false;              // a full copy is arriving over an unfenced link
 
   [[nodiscard]] bool is_active() const { return source.has_value(); }
 
   // The generation of the link that the cluster map names; 0: there is no fenced link.
   [[nodiscard]] uint64_t generation() const { return source ? source->generation : 0; }
-
-  // True if the node's data is an incomplete copy that the caller must not see.
-  [[nodiscard]] bool hides_node_from(const Caller& caller) const {
-    return is_copying && !caller.policy.is_preadmitted;
-  }
 };
 
 }  // namespace quoris::server

@@ -79,7 +79,6 @@ constexpr std::string_view kRedisOnly[] = {
     "replica-ignore-maxmemory",
     "replica-lazy-flush",
     "replica-priority",
-    "replica-serve-stale-data",
     "sanitize-dump-payload",
     "server_cpulist",
     "set-proc-title",
@@ -91,7 +90,6 @@ constexpr std::string_view kRedisOnly[] = {
     "slave-ignore-maxmemory",
     "slave-lazy-flush",
     "slave-priority",
-    "slave-serve-stale-data",
     "socket-mark-id",
 };
 static_assert(std::ranges::is_sorted(kRedisOnly));

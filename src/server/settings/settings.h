@@ -211,6 +211,7 @@ struct SettingValues {
   std::string masterauth;
   std::string masteruser;
   bool replica_read_only = true;
+  bool replica_serve_stale_data = true;
   std::string node_id;
   // Settings of a cluster. Empty or 0: not set.
   int64_t cluster_port = 0;

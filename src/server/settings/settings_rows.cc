@@ -489,6 +489,12 @@ constexpr SettingRow kRows[] = {
      .kind = YesNo{&V::replica_read_only},
      .help = "Refuses writes from clients while REPLICAOF runs. With `no` they are accepted, but "
              "the source may overwrite them."},
+    {.name = "replica-serve-stale-data",
+     .alias = "slave-serve-stale-data",
+     .group = SettingGroup::data,
+     .kind = YesNo{&V::replica_serve_stale_data},
+     .help = "Serves reads while the link to the `replicaof` source is not up. With `no`, this "
+             "node answers commands on data with -MASTERDOWN, also before its first sync."},
 
     // --- cluster ---
     {.name = "cluster-port",

@@ -77,6 +77,7 @@ void Durability::start() {
                             .same_boot = directory_->is_same_boot()};
   storage_.owner().prepare(options);
   recovery_ = std::make_unique<Recovery>(runtime_.env().disk, storage_.store(), std::move(options));
+  update_gate();
   load_slice();
 }
 
@@ -125,6 +126,7 @@ void Durability::report_torn_tail(const Recovery::Report& report) {
 void Durability::end_loading() {
   report_ = recovery_->report();
   recovery_.reset();
+  update_gate();
   const Recovery::Report& report = *report_;
   for (const std::string& dropped : report.dropped) {
     runtime_.log().write(LogLevel::warning,
@@ -269,6 +271,7 @@ persistence::Recovery::Progress Durability::load_progress() const {
 Status Durability::open_log() {
   QUORIS_ASSERT(!is_closing_log_);
   is_wanted_ = runtime_.values().appendonly;
+  update_gate();
   note_format();
   if (log_) return ok();
   auto opened = AppendLog::open(runtime_.env(), *this,
@@ -280,6 +283,7 @@ Status Durability::open_log() {
   log_ = std::move(opened).value();
   log_->set_memory_budget(storage_.budget().log_sync, storage_.budget().log);
   acknowledged_version_ = storage_.store().versions().last();
+  update_gate();
   storage_.outbox().add_first_listener(*this);
   return ok();
 }
@@ -352,6 +356,7 @@ void Durability::end_closing() {
   is_closing_log_ = false;
   unacknowledged_.clear();
   gives_up_ = false;
+  update_gate();
   turn_has_batches_ = false;
   storage_.owner().release_replies();
   saving_.log_closed();
@@ -361,6 +366,7 @@ void Durability::end_closing() {
 void Durability::settings_changed() {
   was_unwanted_ = was_unwanted_ || (is_wanted_ && !runtime_.values().appendonly);
   is_wanted_ = runtime_.values().appendonly;
+  update_gate();
   if (!is_ready()) return;
   note_awaited();
   if (is_closing_log_) return;  // it is called again
@@ -373,6 +379,14 @@ void Durability::settings_changed() {
   log_->set_memory_budget(storage_.budget().log_sync, storage_.budget().log);
   log_->set_policy(policy_of(runtime_.values().appendfsync));
   release_acknowledged();
+}
+
+void Durability::update_gate() {
+  WriteGate& gate = runtime_.gate();
+  gate.set(GateReason::recovering, is_loading());
+  gate.set(GateReason::log_failing, log_fails());
+  gate.set(GateReason::snapshot_failed, saving_.has_failed());
+  gate.set(GateReason::snapshot_required, saving_.has_failed() && !saving_.refusal().empty());
 }
 
 std::string Durability::refusal() const {
@@ -407,6 +421,8 @@ void Durability::on_batch(std::span<const store::Mutation> batch) {
     storage_.outbox().encoded_body() = log_->append(batch);
   }
   turn_has_batches_ = true;
+  if (log_->room() == 0) [[unlikely]]
+    update_gate();
   for (const store::Mutation& mutation : batch) {
     if (removes(mutation)) last_removal_ = std::max(last_removal_, mutation.version);
     if (mutation.kind == store::MutationKind::swap) last_swap_ = mutation.version;
@@ -452,6 +468,7 @@ void Durability::release_acknowledged() {
     some = true;
   }
   if (some) gives_up_ = false;
+  update_gate();
   some = some || was_unwanted_;
   if (some && !QUORIS_PLANTED("server: who waits for the log is not woken")) {
     storage_.owner().release_replies();
@@ -466,6 +483,7 @@ void Durability::look_after_waiting() {
   if (!waits_on || gives_up_ || !log_) return;
   if (ticks_waited_ < (log_->has_failed() ? kTicksFailing : kTicksSilent)) return;
   gives_up_ = true;
+  update_gate();
   runtime_.log().write(LogLevel::warning,
                        "recent writes are not on disk and may be lost, so their clients get an "
                        "-UNCERTAIN error. The cause: {}. Check the disk and its free space",
@@ -491,8 +509,10 @@ void Durability::on_log_advanced() {
 }
 
 void Durability::on_log_failed(const Error& error) {
+  update_gate();
   if (error.code == Errc::no_space && retention_.give_way()) {
     ticks_making_room_ = kTicksMakingRoom;
+  update_gate();
     runtime_.log().write(LogLevel::warning,
                          "the append-only log cannot be written: {}. Freeing space by removing the "
                          "old files kept for point-in-time restore (restore-retention), so those "
@@ -508,6 +528,7 @@ void Durability::on_log_failed(const Error& error) {
 
 void Durability::on_log_recovered() {
   ticks_making_room_ = 0;
+  update_gate();
   saving_.log_recovered();
   const bool refuses = !saving_.refusal().empty();
   runtime_.log().write(LogLevel::notice, "the append-only log can be written again; {}",
@@ -604,6 +625,7 @@ void Durability::mark_clean(Position end) {
 void Durability::tick() {
   if (ceiling_) ceiling_->tick(storage_.store().versions().last());
   if (ticks_making_room_ > 0) --ticks_making_room_;
+  update_gate();
   look_after_waiting();
   serve_sync_waiters();
   files_.tick();

@@ -72,8 +72,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // Returns true if more waits for an fsync than the memory budget allows.
   [[nodiscard]] bool is_log_over_budget() const { return log_ && log_->is_over_budget(); }
 
-  // refusal() may not be empty.
-  [[nodiscard]] bool refuses() const { return log_fails() || saving_.has_failed(); }
+  // Sets the write gate's reasons about the disk. Call this when one of their inputs has changed.
+  void update_gate();
 
   // Null while nothing is logged.
   [[nodiscard]] persistence::AppendLog* log() { return log_.get(); }

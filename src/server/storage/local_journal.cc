@@ -66,8 +66,7 @@ bool LocalJournal::is_owner() const {
 
 bool LocalJournal::may_insert() {
   return is_rendering_ && is_owner() && status().header.generation != 0 &&
-         !runtime_.upstream().is_active() && runtime_.switchover() != Switchover::sealed &&
-         storage_.may_change_data();
+         runtime_.gate().allows(GateAction::insert_in_journal);
 }
 
 // --- appending ----------------------------------------------------------------------------------
@@ -421,7 +420,7 @@ bool LocalJournal::is_stop_committed() {
 void LocalJournal::update_map() {
   const bool agrees =
       status().header.generation == map_generation_ && status().is_on() == is_on_in_map_;
-  if (agrees || is_proposing_ || !storage_.may_change_data()) return;
+  if (agrees || is_proposing_ || !runtime_.gate().allows(GateAction::maintain)) return;
   if (status().header.generation == 0 && !is_stop_committed()) return;
   if (status().header.generation != 0 && status().header.replaced_setting != map_setting_) {
     // A deposed owner has changed the map, so other partitions may have stopped rendering.
@@ -451,7 +450,7 @@ void LocalJournal::update_map() {
 // --- timers and reports -------------------------------------------------------------------------
 
 void LocalJournal::on_second() {
-  if (!status().is_on() || !is_owner() || !storage_.may_change_data()) return;
+  if (!status().is_on() || !is_owner() || !runtime_.gate().allows(GateAction::maintain)) return;
   trimming_.age();
   idle_seconds_ = runtime_.upstream().is_active() ? 0 : idle_seconds_ + 1;
   const int64_t ttl_s = runtime_.values().repl_backlog_ttl_s;

@@ -55,8 +55,7 @@ std::optional<store::EvictionRule> rule_of(EvictionPolicy policy) {
 
 // Nothing: no key may go.
 std::optional<store::EvictionRule> rule_of(Runtime& runtime) {
-  // The source's next INCR would recreate an evicted key with a wrong value.
-  if (runtime.upstream().is_active()) return std::nullopt;
+  if (runtime.gate().refuses(GateAction::evict)) return std::nullopt;
   const SettingValues& values = runtime.values();
   auto rule = rule_of(values.maxmemory_policy);
   if (rule) rule->samples = static_cast<size_t>(values.maxmemory_samples);
@@ -71,11 +70,8 @@ member::RemoteEviction* MemoryLimit::remote_eviction() const {
   return has_begun ? &replication->remote_eviction() : nullptr;
 }
 
-bool MemoryLimit::may_evict_now() const {
-  // Recovery goes on with what it has loaded, and keys that members bring together are not yet all
-  // there. CLIENT PAUSE keeps the data as it is. The first command behind either makes room.
-  return !storage_.is_loading() && !runtime_.is_paused();
-}
+// The first command after a hold makes room.
+bool MemoryLimit::may_evict_now() const { return !runtime_.gate().holds(GateAction::evict); }
 
 bool MemoryLimit::make_room() {
   if (!storage_.over_memory_limit()) [[likely]]

@@ -71,7 +71,7 @@ void ResidentMemory::check_after(uint64_t turnover) {
   const MemoryBudget& budget = storage_.budget();
   if (stats.resident + budget.headroom < budget.resident) return;
   if (stats.free_pages > budget.free_pages) host.purge_allocator();
-  if (storage_.may_change_data()) storage_.defragmentation().begin_if_due(stats);
+  if (runtime_.gate().allows(GateAction::maintain)) storage_.defragmentation().begin_if_due(stats);
 }
 
 }  // namespace quoris::server

@@ -348,6 +348,7 @@ void Saving::conclude(const Error* error) {
   figures_.running_since_s = 0;
   const bool was_refusing = !refusal().empty();
   figures_.last_was_good = error == nullptr;
+  durability_.update_gate();
   figures_.failures_in_a_row = error == nullptr ? 0 : figures_.failures_in_a_row + 1;
   if (error == nullptr) {
     ++figures_.saves;

@@ -76,13 +76,7 @@ class Storage {
 
   // There is no data yet: it is being loaded, or will be.
   [[nodiscard]] bool is_loading() const {
-    return runtime_.is_newcomer() || durability_.is_loading() || runtime_.is_merging() ||
-           runtime_.formation_gate().is_closed();
-  }
-
-  // Expiry, eviction and defragmentation may run: the data is loaded, and changes can be kept.
-  [[nodiscard]] bool may_change_data() const {
-    return !is_loading() && !runtime_.is_sealed() && !durability_.log_fails();
+    return !runtime_.gate().allows(GateAction::read_store);
   }
 
   // False for the internal keyspaces of a cluster member.

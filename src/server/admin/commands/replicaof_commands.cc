@@ -38,7 +38,7 @@ void handle_replicaof(NodeContext& context) {
     return context.reply().error(errors::wrong_arity(context.command().full_name));
   }
   if (node.failover->is_waiting()) return context.reply().error(kReplicaofDuringFailover);
-  if (ends && !is_forced && node.runtime.upstream().is_copying) {
+  if (ends && !is_forced && node.runtime.is_copying_source()) {
     return context.reply().error(kPromotionWhileLoading);
   }
   const std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));

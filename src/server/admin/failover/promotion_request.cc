@@ -74,7 +74,7 @@ class PromotionRequest final : public Job {
     const member::Member* const cluster = runtime().cluster();
     std::string_view error;
     if (cluster != nullptr ? is_loading_from_source(cluster->map())
-                           : runtime().upstream().is_copying) {
+                           : runtime().is_copying_source()) {
       error = kPromotionWhileLoading;
     } else if (followed->is_stopped || node_.replicaof.status().needs_operator) {
       error = "ERR this replica has stopped following; see its master_link_problem";

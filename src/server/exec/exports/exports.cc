@@ -76,10 +76,10 @@ ExportAnswer Exports::serve(PartitionIndex partition, const ExportRequest& reque
 }
 
 ExportAnswer Exports::begin(PartitionIndex partition, const ExportRequest& request) {
-  if (storage_.is_loading()) return export_error(command::errors::kExportLoading);
+  if (!runtime_.gate().allows(GateAction::read_store)) return export_error(command::errors::kExportLoading);
   ForwardedCaller caller("", "");
   caller.db = DbIndex{raw(partition)};
-  if (runtime_.upstream().hides_node_from(caller) ||
+  if (runtime_.is_copying_source() ||
       (runtime_.replication() != nullptr && hides_partition_from(runtime_, storage_, caller))) {
     return export_error(command::errors::kCopyingSource);
   }

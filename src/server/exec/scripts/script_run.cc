@@ -190,7 +190,7 @@ member::LongScript ScriptRun::status() const {
 std::string ScriptRun::state_against(const command::Command& command) const {
   if (has_written_ || !command.has(command::write)) return {};
   if (rules_.is_read_only_replica) return std::string(errors::kReadOnlyReplica);
-  if (storage_.durability().refuses()) return storage_.durability().refusal();
+  if (runtime_.gate().refuses(GateAction::write)) return storage_.durability().refusal();
   if (lacks_good_replicas(runtime_, session_.db)) return std::string(errors::kTooFewReplicas);
   const SequencedRun* const run = exec_.sequenced();
   if (run != nullptr && !run->refusals.of_writes.empty()) return run->refusals.of_writes;

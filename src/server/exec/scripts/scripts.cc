@@ -135,7 +135,7 @@ std::string Scripts::refusal(uint32_t flags, bool is_readonly, DbIndex db) {
     return std::string(errors::kScriptNotInCluster);
   }
   if (has(script::no_writes)) return {};
-  if (storage_.durability().refuses()) return storage_.durability().refusal();
+  if (runtime_.gate().refuses(GateAction::write)) return storage_.durability().refusal();
   if (is_readonly) return std::string(errors::kScriptWrites);
   if (lacks_good_replicas(runtime_, db)) return std::string(errors::kTooFewReplicas);
   if (!has(script::allow_oom) && exec_.dispatcher().is_out_of_memory()) {

@@ -62,7 +62,10 @@ void JournalClient::submit(JournalRequest request, Done done) {
   }
   // The caller may be inside a command, or inside the data path.
   later(0, [this, request = std::move(request), done = std::move(done)]() mutable {
-    if (storage_.is_loading() || runtime_.is_sealed()) return finish({}, std::move(done));
+    const WriteGate& gate = runtime_.gate();
+    if (!gate.allows(GateAction::read_store) || !gate.allows(GateAction::run_requests)) {
+      return finish({}, std::move(done));
+    }
     if (runtime_.cluster() == nullptr) return serve_here(request, std::move(done));
     send(std::move(request), std::move(done));
   });
@@ -76,7 +79,7 @@ void JournalClient::send(JournalRequest request, Done done) {
     return finish({.outcome = JournalOutcome::unsupported}, std::move(done));
   }
   // The split waits until no request is open.
-  if (runtime_.split_gate() != SplitGate::open) return finish({}, std::move(done));
+  if (!runtime_.gate().allows(GateAction::route)) return finish({}, std::move(done));
   std::string local = storage_.journal().read_unconfirmed(request);
   RemoteRequestWriter writer(RemoteRequestKind::journal, ForwardedCaller("", ""));
   writer.word(encode_fields(request));
@@ -99,7 +102,7 @@ void JournalClient::send(JournalRequest request, Done done) {
 
 void JournalClient::serve_here(const JournalRequest& request, Done done) {
   Durability& durability = storage_.durability();
-  if (!storage_.journal().is_owner() || (!request.is_read() && durability.log_fails())) {
+  if (!storage_.journal().is_owner() || (!request.is_read() && !runtime_.gate().allows(GateAction::maintain))) {
     return finish({}, std::move(done));
   }
   JournalAnswer answer = storage_.journal().serve(request);

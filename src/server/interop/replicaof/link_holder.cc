@@ -260,7 +260,7 @@ void LinkHolder::end_snapshot(const StreamPlace& place, const rdb::FileStream& s
           : fmt::format(". Data that could not be applied was skipped and is missing here (count "
                         "by kind: {}). Copy that data another way if you need it",
                         left_out_.counts()));
-  runtime_.upstream().is_copying = false;
+  runtime_.set_copying_source(false);
   unmark_loaded_node(runtime_, parts_.storage);
   // Without a journal, a standalone node can't resume on this data after a restart either.
   if (link_->peer().is_quoris && left_out_.total() > left_out_before_) {

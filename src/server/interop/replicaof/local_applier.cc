@@ -39,11 +39,10 @@ void LocalApplier::pause(std::string problem) {
 }
 
 void LocalApplier::run(Session* session) {
-  if (session == nullptr || parts_.runtime.is_paused() || !parts_.storage.may_change_data()) {
-    return pause({});
-  }
+  const WriteGate& gate = parts_.runtime.gate();
+  if (session == nullptr || gate.holds(GateAction::apply_source)) return pause({});
   const Durability& durability = parts_.storage.durability();
-  if (durability.refuses()) return pause(durability.refusal());
+  if (gate.refuses(GateAction::apply_source)) return pause(durability.refusal());
   problem_.clear();
   if (durability.is_log_over_budget()) return pause_.set(kUsPerMs);
   Exec& exec = parts_.exec;

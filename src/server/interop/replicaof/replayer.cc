@@ -53,7 +53,7 @@ bool Replayer::has_passed(uint64_t offset) const {
 }
 
 bool Replayer::is_incomplete() const {
-  if (!sequencer_) return parts_.runtime.upstream().is_copying;
+  if (!sequencer_) return parts_.runtime.is_copying_source();
   if (copy_ == FullCopyId()) return sequencer_->has_loading_partition();
   return sequencer_->lowest_position() < position_at(0);
 }
@@ -139,7 +139,7 @@ void Replayer::begin_snapshot(const FullCopyId& copy) {
   copy_ = copy;
   applier_.note_offset(0);
   checkpoint_ = LinkCheckpoint();
-  parts_.runtime.upstream().is_copying = !sequencer_;
+  parts_.runtime.set_copying_source(!sequencer_);
   for (const auto& words : {std::array<std::string_view, 2>{"FLUSHALL", "ASYNC"},
                             std::array<std::string_view, 2>{"FUNCTION", "FLUSH"}}) {
     Parcel parcel;

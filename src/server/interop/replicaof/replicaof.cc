@@ -66,11 +66,19 @@ void Replicaof::look() {
   holder_.reset();
   source_ = std::move(now);
   may_resume_ = true;
-  if (!keeps_link() || source_->is_fenced()) upstream_.is_copying = false;
+  if (!keeps_link() || source_->is_fenced()) runtime_.set_copying_source(false);
+  update_gate();
   if (source_) return;
   if (runtime_.cluster() == nullptr) storage_.journal().refresh();
   runtime_.log().write(LogLevel::notice,
                        "REPLICAOF has ended: no longer replicating from another server");
+}
+
+void Replicaof::update_gate() {
+  WriteGate& gate = runtime_.gate();
+  gate.set(GateReason::following, is_active());
+  gate.set(GateReason::stale, is_active() && !runtime_.values().replica_serve_stale_data &&
+                                  knows_status() && !status().is_up());
 }
 
 void Replicaof::hand_over(const HostPort& target, std::string id, bool is_forced) {
@@ -97,7 +105,7 @@ void Replicaof::on_recovered() {
   // A restart is no consent to replace the data.
   if (source_) source_->is_guarded = storage_.journal().status().header.is_following;
   if (!is_within_full_copy(storage_, DbIndex{0})) return;
-  upstream_.is_copying = is_active();
+  runtime_.set_copying_source(is_active());
   runtime_.log().write(LogLevel::warning,
                        "this node stopped during a REPLICAOF full sync, and holds only a part of "
                        "the source's keys. {}",
@@ -124,11 +132,12 @@ void Replicaof::claim_if_due() {
 
 void Replicaof::tick() {
   look();
+  update_gate();
   if (runtime_.data_phase() == DataPhase::ready) unmark_loaded_node(runtime_, storage_);
   // The first tick precedes the recovery, and a holder made then would find no journal.
   const Durability& durability = storage_.durability();
   const bool is_recovered = durability.directory() == nullptr || durability.is_ready();
-  const bool is_serving = is_recovered && !storage_.is_loading() && !runtime_.is_stopping() &&
+  const bool is_serving = is_recovered && runtime_.gate().allows(GateAction::connect_to_source) &&
                           (generation() == 0 || runtime_.replication() != nullptr);
   if (is_serving) claim_if_due();
   if (!is_serving || !keeps_link()) return holder_.reset();

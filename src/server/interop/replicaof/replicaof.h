@@ -62,6 +62,9 @@ class Replicaof {
   // Looks at what the settings or the map say now. REQUIRES: no command on data runs.
   void look();
 
+  // Tells the write gate whether a source is followed, and whether the data is too stale to serve.
+  void update_gate();
+
   // In a cluster: called before the data path enters the newest map, so that both go by the same.
   void begin_turn();
 

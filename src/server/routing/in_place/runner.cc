@@ -143,8 +143,7 @@ bool InPlaceRunner::may_run_queue(Session& session) const {
   const Transaction& transaction = *session.transaction();
   Runtime& runtime = parts_.runtime;
   if (!may_have_segments(session) || !has_only_segment_entries(transaction) ||
-      transaction.bytes > kLargeItemBytes || runtime.upstream().is_active() ||
-      runtime.switchover() == Switchover::sealed ||
+      transaction.bytes > kLargeItemBytes || !runtime.gate().allows(GateAction::exec_in_place) ||
       runtime.cluster_databases().support == command::ClusterDatabases::Support::unconfirmed) {
     return false;
   }

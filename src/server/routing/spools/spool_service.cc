@@ -54,7 +54,7 @@ void SpoolService::run() {
 }
 
 void SpoolService::sweep(bool is_thorough) {
-  if (!storage_.may_change_data()) return;
+  if (!runtime_.gate().allows(GateAction::maintain)) return;
   std::vector<PartitionIndex> led;
   for (uint16_t i = 0; i < runtime_.partitions(); ++i) {
     if (runtime_.replication()->is_led_here(PartitionIndex{i})) led.push_back(PartitionIndex{i});
