@@ -64,7 +64,8 @@ bool ClientPause::holds_back(const Session& session, const command::Command& com
   if (gate.holds(GateAction::route) && depends_on_partitions(command, arguments)) return true;
   // CONSISTENCY and TRACE are held back as a whole, because the command inside them cannot wait.
   if (gate.holds(GateAction::use_data) &&
-      (uses_data(*command.spec) || runs_at_level(command, arguments) || command.has(command::traces))) {
+      (uses_data(*command.spec) || runs_at_level(command, arguments) ||
+       command.has(command::traces))) {
     return true;
   }
   if (gate.holds(GateAction::client_read)) {

@@ -38,7 +38,8 @@ class ClientPause {
   // False if no command has to wait.
   [[nodiscard]] bool is_active() const {
     using enum GateAction;
-    constexpr GateActions kOfCommands{client_command, client_read, client_write, leased_write, use_data, route};
+    constexpr GateActions kOfCommands{client_command, client_read, client_write,
+                                      leased_write,   use_data,    route};
     return runtime_.gate().holds_any(kOfCommands);
   }
 

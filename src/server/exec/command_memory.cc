@@ -37,14 +37,6 @@ uint64_t heap_limit_of(Runtime& runtime) {
   return net_growth(limit, 16 * kMiB + limit / 32);
 }
 
-std::set<std::string_view> keys_named_by(const CommandMemory::Parts& parts) {
-  std::set<std::string_view> names;
-  if (const auto keys = command::find_keys(parts.command, parts.arguments)) {
-    for (const command::FoundKey& key : *keys) names.insert(parts.arguments[key.position]);
-  }
-  return names;
-}
-
 uint64_t available_memory(Runtime& runtime, const Storage& storage) {
   return net_growth(heap_limit_of(runtime), storage.used_memory());
 }
@@ -55,11 +47,23 @@ uint64_t peak_of_text(Storage& storage, uint64_t bytes) {
 
 }  // namespace
 
+std::set<std::string_view> keys_named_by(const command::Command& command,
+                                         std::span<const std::string_view> arguments) {
+  std::set<std::string_view> names;
+  if (const auto keys = command::find_keys(command, arguments)) {
+    for (const command::FoundKey& key : *keys) names.insert(arguments[key.position]);
+  }
+  return names;
+}
+
+uint64_t working_memory_share(Runtime& runtime, Storage& storage) {
+  return std::max(available_memory(runtime, storage) / 3, 4 * kOrdinaryCommandBytes);
+}
+
 // The rest is for the copies that library functions, commands and the reply make of Lua's strings.
 uint64_t script_memory_max(Runtime& runtime, Storage& storage) {
   const uint64_t limit = runtime.values().script_memory_limit;
-  const uint64_t share =
-      std::max(available_memory(runtime, storage) / 3, 4 * kOrdinaryCommandBytes);
+  const uint64_t share = working_memory_share(runtime, storage);
   return share >= limit ? limit : std::min(limit, storage.owner().script_memory() + share);
 }
 
@@ -72,7 +76,13 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
 }
 
 bool CommandMemory::make_room(const MemoryNeed& need) {
-  if (!can_keep(need.kept)) return false;
+  TransactionMemory& transaction = parts_.exec.transaction_memory();
+  const bool fits = (transaction.must_finish || can_keep(need.kept)) && can_allocate(need);
+  if (!fits) ++transaction.refusals;
+  return fits;
+}
+
+bool CommandMemory::can_allocate(const MemoryNeed& need) {
   const auto fits = [this](const MemoryNeed& one) {
     return has_room(peak_of(one)) || evict_for(one);
   };
@@ -149,6 +159,7 @@ void CommandMemory::replace_reply() {
   roll_back();
   const bool has_written = parts_.command.has(command::write) &&
                            parts_.runtime.stats().keyspace.changes != changes_before_;
+  if (!has_written) ++parts_.exec.transaction_memory().refusals;
   parts_.reply.error(has_written ? kReplyOfWriteDropped : kNoMemoryForCommand);
 }
 
@@ -177,7 +188,7 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
     if (rule.expiring_only && keyspace.expiring() == 0) continue;
     bytes += keyspace.memory();
     if (db != parts_.caller.db) continue;
-    for (const std::string_view key : keys_named_by(parts_)) {
+    for (const std::string_view key : keys_named_by(parts_.command, parts_.arguments)) {
       if (const store::Entry* entry = keyspace.find(keyspace.hashed(key))) bytes -= entry->memory();
     }
   }
@@ -206,7 +217,8 @@ bool CommandMemory::evict_for(const MemoryNeed& need) {
     return storage.owns(db) &&
            runtime.layout().partition_of(db) == runtime.layout().partition_of(parts_.caller.db);
   };
-  rule->is_locked = [&storage, named = keys_named_by(parts_)](DbIndex db, std::string_view key) {
+  rule->is_locked = [&storage, named = keys_named_by(parts_.command, parts_.arguments)](
+                        DbIndex db, std::string_view key) {
     return named.contains(key) || storage.is_locked(db, key);
   };
   // A command that does not know its result yet may still be refused. It must not empty the cache.

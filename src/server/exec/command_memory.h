@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string_view>
 
@@ -21,6 +22,12 @@
 namespace quoris::server {
 
 class Exec;
+
+[[nodiscard]] std::set<std::string_view> keys_named_by(const command::Command& command,
+                                                       std::span<const std::string_view> arguments);
+
+// Returns the part of the free memory that one growing buffer may take, such as an undo log.
+[[nodiscard]] uint64_t working_memory_share(Runtime& runtime, Storage& storage);
 
 // Returns the limit of an interpreter that starts now: `script-memory-limit`, or less if the node
 // has no room for that.
@@ -62,6 +69,7 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
 
   [[nodiscard]] uint64_t stored_bytes() const;
   [[nodiscard]] bool can_keep(uint64_t bytes);
+  [[nodiscard]] bool can_allocate(const MemoryNeed& need);
   [[nodiscard]] uint64_t peak_of(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t peak_of_reply(uint64_t more_bytes) const;
 

@@ -116,10 +116,12 @@ bool has_write(Session& session, const command::Command& command) {
 store::ExpiredKeys expired_keys_for(const WriteGate& gate, const Caller& caller,
                                     const command::CommandSpec& spec) {
   const bool is_write = spec.has(command::write);
-  const bool may_remove = is_write ? gate.allows(GateAction::expire_on_write) : gate.allows(GateAction::expire_on_read);
+  const bool may_remove =
+      is_write ? gate.allows(GateAction::expire_on_write) : gate.allows(GateAction::expire_on_read);
   if (may_remove && !caller.keeps_expired) [[likely]]
     return store::ExpiredKeys::remove;
-  return is_write && gate.refuses(GateAction::expire_on_write) ? store::ExpiredKeys::keep : store::ExpiredKeys::hide;
+  return is_write && gate.refuses(GateAction::expire_on_write) ? store::ExpiredKeys::keep
+                                                               : store::ExpiredKeys::hide;
 }
 
 // CLIENT REPLY SKIP mutes its own reply and the next one.
@@ -223,7 +225,7 @@ bool Dispatcher::run(const Planned& planned) {
     const command::Command& command = *planned.command;
     const ClientPause& pause = connections_.client_pause();
     if (pause.is_active() && pause.holds_back(session, command, planned.arguments,
-                          flags_to_run(session, command, planned.arguments))) {
+                                              flags_to_run(session, command, planned.arguments))) {
       session.has_counted_next = true;
       return false;
     }
@@ -508,11 +510,12 @@ std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t fl
   if (runtime_.refuses_writes_of(session) && has_write(session, command)) {
     return write_refusal(runtime_, session);
   }
-  if (runtime_.gate().refuses(GateAction::client_read) && !session.policy.is_preadmitted) [[unlikely]] {
+  if (runtime_.gate().refuses(GateAction::client_read) && !session.policy.is_preadmitted)
+      [[unlikely]] {
     const bool is_on_data = spec.handler != nullptr && !spec.has(command::loading);
     if (is_on_data || is_exec(command)) {
-return std::string(runtime_.gate().error(GateAction::client_read));
-}
+      return std::string(runtime_.gate().error(GateAction::client_read));
+    }
   }
   if (session.protocol == resp::Protocol::resp2 && session.is_subscribed() &&
       !spec.has(command::while_subscribed)) {
@@ -540,7 +543,7 @@ void Dispatcher::refuse(const command::Command* command, resp::ReplyWriter& repl
   if (command != nullptr && is_exec(*command)) {
     constexpr std::string_view kCode = "ERR ";
     if (error.starts_with(kCode)) error.remove_prefix(kCode.size());
-    reply.error(fmt::format("EXECABORT Transaction discarded because of: {}", error));
+    reply.error(fmt::format("{}{}", errors::kExecAbortedBecause, error));
   } else {
     reply.error(error);
   }

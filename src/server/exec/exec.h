@@ -12,6 +12,7 @@
 #include "server/exec/scripts/scripts.h"
 #include "server/exec/sequenced_run.h"
 #include "server/exec/tracking/tracking.h"
+#include "server/exec/transaction_memory.h"
 #include "server/exec/undo_scope.h"
 #include "server/exec/waiting.h"
 #include "server/storage/storage.h"
@@ -32,6 +33,7 @@ class Exec {
         pubsub_(runtime, connections),
         notifications_(pubsub_),
         undo_(runtime, storage, *this),
+        transaction_memory_(runtime.commands()),
         waiting_(runtime, storage, connections, *this),
         absent_watches_(runtime, storage, connections),
         tracking_(runtime, storage, connections, *this),
@@ -69,6 +71,8 @@ class Exec {
   [[nodiscard]] Notifications& notifications() { return notifications_; }
 
   [[nodiscard]] UndoScope& undo() { return undo_; }
+
+  [[nodiscard]] TransactionMemory& transaction_memory() { return transaction_memory_; }
 
   // Null unless the sequencer is running a batch of transactions.
   [[nodiscard]] SequencedRun* sequenced() { return sequenced_; }
@@ -111,6 +115,7 @@ class Exec {
   PubSub pubsub_;
   Notifications notifications_;
   UndoScope undo_;
+  TransactionMemory transaction_memory_;
   Waiting waiting_;
   AbsentWatches absent_watches_;
   Tracking tracking_;

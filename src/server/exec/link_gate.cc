@@ -11,6 +11,7 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/member/member.h"
+#include "command/errors.h"
 #include "resp/refusals.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -224,7 +225,7 @@ bool is_worth_another_try(std::string_view error) {
 }
 
 std::string_view cause_of_error(std::string_view error) {
-  constexpr std::string_view kAborted = "EXECABORT Transaction discarded because of: ";
+  constexpr std::string_view kAborted = command::errors::kExecAbortedBecause;
   if (error.starts_with(kAborted)) error.remove_prefix(kAborted.size());
   return error;
 }

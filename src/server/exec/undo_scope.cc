@@ -38,8 +38,10 @@ void UndoScope::roll_back(const Savepoint& savepoint) {
   stats.expired_fields = savepoint.stats.expired_fields;
 }
 
+size_t UndoScope::memory() const { return log_.memory() + exec_.pubsub().held_memory(); }
+
 void UndoScope::enforce_limit() {
-  if (!is_active() || log_.memory() + exec_.pubsub().held_memory() > memory_max_) commit();
+  if (!is_active() || memory() > memory_max_) commit();
 }
 
 void UndoScope::commit() {

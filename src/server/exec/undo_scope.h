@@ -40,6 +40,15 @@ class UndoScope {
   [[nodiscard]] Savepoint savepoint();
   void roll_back(const Savepoint& savepoint);
 
+  // Replaces the limit, as UndoLog::limit_copies() does.
+  void limit_copies(size_t memory_max) {
+    memory_max_ = memory_max;
+    log_.limit_copies(memory_max);
+  }
+
+  // The bytes that count against the limit.
+  [[nodiscard]] size_t memory() const;
+
   // Call this after each command.
   void enforce_limit();
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "base/memory_guard.h"
 #include "base/planted.h"
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
+#include "server/exec/transaction_guard.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 #include "store/key_prefetch.h"
@@ -77,19 +77,6 @@ void await_change(Storage& storage, Exec& exec, Caller& caller, const WatchedKey
   caller.await_log(durability.awaited_by(observed));
 }
 
-bool TransactionMemoryGate::admit(Exec& exec, const command::Command& command,
-                                  resp::ReplyWriter& reply) {
-  is_closed_ = is_closed_ || (reply.errors() > errors_before_ && reply.last_error_code() == "OOM");
-  // A script can fail with OOM in Redis too, and the transaction continues there.
-  const bool is_script = command.spec->group == command::CommandGroup::scripting;
-  errors_before_ = is_script ? UINT64_MAX : reply.errors();
-  if (!is_closed_ || command.spec->handler == nullptr || !command.may_change_data()) return true;
-  reply.error(kNoMemoryForCommand);
-  exec.dispatcher().reporter().report_rejected(command.index);
-  exec.dispatcher().reporter().report_error(reply.last_error_code());
-  return false;
-}
-
 void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& caller,
                      const Transaction& transaction, const WatchedKeys& watched,
                      resp::ReplyWriter& reply, std::vector<size_t>* ends) {
@@ -99,11 +86,11 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
     await_change(storage, exec, caller, watched);
     return reply.null_array();
   }
+  caller.set_in_exec(true);
+  TransactionGuard guard({runtime, storage, exec, caller, transaction, reply});
   reply.array(transaction.queue.size());
   if (ends != nullptr) ends->push_back(reply.out().size());
-  caller.set_in_exec(true);
   auto keyspace = transaction.keyspaces.begin();
-  TransactionMemoryGate gate;
   TransactionPrefetch prefetch(storage.store(), transaction);
   transaction.for_each([&](const command::Command& command, auto arguments) {
     if (caller.is_redirected) return;
@@ -111,15 +98,19 @@ void run_transaction(Runtime& runtime, Storage& storage, Exec& exec, Caller& cal
     if (keyspace != transaction.keyspaces.end()) caller.db = *keyspace++;
     // The client's node replies to PUBLISH. The message is sent from here, in commit order.
     if (const std::optional<PubSub::Kind> kind = PubSub::published_by(command)) {
-      exec.pubsub().publish(*kind, arguments[1], arguments[2]);
+      guard.run(command, arguments, reply,
+                [&] { exec.pubsub().publish(*kind, arguments[1], arguments[2]); });
       return;
     }
     // Whether its user may do this was looked at where the client is.
-    if (gate.admit(exec, command, reply)) {
-      exec.dispatcher().call(caller, command, arguments, {}, reply);
-    }
+    guard.run(command, arguments, reply,
+              [&] { exec.dispatcher().call(caller, command, arguments, {}, reply); });
     if (ends != nullptr) ends->push_back(reply.out().size());
   });
+  if (!guard.finish()) {
+    exec.dispatcher().reporter().report_error(reply.last_error_code());
+    if (ends != nullptr) ends->clear();
+  }
   caller.set_in_exec(false);
   runtime.refresh_time();
 }

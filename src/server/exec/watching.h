@@ -31,18 +31,6 @@ class Storage;
 // happened to the keys, as a reader of them would.
 void await_change(Storage& storage, Exec& exec, Caller& caller, const WatchedKeys& watched);
 
-// Refuses the rest of a transaction's writes once one of its commands has had no memory. In Redis
-// that command would succeed, so `LRANGE; DEL` must not delete what nobody has read.
-class TransactionMemoryGate {
- public:
-  // Call this before each command, with the same writer. Returns false after an error reply.
-  [[nodiscard]] bool admit(Exec& exec, const command::Command& command, resp::ReplyWriter& reply);
-
- private:
-  uint64_t errors_before_ = UINT64_MAX;  // of the previous command; the maximum ignores its error
-  bool is_closed_ = false;
-};
-
 // Runs the queue of a caller without a session and replies with an array, or with a null array if a
 // watched key has changed. REQUIRES: a batch of the outbox is open; all commands are on data; the
 // transaction is not broken. If the queue runs, `ends` (optional) receives the offsets in

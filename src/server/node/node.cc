@@ -207,8 +207,8 @@ bool Node::wants_turn() const {
   const bool has_requests = !modules_.exec.command_batches().is_idle() ||
                             replicaof_->wants_turn() ||
                             (shared_data() != nullptr && shared_data_->has_work());
-  return (has_requests && runtime_.gate().allows(GateAction::run_requests)) || !modules_.connections.replies().is_idle() ||
-         modules_.connections.clients().has_closed();
+  return (has_requests && runtime_.gate().allows(GateAction::run_requests)) ||
+         !modules_.connections.replies().is_idle() || modules_.connections.clients().has_closed();
 }
 
 void Node::note_turn() {

@@ -161,8 +161,8 @@ Step BlockingPlan::retry(const PlanContext& context, Wait& wait,
                          std::optional<bool> is_first_filled) {
   Runtime& runtime = waits_.runtime_;
   const bool was_refused = std::exchange(is_refused_, false);
-  const bool may_write = runtime.gate().allows(GateAction::retry_blocked) &&
-                         !runtime.refuses_writes_of(session_);
+  const bool may_write =
+      runtime.gate().allows(GateAction::retry_blocked) && !runtime.refuses_writes_of(session_);
   if (wait.filled.empty() || session_.is_leaving() || !(may_write || wait.is_read())) {
     return step::Suspend{&wait.resume};
   }

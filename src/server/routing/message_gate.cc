@@ -85,7 +85,8 @@ void MessageGate::close(PartitionIndex partition, Group& group) {
 // Only a change keeps a retry from running. This one deletes a reserved key that is absent.
 void MessageGate::write_empty_change(DbIndex db) {
   store::Store& store = storage_.store();
-  if (store::link_markers_in(store.db(db)) > 0 || !runtime_.gate().allows(GateAction::write_marker) ||
+  if (store::link_markers_in(store.db(db)) > 0 ||
+      !runtime_.gate().allows(GateAction::write_marker) ||
       QUORIS_PLANTED("server: a script that only publishes leaves no change")) {
     return;
   }

@@ -146,7 +146,8 @@ void RemoteWaits::poll(bool claims_only) {
     std::map<QueueId, SessionId> pollers;
     waiters.for_each([&](SessionId id) {
       const Wait& wait = waits_.at(id);
-      if (wait.queue.claim.empty() ? claims_only : runtime_.gate().holds(GateAction::client_write)) return;
+      if (wait.queue.claim.empty() ? claims_only : runtime_.gate().holds(GateAction::client_write))
+        return;
       if (connections_.clients().find(id)->is_leaving()) return;
       if (wait.is_reader() || wait.is_stalled) return add_poll(id);
       pollers.try_emplace(wait.queue, id);

@@ -263,7 +263,8 @@ class Runtime {
 
   // True if the node follows another server, and is read-only for this caller.
   [[nodiscard]] bool refuses_writes_of(const Caller& caller) const {
-    return gate_.refuses(GateAction::client_write) && values().replica_read_only && !caller.policy.is_preadmitted;
+    return gate_.refuses(GateAction::client_write) && values().replica_read_only &&
+           !caller.policy.is_preadmitted;
   }
 
   // True while a full sync is arriving over an unfenced link.

@@ -512,7 +512,7 @@ void Durability::on_log_failed(const Error& error) {
   update_gate();
   if (error.code == Errc::no_space && retention_.give_way()) {
     ticks_making_room_ = kTicksMakingRoom;
-  update_gate();
+    update_gate();
     runtime_.log().write(LogLevel::warning,
                          "the append-only log cannot be written: {}. Freeing space by removing the "
                          "old files kept for point-in-time restore (restore-retention), so those "

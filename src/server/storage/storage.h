@@ -75,9 +75,7 @@ class Storage {
   void settings_changed();
 
   // There is no data yet: it is being loaded, or will be.
-  [[nodiscard]] bool is_loading() const {
-    return !runtime_.gate().allows(GateAction::read_store);
-  }
+  [[nodiscard]] bool is_loading() const { return !runtime_.gate().allows(GateAction::read_store); }
 
   // False for the internal keyspaces of a cluster member.
   [[nodiscard]] bool holds_client_keys(DbIndex db) const;

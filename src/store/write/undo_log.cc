@@ -40,6 +40,7 @@ void UndoLog::begin(size_t memory_max) {
   QUORIS_ASSERT(store_.undo_log_ == nullptr);
   store_.undo_log_ = this;
   memory_max_ = memory_max;
+  counts_detached_ = true;
   savepoint_version_ = store_.versions().last();
 }
 
@@ -156,7 +157,9 @@ void UndoLog::save_small(const Target& target) {
 
 bool UndoLog::detach(const Target& target) {
   const size_t memory = target.entry->memory();
-  if (!add({.kind = Kind::detached, .db = target.db}, {}, memory)) return false;
+  if (!add({.kind = Kind::detached, .db = target.db}, {}, counts_detached_ ? memory : 0)) {
+    return false;
+  }
   store_.db(target.db).detach(target.key, *target.entry);
   detached_.push_back(target.entry);
   detached_memory_ += memory;
@@ -298,7 +301,8 @@ void UndoLog::end_records() {
 void UndoLog::save_database(DbIndex db, bool is_lazy) {
   Keyspace& keyspace = store_.db(db);
   const size_t memory = sizeof(Flushed) + keyspace.memory();
-  if (!add({.kind = Kind::flushed, .db = db, .version = store_.db_version(db)}, {}, memory)) return;
+  const Record record{.kind = Kind::flushed, .db = db, .version = store_.db_version(db)};
+  if (!add(record, {}, counts_detached_ ? memory : 0)) return;
   flushed_.push_back({.keyspace = std::move(keyspace), .is_lazy = is_lazy});
   detached_memory_ += memory;
 }

@@ -48,6 +48,12 @@ class UndoLog {
   // REQUIRES: the store has no active log.
   void begin(size_t memory_max);
 
+  // Replaces the limit until the commit. Detached values, which need no new memory, stop counting.
+  void limit_copies(size_t memory_max) {
+    memory_max_ = memory_max;
+    counts_detached_ = false;
+  }
+
   [[nodiscard]] bool is_active() const { return store_.undo_log() == this; }
 
   // REQUIRES for both: is_active(), and no Writer is in the middle of a change.
@@ -60,9 +66,10 @@ class UndoLog {
   // Returns true for a small entry, of which the log saves an image before its first change.
   [[nodiscard]] static bool is_copied_whole(const Entry& entry);
 
-  // Bytes that the log holds, including detached values.
+  // Bytes that the log holds, including detached values if they count against its limit.
   [[nodiscard]] size_t memory() const {
-    return records_.size() * sizeof(Record) + bytes_.size() + detached_memory_;
+    return records_.size() * sizeof(Record) + bytes_.size() +
+           (counts_detached_ ? detached_memory_ : 0);
   }
 
  private:
@@ -186,6 +193,7 @@ class UndoLog {
 
   Store& store_;
   size_t memory_max_ = 0;
+  bool counts_detached_ = true;
   Version savepoint_version_ = kNoVersion;  // newer entries were written after the last savepoint
   std::vector<Record> records_;
   std::string bytes_;

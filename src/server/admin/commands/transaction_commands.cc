@@ -6,6 +6,7 @@
 #include "command/errors.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
+#include "server/exec/transaction_guard.h"
 #include "server/exec/watching.h"
 
 namespace quoris::server {
@@ -22,13 +23,12 @@ void run_queue(Modules& node, Session& session, resp::ReplyWriter& reply) {
   // A writer of their own: their errors count for them, not for EXEC.
   resp::ReplyWriter inner(dropped, reply.protocol());
   bool muted = session.muted();
+  TransactionGuard guard({node.runtime, node.storage, node.exec, session, transaction, reply});
   if (!muted) reply.array(transaction.queue.size());
-  TransactionMemoryGate gate;
   transaction.for_each([&](const command::Command& command, auto arguments) {
     inner.redirect(muted || session.closing() ? dropped : session.out());
-    if (gate.admit(node.exec, command, inner)) {
-      node.exec.dispatcher().call_queued(session, command, arguments, inner);
-    }
+    guard.run(command, arguments, inner,
+              [&] { node.exec.dispatcher().call_queued(session, command, arguments, inner); });
     if (muted && session.reply_mode == ReplyMode::on) {
       session.out().splice(std::exchange(dropped, {}));  // CLIENT REPLY ON is answered
       muted = false;
@@ -38,6 +38,7 @@ void run_queue(Modules& node, Session& session, resp::ReplyWriter& reply) {
     if (session.closes_now()) session.out().clear();
     dropped.clear();
   });
+  static_cast<void>(guard.finish());
   session.finish_exec();
 }
 

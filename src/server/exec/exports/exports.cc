@@ -76,7 +76,8 @@ ExportAnswer Exports::serve(PartitionIndex partition, const ExportRequest& reque
 }
 
 ExportAnswer Exports::begin(PartitionIndex partition, const ExportRequest& request) {
-  if (!runtime_.gate().allows(GateAction::read_store)) return export_error(command::errors::kExportLoading);
+  if (!runtime_.gate().allows(GateAction::read_store))
+    return export_error(command::errors::kExportLoading);
   ForwardedCaller caller("", "");
   caller.db = DbIndex{raw(partition)};
   if (runtime_.is_copying_source() ||

@@ -200,6 +200,7 @@ std::string ScriptRun::state_against(const command::Command& command) const {
                                 !storage_.memory_limit().replicas_have_room(session_.db) &&
                                 !QUORIS_PLANTED("overload: a script ignores a full replica");
   if (has_full_replica || exec_.dispatcher().is_out_of_memory()) {
+    ++exec_.transaction_memory().refusals;
     return std::string(errors::kOutOfMemory);
   }
   return {};

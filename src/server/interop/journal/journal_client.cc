@@ -102,7 +102,8 @@ void JournalClient::send(JournalRequest request, Done done) {
 
 void JournalClient::serve_here(const JournalRequest& request, Done done) {
   Durability& durability = storage_.durability();
-  if (!storage_.journal().is_owner() || (!request.is_read() && !runtime_.gate().allows(GateAction::maintain))) {
+  if (!storage_.journal().is_owner() ||
+      (!request.is_read() && !runtime_.gate().allows(GateAction::maintain))) {
     return finish({}, std::move(done));
   }
   JournalAnswer answer = storage_.journal().serve(request);

@@ -45,7 +45,8 @@ store::MergeState SpoolMerger::read_state() {
 
 bool SpoolMerger::may_merge() {
   LocalJournal& journal = storage_.journal();
-  return journal.map_generation() != 0 && journal.is_owner() && runtime_.gate().allows(GateAction::maintain) &&
+  return journal.map_generation() != 0 && journal.is_owner() &&
+         runtime_.gate().allows(GateAction::maintain) &&
          journal.status().header.generation == journal.map_generation();
 }
 

@@ -1,0 +1,227 @@
+#include "server/exec/transaction_guard.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/chain_cap.h"
+#include "base/planted.h"
+#include "base/text.h"
+#include "command/errors.h"
+#include "server/exec/command_memory.h"
+#include "server/exec/exec.h"
+
+namespace quoris::server {
+namespace {
+
+bool has_set_with_get(const TransactionMemory& memory, const Transaction& transaction) {
+  const auto is_get = [](std::string_view word) { return equals_ignoring_case(word, "GET"); };
+  bool found = false;
+  transaction.for_each([&](const command::Command& command, auto arguments) {
+    found = found || (memory.kind_of(command) == QueuedKind::set &&
+                      std::ranges::any_of(arguments.subspan(3), is_get));
+  });
+  return found;
+}
+
+size_t queued_argument_count(const Transaction& transaction, size_t index) {
+  return transaction.borrowed.empty() ? transaction.queue[index].lengths.size()
+                                      : transaction.borrowed_counts[index];
+}
+
+bool is_data_write(const command::Command& command) {
+  return command.spec->handler != nullptr && command.may_change_data();
+}
+
+}  // namespace
+
+TransactionGuard::TransactionGuard(const Parts& parts)
+    : parts_(parts),
+      memory_(parts.exec.transaction_memory()),
+      reply_start_(parts.reply.out().size()),
+      first_db_(parts.caller.db) {
+  // A source's transaction is admitted or retried as a whole, and its commands are not checked.
+  if (parts.caller.policy.is_replayed) return;
+  const Method method = plan();
+  if (method == Method::undo) begin_undo();
+  if (method != Method::dry_run) return;
+  if (!QUORIS_PLANTED("server: an irreversible MULTI has no dry run") && !passes_dry_run()) {
+    state_ = State::aborted;
+  }
+  memory_.must_finish = true;
+}
+
+TransactionGuard::Method TransactionGuard::plan() {
+  const Transaction& transaction = parts_.transaction;
+  Method method = Method::none;
+  Method so_far = Method::none;  // what an abort at the current command would take
+  Method at_read = Method::none;
+  size_t read_end = 0;
+  bool knows_sets = false;
+  bool sets_reply = false;
+  for (size_t i = 0; i < transaction.queue.size(); ++i) {
+    const QueuedKind kind = memory_.kind_of(*transaction.queue[i].command);
+    if (kind == QueuedKind::inert) continue;
+    if (kind == QueuedKind::read) {
+      read_end = i + 1;
+      at_read = so_far;
+      continue;
+    }
+    so_far = std::max(so_far, kind == QueuedKind::irreversible ? Method::dry_run : Method::undo);
+    const bool has_options = kind == QueuedKind::set && queued_argument_count(transaction, i) > 3;
+    if (has_options && !std::exchange(knows_sets, true)) {
+      sets_reply = has_set_with_get(memory_, transaction);
+    }
+    if (kind == QueuedKind::refusable || (has_options && sets_reply)) {
+      guarded_ = i + 1;
+      method = so_far;
+    } else if (read_end > guarded_ && is_data_write(*transaction.queue[i].command)) {
+      guarded_ = read_end;
+      method = at_read;
+    }
+  }
+  return method;
+}
+
+// --- the undo log --------------------------------------------------------------------------------
+
+// An outer scope is that of a request that may be redirected, or of the sequencer's run.
+void TransactionGuard::begin_undo() {
+  UndoScope& undo = parts_.exec.undo();
+  owns_scope_ = !undo.is_active();
+  start_ = owns_scope_ ? undo.begin(SIZE_MAX) : undo.savepoint();
+  // The sequencer undoes everything, and transaction-size-limit bounds that.
+  if (parts_.exec.sequenced() != nullptr) return;
+  undo_max_ = working_memory_share(parts_.runtime, parts_.storage);
+  undo.limit_copies(undo_max_);
+}
+
+void TransactionGuard::after_undoable_command() {
+  if (state_ == State::aborted) return;
+  if (done_ == guarded_) return end_undo();
+  UndoScope& undo = parts_.exec.undo();
+  if (!undo.is_active()) {
+    memory_.must_finish = true;
+    end_undo();
+  } else if (undo.memory() > undo_max_ / 2) {
+    // The next command could overflow the log, after which no abort is possible.
+    state_ = State::aborted;
+  }
+}
+
+void TransactionGuard::end_undo() {
+  start_.reset();
+  if (owns_scope_) parts_.exec.undo().commit();
+}
+
+// --- the dry run ---------------------------------------------------------------------------------
+
+bool TransactionGuard::passes_dry_run() {
+  Caller& caller = parts_.caller;
+  QUORIS_ASSERT(caller.session() != nullptr);  // a primary gets only commands that can be undone
+  UndoScope& undo = parts_.exec.undo();
+  // A log with a limit would commit the dry run, so try_command() enforces `undo_max_`.
+  const UndoScope::Savepoint start = undo.begin(SIZE_MAX);
+  undo.limit_copies(SIZE_MAX);
+  undo_max_ = working_memory_share(parts_.runtime, parts_.storage);
+  const bool no_touch = std::exchange(caller.no_touch, true);
+  ByteChain replies;
+  resp::ReplyWriter reply(replies, parts_.reply.protocol());
+  bool passes = true;
+  parts_.transaction.for_each([&](const command::Command& command, auto arguments) {
+    if (passes && ++done_ <= guarded_) passes = try_command(command, arguments, reply);
+  });
+  undo.roll_back(start);
+  undo.commit();
+  parts_.runtime.stats().keyspace = start.stats;
+  caller.no_touch = no_touch;
+  caller.db = first_db_;
+  done_ = 0;
+  return passes;
+}
+
+bool TransactionGuard::try_command(const command::Command& command, Arguments arguments,
+                                   resp::ReplyWriter& reply) {
+  const command::CommandSpec& spec = *command.spec;
+  if (spec.name == "SELECT") {
+    const auto db = static_cast<uint64_t>(parse_int64(arguments[1]).value_or(-1));
+    if (db < parts_.runtime.client_databases()) parts_.caller.db = static_cast<DbIndex>(db);
+  }
+  // A script may have effects outside the data, so it must not run twice.
+  if (spec.handler == nullptr || spec.group == command::CommandGroup::scripting) return true;
+  if (command.may_change_data()) {
+    // At worst, the undo log copies all values that the command names.
+    store::Keyspace& keyspace = parts_.storage.store().db(parts_.caller.db);
+    size_t bytes = parts_.exec.undo().memory();
+    for (const std::string_view key : keys_named_by(command, arguments)) {
+      if (const store::Entry* entry = keyspace.find(keyspace.hashed(key))) bytes += entry->memory();
+    }
+    if (bytes > undo_max_) return false;
+  }
+  const uint64_t errors = reply.errors();
+  const uint64_t refusals = memory_.refusals;
+  parts_.exec.dispatcher().run_unreported(parts_.caller, command, arguments, reply);
+  return memory_.refusals == refusals || reply.errors() == errors ||
+         !is_essential(command, arguments);
+}
+
+// --- refusals ------------------------------------------------------------------------------------
+
+// Returns true if the transaction must not continue without the command that has just run.
+bool TransactionGuard::is_essential(const command::Command& command, Arguments arguments) {
+  if (command.may_change_data()) return true;
+  if (done_ > guarded_) return false;
+  if (!last_writes_) {
+    last_writes_ = std::make_unique<LastWrites>();
+    size_t position = 0;
+    parts_.transaction.for_each([&](const command::Command& queued, auto words) {
+      ++position;
+      if (!is_data_write(queued)) return;
+      const std::set<std::string_view> keys = keys_named_by(queued, words);
+      if (keys.empty()) last_writes_->of_any_key = position;
+      for (const std::string_view key : keys) last_writes_->of_key[key] = position;
+    });
+  }
+  const auto is_written_later = [this](std::string_view key) {
+    return last_writes_->of_key[key] > done_;
+  };
+  return last_writes_->of_any_key > done_ ||
+         std::ranges::any_of(keys_named_by(command, arguments), is_written_later);
+}
+
+void TransactionGuard::on_refusal(const command::Command& command, Arguments arguments) {
+  if (state_ != State::running || !is_essential(command, arguments)) return;
+  const bool has_overflowed = start_ && !parts_.exec.undo().is_active();
+  const bool can_abort = done_ <= guarded_ && !memory_.must_finish && !has_overflowed &&
+                         !QUORIS_PLANTED("server: a MULTI without memory keeps its first writes");
+  state_ = can_abort ? State::aborted : State::refusing_writes;
+}
+
+bool TransactionGuard::admit(const command::Command& command, resp::ReplyWriter& reply) {
+  if (state_ == State::aborted) return false;
+  if (!is_data_write(command)) return true;
+  reply.error(kNoMemoryForCommand);
+  CommandReporter& reporter = parts_.exec.dispatcher().reporter();
+  reporter.report_rejected(command.index);
+  reporter.report_error(reply.last_error_code());
+  return false;
+}
+
+bool TransactionGuard::finish() {
+  memory_.must_finish = false;
+  if (start_) {
+    if (state_ == State::aborted) parts_.exec.undo().roll_back(*start_);
+    end_undo();
+  }
+  if (state_ != State::aborted) [[likely]]
+    return true;
+  parts_.caller.db = first_db_;
+  if (ByteChain& out = parts_.reply.out(); out.size() > reply_start_) {
+    const ChainCap cap(out, reply_start_);  // so that the dropped replies are not copied
+    static_cast<void>(out.take_behind(reply_start_));
+  }
+  parts_.reply.error(std::string(command::errors::kExecAbortedBecause) + kNoMemoryForCommand);
+  return false;
+}
+
+}  // namespace quoris::server

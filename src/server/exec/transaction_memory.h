@@ -1,0 +1,39 @@
+// TransactionMemory: what the running transaction and the memory checks tell each other, and which
+// commands those checks can refuse. TransactionGuard acts on it.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "command/table.h"
+
+namespace quoris::server {
+
+enum class QueuedKind : uint8_t {
+  inert,         // has no effect, and is never refused
+  read,          // its reply may not fit
+  plain_write,   // has an effect that can be undone, and is never refused
+  set,           // SET: a plain write, unless it has the GET option
+  refusable,     // a write or script that may lack memory
+  irreversible,  // a command about the node or the connection
+};
+
+class TransactionMemory {
+ public:
+  explicit TransactionMemory(const command::CommandTable& commands);
+
+  [[nodiscard]] QueuedKind kind_of(const command::Command& command) const {
+    return kinds_[command.index];
+  }
+
+  // Counts the times that a running command has been denied memory.
+  uint64_t refusals = 0;
+
+  // The running transaction can't be undone. As in Redis, its writes may exceed `maxmemory`.
+  bool must_finish = false;
+
+ private:
+  std::vector<QueuedKind> kinds_;
+};
+
+}  // namespace quoris::server
