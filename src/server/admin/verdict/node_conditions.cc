@@ -129,7 +129,7 @@ bool is_site_empty(Modules& node) {
 
 void find_source_faults(Modules& node, RaisedConditions& found) {
   const member::Member* const cluster = node.runtime.cluster();
-  if (node.runtime.upstream().is_copying ||
+  if (node.runtime.is_copying_source() ||
       (cluster != nullptr && is_loading_from_source(cluster->map()))) {
     found.raise(Condition::loading, "a full sync is loading the source's data");
   }
