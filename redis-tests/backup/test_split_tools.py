@@ -211,14 +211,14 @@ class Running(SplitTest):
         self.assertEqual(set(re.findall(r"key:\d+", said)), missing)
 
     def test_status_says_what_a_split_waits_for(self):
-        self.quoris("status", self.node.address, says="partitions: 1,")
+        self.await_status(self.node, "partitions: 1,")
         self.node.call("CLUSTER", "REBALANCE", "PAUSE")
         self.nodes.begin(1)
         self.nodes.wait_agreed(4, LEAVE_S)
         self.quoris("status", self.node.address, status=1, says="a split is due (rebalancing")
         self.node.call("CLUSTER", "REBALANCE", "RESUME")
         self.nodes.wait_settled(2 * LEAVE_S)
-        self.quoris("status", self.node.address, says="partitions: 512,")
+        self.await_status(self.node, "partitions: 512,")
 
 
 if __name__ == "__main__":

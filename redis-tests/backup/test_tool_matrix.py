@@ -94,7 +94,7 @@ class Matrix(ToolTest):
         first, second = nodes.nodes
         second.call("CONFIG", "SET", "maxmemory", 1)
         wait_until(lambda: b"full=1" in first.call("INFO"), "the first node knows", DEADLINE_S)
-        self.check(first.port, {"status": (1, f"maxmemory is reached on .*{second.name}")})
+        self.check(first.port, {"status": (1, f"{second.name}: maxmemory is reached")})
         for node in nodes.nodes:
             node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
         limit = int(second.info("memory")["used_memory"]) + 2**21

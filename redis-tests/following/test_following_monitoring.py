@@ -1,13 +1,12 @@
 """Followers and a standby's lag in METRICS, STATUS and `quoris status`."""
 
 import json
-import subprocess
 import unittest
 
 from support.fixtures.replicaof import info_of
 from support.fixtures.tools import ToolTest, url
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow
-from support.harness import QUORIS, clean_environment, wait_until
+from support.harness import wait_until
 from support.metrics import read_metrics
 
 
@@ -17,17 +16,6 @@ def samples(server, name):
 
 class Monitoring(ToolTest, FollowingTest):
     NODES = 3
-
-    def await_status(self, node, says, status=0):
-        """A change of the cluster map, such as a new user, unsettles it for a moment."""
-        def output():
-            done = subprocess.run([QUORIS, "status", url(node)], capture_output=True,
-                                  env=clean_environment(), timeout=PATIENCE_S, check=False)
-            said.append(done.stdout)
-            return done.returncode == status and says.encode() in done.stdout
-        said = []
-        wait_until(output, f"status {status} with {says!r}", PATIENCE_S)
-        return said[-1]
 
     def test_every_node_of_a_standby_shows_its_lag_and_differing_users(self):
         source, nodes = self.target, self.site()

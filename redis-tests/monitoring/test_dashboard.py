@@ -23,25 +23,20 @@ FIRST_LINES = {
     "alone": "quoris is up. It is standalone: its data has no replica.",
     "healthy": "All 3 nodes are up. Tolerates 1 failure.",
     "two": "Both nodes are up. If one fails, the cluster stops.",
-    "two_dead": "node1 cannot reach a majority of the nodes: "
-                "its clients can read and write at level ANY only.",
-    "split": "node1 cannot reach a majority of the nodes: "
-             "its clients can read and write at level ANY only.",
-    "moving": "All 4 nodes are up. Tolerates 1 failure.",
-    "paused": "Rebalancing is paused: 260 partitions wait for CLUSTER REBALANCE RESUME.",
-    "twelve": "node5 is out of service: its clock is off, or its disk is failing.",
-    "names": "'\"&amp;</td><script>document.title='har… is down: "
-             "its partitions have other primaries. Tolerates 1 more failure.",
-    "nulls": "No leader is known. The nodes are electing one.",
-    "fault": "The replicas on node3 are 1.4 s behind.",
+    "two_dead": "This node cannot reach a majority of the cluster.",
+    "split": "This node cannot reach a majority of the cluster.",
+    "moving": "Not settled.",
+    "paused": "Not settled.",
+    "twelve": "node5 is STALE.",
+    "names": "'\"&amp;</td><script>document.title='harmed'</script> is DOWN.",
+    "nulls": "No status is available yet.",
+    "fault": "All 3 nodes are up. Tolerates 1 failure.",
     "test_cluster": "All 3 nodes are up. Tolerates 1 failure.",
-    "full": "node1 can't write its log: check its disk.",
-    "standby": "This standby is 42 s behind 10.1.0.1:6379.",
-    "outside": "node1 has not joined the cluster yet, and serves no data.",
-    "simulation": "node2 is down: its partitions have other primaries. "
-                  "One more failure stops the cluster.",
-    "dead": "node2 is down: its 171 partitions have other primaries. "
-            "One more failure stops the cluster.",
+    "full": "The node can't write its log.",
+    "standby": "The standby is 42 s behind.",
+    "outside": "This node has not joined a cluster yet.",
+    "simulation": "node2 is DOWN.",
+    "dead": "node2 is DOWN.",
 }
 
 
@@ -116,6 +111,9 @@ class MadeUp(BrowserTest):
                 self.assertEqual(page.complaints(), [])
                 wider = "document.documentElement.scrollWidth - innerWidth"
                 self.assertLessEqual(page.run(wider), 0, "it has to be scrolled sideways")
+        self.assertIn("The 171 partitions of node2 have other primaries. "
+                      "One more failure stops the cluster.", dying.text("#findings"))
+        self.assertIn("made-up: Run NODES.", dying.text("#findings"))
 
     def test_an_hour_of_history_is_there_when_the_page_opens(self):
         page = self.open("healthy", dark=True)
@@ -136,7 +134,7 @@ class MadeUp(BrowserTest):
 
     def test_a_degraded_node_is_named_with_the_reason(self):
         page = self.open("twelve")
-        self.wait_for(page, "#verdict", "8 is degraded: it answers slowly.")
+        self.wait_for(page, "#verdict", "8 is DEGRADED (slow).")
         self.assertIn("degraded: slow", page.text("#node-rows"))
 
     def test_a_node_shows_its_slots_port(self):
@@ -481,7 +479,8 @@ class ThreeNodes(BrowserTest):
         self.find(page, "foo")
         self.wait_for(page, "#found-place", "The only partition, slot 12182.")
         primary.kill()
-        self.wait_for(page, "#headline", f"{primary.name} is down. The primary is n")
+        self.wait_for(page, "#headline", f"{primary.name} is DOWN.")
+        self.wait_for(page, "#findings", "The primary is n")
         primary.begin()
         cluster.wait_agreed(3)
 
@@ -491,7 +490,7 @@ class ThreeNodes(BrowserTest):
         cluster.wait_settled()
         node.call("CLUSTER", "REBALANCE", "PAUSE")
         node.call("CONFIG", "SET", "auto-split", "yes")
-        self.wait_for(page, "#verdict", "A split is due: rebalancing is paused")
+        self.wait_for(page, "#verdict", "A split is due (rebalancing is paused")
         node.call("CLUSTER", "REBALANCE", "RESUME")
         self.wait_for(page, "#ring-text", "512 partitions")
         self.assertNotIn("spare", page.text("#node-rows"))
@@ -520,7 +519,7 @@ class ThreeNodes(BrowserTest):
         self.assertEqual(page.complaints(), [])
 
         last.kill()
-        cluster.wait(lambda: "n3 is down" in page.text("#headline"), "the page shows it",
+        cluster.wait(lambda: "n3 is DOWN" in page.text("#headline"), "the page shows it",
                      DOWN_S + 2)
         self.assertRegex(page.text("#node-rows"), r"n3[^$]*DOWN")
         self.wait_for(page, "#event-rows", "n3 is down.")

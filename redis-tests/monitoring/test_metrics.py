@@ -140,11 +140,8 @@ class InACluster(ClusterTest, MetricsTest):
     def check_alert_rules(self, metrics):
         with open(os.path.join(ROOT, "docs", "alerts.yaml"), encoding="utf-8") as file:
             asked = set(re.findall(r"\b(?:redis|quoris)_[a-z_]+", file.read()))
-        # These exist only with REPLICAOF, with followers and with TLS.
-        self.assertEqual(asked - set(metrics), {"redis_master_link_up",
-                                                "quoris_standby_lag_seconds",
-                                                "quoris_follower_lag_bytes",
-                                                "quoris_tls_certificate_expiry_timestamp_seconds"})
+        # It has samples only while a condition is active.
+        self.assertLessEqual(asked - set(metrics), {"quoris_condition"})
 
     def complete_status(self, node):
         status = json.loads(node.call("STATUS"))

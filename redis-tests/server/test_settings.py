@@ -399,11 +399,12 @@ class Settings(unittest.TestCase):
         self.assertIn("quoris", output.lower())
 
     def test_pages_of_the_docs_are_current(self):
-        for page in ("commands", "settings"):
+        for name in ("commands.md", "settings.md", "conditions.md", "alerts.yaml"):
+            page = name.partition(".")[0]
             status, output = self.run_to_end("docs", page)
             self.assertEqual(status, 0)
-            with open(os.path.join(ROOT, f"docs/{page}.md"), encoding="utf-8") as file:
-                self.assertEqual(file.read(), output, f"quoris docs {page} > docs/{page}.md")
+            with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as file:
+                self.assertEqual(file.read(), output, f"quoris docs {page} > docs/{name}")
 
     def test_unix_socket(self):
         path = os.path.join(self.folder.name, "quoris.sock")

@@ -1,24 +1,8 @@
 // The source that this node or cluster follows, and its own followers.
 
-const FOLLOWING_WARNS_S = 10;
-
 /** @param {Status} status */
-function* followingFindings({ source, followers }) {
-  if (source) {
-    const address = visible(source.address);
-    const why = source.problem ? `: ${visible(source.problem, 300)}` : "";
-    if (source.needs_operator) yield bad(`The link to the source ${address} has stopped${why}.`);
-    else if (source.state === "sync") yield warn(`A full sync from ${address} is running.`);
-    else if (source.state !== "connected") yield warn(`The link to ${address} is down${why}.`);
-    else if (source.lag_ms > FOLLOWING_WARNS_S * 1000) {
-      yield warn(`This standby is ${time(source.lag_ms * 1000)} behind ${address}.`);
-    } else yield note(`This is a standby of ${address}.`);
-  }
-  for (const { address, state, silent_s } of followers ?? []) {
-    if (state === "online" && silent_s > FOLLOWING_WARNS_S) {
-      yield warn(`The follower ${visible(address)} has been silent for ${seconds(silent_s)}.`);
-    }
-  }
+function* standbyNote({ source }) {
+  if (source) yield note(`This is a standby of ${visible(source.address)}.`);
 }
 
 /** @type {Record<string, string>} */

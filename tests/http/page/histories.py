@@ -75,6 +75,7 @@ def cluster(second: float, nodes: list[Status], partitions: int = 512, leader: i
                     "rebalancing": {"under_way": 0, "waiting": 0, "paused": False,
                                     "seconds_left": None},
                     "faults": [], "may_fault": False},
+        "health": "healthy", "conditions": [],
         "nodes": nodes, "partitions": places, "stats": figures(second, nodes),
         "slow": [
             {"time_s": 1_789_999_940, "us": 48_200, "command": "KEYS user:*",
@@ -84,6 +85,15 @@ def cluster(second: float, nodes: list[Status], partitions: int = 512, leader: i
         "hot": [{"key": "user:1", "per_s": 820.5}, {"key": "session:ab12", "per_s": 96.25},
                 {"key": "rate:10.0.0.9", "per_s": 41}],
     }
+
+
+def judged(status: Status, severity: str, *texts: str) -> Status:
+    """Adds conditions to the server's verdict."""
+    status["conditions"] += [{"name": "made-up", "severity": severity, "text": text,
+                              "remedy": "Run `NODES`."} for text in texts]
+    if severity != "notice":
+        status["health"] = "degraded"
+    return status
 
 
 def recorded(status: Status) -> Status:
@@ -139,7 +149,7 @@ def dead(second: float) -> Status:
     behind = int((second - 4) * 900)
     status["stats"]["lag"][0] = {"node": "node2", "changes": behind, "bytes": behind * 64,
                                  "ms": int((second - 4) * 1000)}
-    return status
+    return judged(status, "warning", f"node2 is {state.upper()}")
 
 
 def two_dead(second: float) -> Status:
@@ -149,7 +159,7 @@ def two_dead(second: float) -> Status:
              node(3, state="down", keys=None, memory=None)]
     status = cluster(second, nodes, places=places, leader=0)
     status["cluster"].update(in_touch=False, settled=False)
-    return status
+    return judged(status, "critical", "this node cannot reach a majority of the cluster")
 
 
 def split(second: float) -> Status:
@@ -159,7 +169,7 @@ def split(second: float) -> Status:
     status["cluster"].update(in_touch=False, settled=False, may_fault=True,
                              faults=["PARTITION WITH node2 node3"])
     status["stats"].update(hints_pending=37, refused=5120, uncertain=3)
-    return status
+    return judged(status, "critical", "this node cannot reach a majority of the cluster")
 
 
 def moving(second: float) -> Status:
@@ -169,7 +179,7 @@ def moving(second: float) -> Status:
     status["cluster"].update(settled=False, rebalancing={
         "under_way": min(left, 64), "waiting": max(left - 64, 0), "paused": False,
         "seconds_left": left // 9})
-    return status
+    return judged(status, "warning", "not settled")
 
 
 def paused(second: float) -> Status:
@@ -190,7 +200,8 @@ def twelve(second: float) -> Status:
     status = cluster(second, nodes, partitions=1024, failures=1)
     status["cluster"].update(name="production-eu", racks=3, survives_rack_loss=False, hosts=12,
                              survives_host_loss=True)
-    return status
+    judged(status, "warning", "node5 is STALE", "node8 is DEGRADED (slow)")
+    return judged(status, "notice", "the loss of one rack can make keys unavailable")
 
 
 def names(second: float) -> Status:
@@ -205,7 +216,7 @@ def names(second: float) -> Status:
                        "command": f"SET {evil} \n\u202etxt.exe " + "x" * 300}]
     status["hot"] = [{"key": evil, "per_s": 12}, {"key": "line\nfeed\u0000\u202eabc", "per_s": 3},
                      {"key": "k" * 128 + "... (272 more bytes)", "per_s": 0.38}]
-    return status
+    return judged(status, "warning", f"{nodes[2]['id']} is DOWN", "a" * 180 + " is STALE")
 
 
 def nulls(second: float) -> Status:
@@ -220,6 +231,7 @@ def nulls(second: float) -> Status:
                              rebalancing=None, faults=None, may_fault=None, replication_factor=None)
     for name in status["stats"]:
         status["stats"][name] = None
+    status.update(health=None, conditions=None)
     return {**status, "partitions": None, "slow": None, "hot": None, "uptime_s": None}
 
 
@@ -227,7 +239,7 @@ def fault(second: float) -> Status:
     status = healthy(second)
     status["cluster"].update(may_fault=True, faults=["DELAY 200 50 WITH node3", "DROP 20 TO node2"])
     status["stats"]["lag"][1].update(changes=412, bytes=61_000, ms=1400)
-    return status
+    return judged(status, "notice", "the replicas on node3 are 1400 ms behind")
 
 
 def test_cluster(second: float) -> Status:
@@ -242,7 +254,7 @@ def full(second: float) -> Status:
     status["nodes"][2]["memory"] = 2040 * MB
     status["stats"]["log"]["last_write_ok"] = False
     status["stats"].update(refused=910, conflicts=2, repairs=1, keys_repaired=4)
-    return status
+    return judged(status, "critical", "the node can't write its log")
 
 
 def standby(second: float) -> Status:
@@ -252,13 +264,16 @@ def standby(second: float) -> Status:
     followers = [{"address": "10.0.0.9:0", "state": "online", "silent_s": 30, "lag_bytes": 3 * MB},
                  {"address": "10.0.0.8:6379", "state": "send_bulk", "silent_s": 0,
                   "lag_bytes": None}]
-    return {**healthy(second), "source": source, "followers": followers}
+    status = {**healthy(second), "source": source, "followers": followers}
+    judged(status, "warning", "the standby is 42 s behind")
+    return judged(status, "notice", "the follower 10.0.0.9:0 has been silent for 30 s")
 
 
 def outside(second: float) -> Status:
     """It waits to be let in."""
     status = cluster(second, [node(1, state="joining")], leader=0, places=[[1]])
     status["cluster"].update(in_touch=False, settled=False, partitions=None)
+    judged(status, "warning", "this node has not joined a cluster yet")
     return {**status, "partitions": None}
 
 
