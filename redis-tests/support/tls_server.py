@@ -34,6 +34,13 @@ class Certificates:
              f"basicConstraints=critical,CA:{'FALSE' if by else 'TRUE'}", *signer, *added],
             check=True, capture_output=True)
 
+    def expire(self, name, by):
+        """Signs NAME.crt again, so that it ends now."""
+        file = self.path(name + ".crt")
+        subprocess.run(["openssl", "x509", "-in", file, "-out", file, "-days", "0",
+                        "-CA", self.path(by + ".crt"), "-CAkey", self.path(by + ".key")],
+                       check=True, capture_output=True)
+
     def settings(self, name):
         return ["--tls-cert-file", self.path(name + ".crt"), "--tls-key-file",
                 self.path(name + ".key"), "--tls-ca-cert-file", self.path("ca.crt")]

@@ -65,6 +65,7 @@ enum class Condition : uint8_t {
   connections_high,
 
   standby_never_synced,
+  standby_stale,
   standby_stopped,
   standby_syncing,
   source_link_down,

@@ -80,7 +80,7 @@ constexpr auto kRows = std::to_array<GateRow>({
                  insert_in_journal},
      .error = command::errors::kReadOnlyReplica},
     {.reason = Reason::stale,
-     .condition = Condition::source_link_down,
+     .condition = Condition::standby_stale,
      .refuses = {client_read},
      .error = command::errors::kMasterDown},
     {.reason = Reason::copying_source,

@@ -1,6 +1,7 @@
 // The verdict of a cluster, and /health/ok-to-stop.
 #include "server/admin/verdict/verdict.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "server/admin/monitoring/readiness.h"
@@ -36,7 +37,7 @@ class JudgedMembers : public ThreeMembers {
 
 }  // namespace
 
-TEST_CASE("verdict: each condition has one row, which can be reported", "[server]") {
+TEST_CASE("verdict: each condition has one row", "[server]") {
   const auto rows = condition_rows();
   for (size_t i = 0; i < rows.size(); ++i) {
     const ConditionRow& row = condition_row(static_cast<Condition>(i));
@@ -98,12 +99,14 @@ TEST_CASE("verdict: a node without a majority names quoris recover", "[server]")
   CHECK(members.verdict().health() == "unavailable");
   CHECK(has(members.ask(0, {"INFO", "conditions"}), "quoris recover"));
   CHECK_FALSE(members.may_stop(0));
-  CHECK(members.run_until([&] { return members.machine(0).has_logged("quoris recover"); }, 20'000));
+  const auto advises = [](const std::string& line) { return has(line, "quoris recover"); };
+  CHECK(members.run_until(
+      [&] { return std::ranges::any_of(members.machine(0).log_lines(), advises); }, 20'000));
 }
 
 TEST_CASE("verdict: a node with a failing disk doesn't blame the network", "[server]") {
   JudgedMembers members;
-  members.world.node(2).disk().fail(sim::SimDisk::Operation::write, FAULT);
+  members.world.node(2).disk().fail(sim::SimDisk::Operation::write, {.count = UINT64_MAX});
   REQUIRE(members.ask(0, {"CONFIG", "SET", "moves-per-second", "2"}) == "+OK\r\n");
   REQUIRE(members.run_until([&] { return !why_not_ready(members.modules(2)).empty(); }));
   CHECK_THAT(why_not_ready(members.modules(2)), Catch::Contains("disk"));
@@ -120,7 +123,8 @@ TEST_CASE("verdict: a spare is not ready while no key is available", "[server]")
   while (members.number_of(lost) != holder) ++lost;
   members.kill(lost);
   members.run(6'000);
-  CHECK(why_not_ready(members.modules((lost + 1) % 3)) == "no key has a majority of its replicas up");
+  CHECK(why_not_ready(members.modules((lost + 1) % 3)) ==
+        "no key has a majority of its replicas up");
 }
 
 TEST_CASE("verdict: a split is advised only beside a spare", "[server]") {

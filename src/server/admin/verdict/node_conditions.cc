@@ -24,28 +24,27 @@ constexpr uint64_t kConnectionsHighPercent = 90;
 constexpr int64_t kCertificateNoticeS = int64_t{14} * kSecondsPerDay;
 constexpr int64_t kStandbyLagMaxMs = 10'000;
 
+void find_gate_reasons(const WriteGate& gate, RaisedConditions& found) {
+  for (const GateRow& row : gate_rows()) {
+    // Any election interrupts the lease, so find_standing() reports that only after a grace period.
+    if (!gate.has(row.reason) || row.reason == GateReason::awaiting_map) continue;
+    if (row.condition && !found.has(*row.condition)) found.raise(*row.condition);
+  }
+  if (found.has(Condition::joining)) found.clear(Condition::forming);
+}
+
 void find_phase(Modules& node, RaisedConditions& found) {
   const bool drains =
       node.runtime.drain().is_active() && !QUORIS_PLANTED("server: a draining node is ready");
-  if (node.runtime.is_stopping() || drains) found.raise(Condition::stopping);
+  if (drains) found.raise(Condition::stopping);
   if (node.exec.scripts().runs_long()) found.raise(Condition::script_busy);
-  if (node.runtime.is_newcomer()) {
-    found.raise(Condition::joining);
-  } else if (node.runtime.formation_gate().is_closed()) {
-    found.raise(Condition::forming);
-  } else if (node.storage.is_loading()) {
-    found.raise(Condition::loading);
-  }
 }
 
 void find_disk_faults(Modules& node, RaisedConditions& found) {
-  const Durability& durability = node.storage.durability();
-  if (durability.log_fails()) {
-    found.raise(Condition::disk_failing);
-  } else if (node.runtime.cluster() != nullptr && node.runtime.cluster()->is_raft_disk_failing()) {
+  if (node.runtime.cluster() != nullptr && node.runtime.cluster()->is_raft_disk_failing())
     found.raise(Condition::disk_failing, "the node can't write its Raft state");
-  }
-  if (!durability.saving().figures().last_was_good) found.raise(Condition::snapshot_failed);
+  if (!node.storage.durability().saving().figures().last_was_good)
+    found.raise(Condition::snapshot_failed);
 }
 
 // Says why member::Readiness is not satisfied. REQUIRES: find_disk_faults() has run.
@@ -83,8 +82,6 @@ bool lacks_min_replicas(Modules& node) {
 }
 
 void find_held_writes(Modules& node, RaisedConditions& found) {
-  if (node.runtime.pause() == Pause::write) found.raise(Condition::writes_paused);
-  if (node.runtime.pause() > Pause::write) found.raise(Condition::clients_paused);
   if (node.failover->is_waiting() || node.failover->is_handing_over())
     found.raise(Condition::switchover_waiting);
   if (lacks_min_replicas(node)) found.raise(Condition::min_replicas_unmet);
@@ -163,6 +160,7 @@ void find_source_faults(Modules& node, RaisedConditions& found) {
 RaisedConditions node_conditions(Modules& node) {
   RaisedConditions found = node.runtime.conditions();
   node.runtime.edge().run_unmetered([&node, &found] {
+    find_gate_reasons(node.runtime.gate(), found);
     find_phase(node, found);
     find_disk_faults(node, found);
     const member::Member* const cluster = node.runtime.cluster();
