@@ -9,6 +9,7 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
+#include "cluster/control/newcomer_wait.h"
 #include "cluster/topology/map_codec.h"
 
 namespace quoris::control {
@@ -92,6 +93,7 @@ void Control::start() {
   update_peers();
   publish_notes();
   warn_if_two_members(context_);
+  update_newcomer_wait(context_);
   // Applying entries now may cause a fatal error. The breath defers on_fatal to the first turn.
   begin_breath();
   pump();
@@ -467,6 +469,7 @@ void Control::map_changed(const topology::ClusterMap& before) {
   if (peers_.take_end_of_ahead(before.version)) update_peers();
   log_degraded_members(context_, before, monitor_.judge());
   log_split(context_, before);
+  update_newcomer_wait(context_);
   if (before.members == map_.members && before.partitions == map_.partitions) return;
   log_member_changes(context_, before, *gossip_, time_);
   if (before.find(self_.number) != nullptr && context_.own_entry() == nullptr) {

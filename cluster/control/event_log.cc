@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/split_policy.h"
 
 namespace quoris::control {
@@ -72,6 +73,12 @@ std::string why_degraded(topology::Degradation reason,
                      slowness->is_disk ? "disk" : "CPU and network");
 }
 
+std::string_view departure_clause(const topology::ClusterMap& map, const Member& member) {
+  if (is_vacated(map, member))
+    return ", and is vacated: other nodes take its replicas and its vote";
+  return member.departs ? ", and will be removed once its data has moved" : "";
+}
+
 }  // namespace
 
 std::string name_for_log(const topology::ClusterMap& map, NodeNumber node) {
@@ -86,8 +93,7 @@ void log_member_changes(const Context& context, const topology::ClusterMap& befo
     if (old != nullptr && old->state == member.state && old->departs == member.departs) continue;
     context.log.write(LogLevel::notice, "cluster: {} (node {}) is {}{}{}", member.name,
                       raw(member.number), topology::state_name(member.state),
-                      member.departs ? ", and will be removed once its data has moved" : "",
-                      why_stale(member, gossip, time));
+                      departure_clause(context.map, member), why_stale(member, gossip, time));
   }
   for (const Member& old : before.members) {
     if (context.map.find(old.number) != nullptr) continue;

@@ -234,6 +234,14 @@ void Member::set_load(const NodeLoad& load) {
       {.memory = load.memory, .maxmemory = load.maxmemory, .ops_per_s = load.ops_per_s});
 }
 
+void Member::set_draining(bool is_draining) {
+  control_->status().set_flag(membership::Notes::kDraining, is_draining);
+}
+
+void Member::set_evicts(bool evicts) {
+  control_->status().set_flag(membership::Notes::kEvicts, evicts);
+}
+
 void Member::note_syncs(uint64_t count, uint64_t last_us, bool are_awaited) {
   control_->monitor().note_syncs(count, last_us, are_awaited);
 }

@@ -196,6 +196,10 @@ class Member final : public TurnHandler {
   void set_keys(uint64_t keys);
   // Sets the memory use and operation rate that other nodes display for this one.
   void set_load(const NodeLoad& load);
+
+  // Tell the Raft leader that this node is about to stop, and that its policy may evict any key.
+  void set_draining(bool is_draining);
+  void set_evicts(bool evicts);
   // Reports the log's fsyncs for the judgement of this node's health
   // (control/health/health_monitor.h).
   void note_syncs(uint64_t count, uint64_t last_us, bool are_awaited);

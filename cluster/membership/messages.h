@@ -76,8 +76,10 @@ struct Notes {
   // The member must not be removed yet: it departs and has writes that others' partitions lack, or
   // clients; or it doesn't know that it departs.
   static constexpr uint32_t kHasHints = 1U << 6;
+  static constexpr uint32_t kEvicts = 1U << 9;  // it may evict any key to make room
   // A script has blocked the member for too long: others are to take over its partitions.
   static constexpr uint32_t kScriptFailover = 1U << 10;
+  static constexpr uint32_t kDraining = 1U << 11;  // it still serves, but is about to stop
   // Redundancy: `spare` plus one (0: not known), and `is_damaged`.
   static constexpr uint32_t kSpare = 0x7000;
   static constexpr uint32_t kDamaged = 0x8000;

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/planted.h"
 #include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
@@ -13,6 +14,7 @@ namespace quoris::topology {
 namespace {
 
 constexpr std::string_view kLeavingMark = "leaving";
+constexpr std::string_view kVacatedMark = "vacated";
 constexpr std::string_view kReturnedMark = "returned";
 
 std::string departure_setting(NodeNumber node) {
@@ -52,7 +54,32 @@ bool is_removed(const ClusterMap& map, const Member& member) {
 bool is_given_up(const ClusterMap& map, const Member& member) {
   if (!is_down_and_departs(member)) return false;
   const std::string_view mark = mark_of(map, member.number);
+  if (mark == kVacatedMark && QUORIS_PLANTED("healing: a vacated member is given up")) return true;
   return mark == given_up_mark(member) || (is_superseded(member) && mark != kReturnedMark);
+}
+
+bool is_vacated(const ClusterMap& map, const Member& member) {
+  return member.departs && !is_superseded(member) && mark_of(map, member.number) == kVacatedMark;
+}
+
+MapChange mark_vacated(const ClusterMap& map, NodeNumber node) {
+  ReplaceSetting change{
+      .name = departure_setting(node), .seen = std::nullopt, .value = std::string(kVacatedMark)};
+  if (const std::string* const mark = map.find_setting(change.name)) change.seen = *mark;
+  return change;
+}
+
+MapChange cancel_departure(const ClusterMap& map, const Member& member) {
+  return SetDeparting{
+      .member = {.number = member.number, .boot = member.boot, .version = map.version},
+      .departs = false};
+}
+
+std::optional<MapChange> unmark_vacated(const ClusterMap& map, const Member& member) {
+  if (member.departs || mark_of(map, member.number) != kVacatedMark) return std::nullopt;
+  return ReplaceSetting{.name = departure_setting(member.number),
+                        .seen = std::string(kVacatedMark),
+                        .value = std::nullopt};
 }
 
 std::optional<MapChange> mark_leaving(const ClusterMap& map, NodeNumber node) {
@@ -64,7 +91,8 @@ std::optional<MapChange> mark_leaving(const ClusterMap& map, NodeNumber node) {
 std::optional<MapChange> mark_removed(const ClusterMap& map, NodeNumber node) {
   const Member* member = map.find(node);
   const bool is_down = member != nullptr && member->state == MemberState::down;
-  if (!is_down || mark_of(map, node) != kLeavingMark) return std::nullopt;
+  const std::string_view mark = mark_of(map, node);
+  if (!is_down || (mark != kLeavingMark && mark != kVacatedMark)) return std::nullopt;
   return set_mark(map, node, {});
 }
 

@@ -2,6 +2,8 @@
 //
 //   leaving    LEAVE. The cluster waits for the member, as it does for any other that is down.
 //   removed    REMOVE. The cluster goes on without it wherever that loses no acknowledged write.
+//   vacated    Removed by the leader (healing.h). It stays listed, because it may hold hints, and
+//              its departure is cancelled if it returns.
 //   given up   REMOVE FORCE, or a successor under its name. The cluster goes on at any cost.
 //
 // A takeover decides whether it would lose writes, not the command. So a REMOVE that races with
@@ -20,18 +22,29 @@
 
 namespace quoris::topology {
 
-// The member is down, and an operator or a successor has said that it will not come back.
+// The member is down, and the cluster goes on without it. This includes vacated members.
 [[nodiscard]] bool is_removed(const ClusterMap& map, const Member& member);
 
 // The member is removed, and the loss of whatever only it holds was accepted.
 [[nodiscard]] bool is_given_up(const ClusterMap& map, const Member& member);
+
+// The member departs only because the leader has found it dead.
+[[nodiscard]] bool is_vacated(const ClusterMap& map, const Member& member);
+
+// Precedes the leader's SetDeparting. It is refused if an operator's mark gets there first.
+[[nodiscard]] MapChange mark_vacated(const ClusterMap& map, NodeNumber node);
+
+[[nodiscard]] MapChange cancel_departure(const ClusterMap& map, const Member& member);
 
 // The changes below are empty if the map needs none.
 
 // Accompanies the SetDeparting of a LEAVE.
 [[nodiscard]] std::optional<MapChange> mark_leaving(const ClusterMap& map, NodeNumber node);
 
-// Revokes mark_leaving() for a member that is down.
+// Revokes mark_vacated() for a member that does not depart.
+[[nodiscard]] std::optional<MapChange> unmark_vacated(const ClusterMap& map, const Member& member);
+
+// Revokes mark_leaving() or mark_vacated() for a member that is down.
 [[nodiscard]] std::optional<MapChange> mark_removed(const ClusterMap& map, NodeNumber node);
 
 // Gives up a member that is down and departs. The mark is void once the member changes in any way,

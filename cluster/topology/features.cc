@@ -52,6 +52,7 @@ Release first_release_with(Feature feature) {
     case Feature::journal:
       return {.major_number = 0, .minor_number = 4};
     case Feature::declarations:
+    case Feature::healing:
     case Feature::key_moves:
       return {.major_number = 0, .minor_number = 5};
   }

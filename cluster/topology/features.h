@@ -33,6 +33,7 @@ enum class Feature : uint8_t {
   declarations,       // the cluster adopts the settings that its members are started with
   splitting,          // one partition can split into the cluster's capacity
   journal,            // store::DataFormat::journal, and all requests and messages about followers
+  healing,            // the leader vacates dead members, and marks newcomers
   key_moves,          // store::DataFormat::key_moves
 };
 

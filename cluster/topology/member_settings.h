@@ -10,9 +10,11 @@ inline constexpr std::string_view kDegradedPrefix = "degraded-node-";
 inline constexpr std::string_view kDepartureOf = "departure-of-";
 inline constexpr std::string_view kHandedOver = "handed-over-";
 inline constexpr std::string_view kHostOf = "host-of-";
+inline constexpr std::string_view kNewcomerPrefix = "newcomer-";
 inline constexpr std::string_view kRackOf = "rack-of-";
 inline constexpr std::string_view kSlotsModeOf = "slots-mode-of-";
 inline constexpr std::string_view kSlotsPortsOf = "slots-ports-of-";
+inline constexpr std::string_view kSurplusPrefix = "surplus-node-";
 inline constexpr std::string_view kTlsPortOf = "tls-port-of-";
 inline constexpr std::string_view kWeightOf = "weight-of-";
 
@@ -20,8 +22,8 @@ inline constexpr std::string_view kWeightOf = "weight-of-";
 inline constexpr std::string_view kBefore = "before-";
 
 // A prefix that is missing here would pass its setting on to the number's next holder.
-inline constexpr std::array kMemberSettingPrefixes = {kDegradedPrefix, kDepartureOf, kHandedOver,
-                                                      kHostOf,         kRackOf,      kSlotsModeOf,
-                                                      kSlotsPortsOf,   kTlsPortOf,   kWeightOf};
+inline constexpr std::array kMemberSettingPrefixes = {
+    kDegradedPrefix, kDepartureOf,  kHandedOver,    kHostOf,    kNewcomerPrefix, kRackOf,
+    kSlotsModeOf,    kSlotsPortsOf, kSurplusPrefix, kTlsPortOf, kWeightOf};
 
 }  // namespace quoris::topology

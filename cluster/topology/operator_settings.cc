@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/member_settings.h"
 
@@ -126,7 +127,8 @@ std::vector<PlacementSetting> previous_placement(const ClusterMap& map) {
 std::vector<NodeNumber> going_members(const ClusterMap& map) {
   std::vector<NodeNumber> going;
   for (const Member& member : map.members) {
-    if (member.departs && is_name(member.name)) going.push_back(member.number);
+    if (member.departs && is_name(member.name) && !is_vacated(map, member))
+      going.push_back(member.number);
   }
   return going;
 }

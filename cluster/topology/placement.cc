@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/planted.h"
+#include "cluster/topology/degraded.h"
 
 namespace quoris::topology {
 
@@ -54,7 +55,8 @@ void Placement::take_nodes() {
     nodes_.push_back({.number = node.number,
                       .location = location,
                       .weight = node.weight,
-                      .takes = can_take_data(*member)});
+                      .takes = can_take_data(*member),
+                      .is_degraded = is_degraded(map_, node.number)});
     claims.push_back({.weight = node.weight, .rack = location.rack, .host = location.host});
   }
   racks_ = static_cast<uint32_t>(racks.size());
@@ -143,13 +145,13 @@ void Placement::fill(size_t partition) {
   };
   while (holders_[partition].size() < copies_) {
     size_t chosen = kNone;
-    std::tuple<bool, int, int, uint64_t> chosen_rank;
+    std::tuple<bool, bool, int, int, uint64_t> chosen_rank;
     for (size_t node = 0; node < nodes_.size(); ++node) {
       if (!nodes_[node].takes || holds(partition, node)) continue;
       const int need = need_of(node);
       const bool is_full = need == 3;
-      const std::tuple rank(is_full, crowding(partition, node, kNone), need,
-                            distance(partition, node));
+      const std::tuple rank(degrades(partition, kNone, node), is_full,
+                            crowding(partition, node, kNone), need, distance(partition, node));
       if (chosen != kNone && chosen_rank <= rank) continue;
       chosen = node;
       chosen_rank = rank;
@@ -167,7 +169,7 @@ void Placement::balance_loads() {
   exchange.cost = [this, &keeps_racks](size_t from, size_t to,
                                        uint32_t partition) -> std::optional<uint64_t> {
     if (!nodes_[to].takes || !holds(partition, from) || holds(partition, to) ||
-        is_fixed(partition)) {
+        is_fixed(partition) || degrades(partition, from, to)) {
       return std::nullopt;
     }
     const int gained = spread_gain(partition, from, to);
@@ -226,7 +228,7 @@ bool Placement::spread_by_swap(size_t partition, SwapCursors& cursors) {
     if (!nodes_[from].takes) continue;
     for (size_t& other = cursors[{from, to}]; other < holders_.size(); ++other) {
       if (is_fixed(other) || !holds(other, to) || holds(other, from)) continue;
-      if (spread_gain(other, to, from) < 0) continue;
+      if (spread_gain(other, to, from) < 0 || degrades(other, to, from)) continue;
       move_replica(partition, from, to);
       move_replica(other, to, from);
       return true;
@@ -240,7 +242,7 @@ std::vector<Placement::Transfer> Placement::spreading_transfers(size_t partition
   for (const size_t from : holders_[partition]) {
     const int present = crowding(partition, from, from);
     for (size_t to = 0; present > 0 && to < nodes_.size(); ++to) {
-      if (!nodes_[to].takes || holds(partition, to)) continue;
+      if (!nodes_[to].takes || holds(partition, to) || degrades(partition, from, to)) continue;
       if (crowding(partition, to, from) < present) transfers.push_back({.from = from, .to = to});
     }
   }
@@ -251,6 +253,13 @@ void Placement::move_replica(size_t partition, size_t from, size_t to) {
   remove(partition, from);
   add(partition, to);
   note_change(partition);
+}
+
+bool Placement::degrades(size_t partition, size_t from, size_t to) const {
+  if (!nodes_[to].is_degraded || (from != kNone && nodes_[from].is_degraded)) return false;
+  const auto degraded = std::ranges::count_if(
+      holders_[partition], [this](size_t node) { return nodes_[node].is_degraded; });
+  return degraded + 1 > copies_ / 2 && !QUORIS_PLANTED("topology: degraded nodes get a majority");
 }
 
 bool Placement::is_fixed(size_t partition) const {

@@ -16,6 +16,7 @@
 // A partition that moves already is left alone, and counted as it will be, and so is one that has
 // to change but can't (blocked). Members that are down keep what they hold and their share, but get
 // nothing.
+// Degraded nodes get a majority of a partition only if no other node can take a missing replica.
 // A pinned partition (pins.h) goes to its nodes first, and stays there.
 // Pure.
 #pragma once
@@ -46,6 +47,7 @@ class Placement {
     Location location;
     uint32_t weight = 1;
     bool takes = false;
+    bool is_degraded = false;
   };
 
   [[nodiscard]] const std::vector<Node>& nodes() const { return nodes_; }
@@ -115,6 +117,9 @@ class Placement {
   [[nodiscard]] bool holds(size_t partition, size_t node) const;
   void add(size_t partition, size_t node);
   void remove(size_t partition, size_t node);
+
+  // Degraded nodes would gain a replica and have the majority. `from` may be kNone.
+  [[nodiscard]] bool degrades(size_t partition, size_t from, size_t to) const;
 
   // How close `node` is to the partition's holders other than `without`, which may be kNone.
   [[nodiscard]] int crowding(size_t partition, size_t node, size_t without) const;

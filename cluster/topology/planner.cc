@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
 #include "cluster/topology/balance.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/placement.h"
 #include "cluster/topology/primaries.h"
 #include "cluster/topology/primary_rack.h"
@@ -190,11 +193,9 @@ std::optional<SetReplicationInForce> plan_replication(const ClusterMap& map, uin
 std::vector<SeenMember> plan_removals(const ClusterMap& map) {
   std::vector<SeenMember> finished;
   for (const Member& member : map.members) {
-    const auto holds = [&member](const Partition& partition) {
-      return contains(partition.replicas, member.number) ||
-             contains(partition.future, member.number);
-    };
-    if (!member.departs || std::ranges::any_of(map.partitions, holds)) continue;
+    if (!member.departs || holds_replicas(map, member.number)) continue;
+    if (is_vacated(map, member) && !QUORIS_PLANTED("healing: a vacated member is dropped at once"))
+      continue;
     finished.push_back({.number = member.number, .boot = member.boot, .version = map.version});
   }
   return finished;

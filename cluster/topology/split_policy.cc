@@ -9,7 +9,9 @@
 #include "base/planted.h"
 #include "cluster/topology/declarations.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split.h"
@@ -18,7 +20,8 @@ namespace quoris::topology {
 
 namespace {
 
-bool counts_for_split(const Member& member) {
+bool counts_for_split(const ClusterMap& map, const Member& member) {
+  if (is_surplus(map, member.number)) return false;
   return member.state == MemberState::up ||
          (member.departs && QUORIS_PLANTED("split: a departing member counts as growth"));
 }
@@ -27,8 +30,8 @@ bool counts_for_split(const Member& member) {
 std::vector<Replacement> doubled_members(const ClusterMap& map) {
   std::vector<Replacement> doubled = split_state(map).replacements;
   std::erase_if(doubled, [&map](const Replacement& pair) {
-    return !counts_for_split(*map.find(pair.replaced)) ||
-           !counts_for_split(*map.find(pair.newcomer));
+    return !counts_for_split(map, *map.find(pair.replaced)) ||
+           !counts_for_split(map, *map.find(pair.newcomer));
   });
   return doubled;
 }
@@ -36,7 +39,7 @@ std::vector<Replacement> doubled_members(const ClusterMap& map) {
 bool has_outgrown_partition(const ClusterMap& map) {
   size_t members = 0;
   for (const Member& member : map.members) {
-    if (!counts_for_split(member)) continue;
+    if (!counts_for_split(map, member)) continue;
     if (has_slots_mode(map, member.number) || slots_ports_of(map, member) != SlotsPorts()) {
       return true;
     }
@@ -45,8 +48,8 @@ bool has_outgrown_partition(const ClusterMap& map) {
   return members > map.replication_wanted + doubled_members(map).size();
 }
 
-std::string member_obstacle(const Member& member) {
-  if (member.departs) return member.name + " is being removed";
+std::string member_obstacle(const ClusterMap& map, const Member& member) {
+  if (member.departs && !is_vacated(map, member)) return member.name + " is being removed";
   if (member.state == MemberState::joining) return member.name + " is joining";
   if (member.state == MemberState::up || QUORIS_PLANTED("split: a member may be down")) return {};
   return member.name + " is not up; start or remove it";
@@ -60,8 +63,16 @@ std::string why_unsplit(const ClusterMap& map) {
   for (const Replacement& pair : split_state(map).replacements) {
     const Member& replaced = *map.find(pair.replaced);
     if (replaced.state != MemberState::down || replaced.departs) continue;
+    if (is_waiting_newcomer(map, pair.newcomer)) {
+      return fmt::format("{} replaces {}, which is down", map.find(pair.newcomer)->name,
+                         replaced.name);
+    }
     return fmt::format("{} replaces {}, which is down; finish that with CLUSTER REMOVE {}",
                        map.find(pair.newcomer)->name, replaced.name, replaced.name);
+  }
+  for (const Member& member : map.members) {
+    if (!can_take_data(member) || !is_surplus(map, member.number)) continue;
+    return member.name + " returned after it was replaced; CLUSTER SPLIT spreads the data";
   }
   const std::vector<Replacement> doubled = doubled_members(map);
   if (doubled.empty() || map.members.size() <= map.replication_wanted) return {};
@@ -108,7 +119,7 @@ std::string split_obstacle(const ClusterMap& map, bool is_automatic) {
   if (is_forming(map)) return "the cluster is still forming";
   if (map.is_merging()) return "the first node's keys are still being imported";
   for (const Member& member : map.members) {
-    if (std::string obstacle = member_obstacle(member); !obstacle.empty()) return obstacle;
+    if (std::string obstacle = member_obstacle(map, member); !obstacle.empty()) return obstacle;
     // Each retry would pause all clients again. A node that is merely far away causes no timeout.
     if (is_automatic && is_degraded(map, member.number) && split_state(map).timeouts > 0) {
       return member.name + " is degraded, and an attempt has timed out; CLUSTER SPLIT tries anyway";

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/bus/links.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
@@ -250,7 +251,8 @@ std::string plan_left(World& world) {
   const topology::ClusterMap* map = world.shares_data() ? newest_map(world) : nullptr;
   if (map == nullptr) return {};
   for (const topology::Member& member : map->members) {
-    if (member.departs) return fmt::format("{} should have left, but is a member", member.name);
+    if (member.departs && !is_vacated(*map, member))
+      return fmt::format("{} should have left, but is a member", member.name);
   }
   const topology::Plan plan = topology::make_plan(*map);
   if (plan.replication) return "the replication factor has not reached its target";

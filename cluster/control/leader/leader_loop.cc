@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/conditions/table.h"
 #include "base/planted.h"
 #include "cluster/topology/node_numbers.h"
 
@@ -50,6 +51,8 @@ class LeaderLoop::View final : public LeaderView {
     view.boot = seen->standing.boot;
     view.incarnation = seen->standing.incarnation;
     view.flags = seen->notes.flags;
+    view.map_version = LogIndex{seen->notes.map_version};
+    view.load = seen->load;
     if (seen->notes_version > 0) view.keys = seen->notes.keys;
     if (node == context.self.number) view.keys = loop_.status_.counts().keys;
     if ((view.flags & membership::Notes::kClockKnown) != 0) {
@@ -73,6 +76,7 @@ class LeaderLoop::View final : public LeaderView {
 
 void LeaderLoop::on_leader_change() {
   policy_.reset();
+  report_healing();
   leads_since_us_ = context_.now_us();
   proposed_ = LogIndex{0};
 }
@@ -121,6 +125,7 @@ bool LeaderLoop::run(raft::Raft* raft, const membership::Gossip* gossip) {
                                   .between_plans_us = options.between_plans_us,
                                   .link_away_us = has_led_long ? options.link_away_us : 0,
                                   .now_us = now});
+  report_healing();
   grants_.keep_members(context_.map, now);
   for (const Member& member : context_.map.members) {
     const bool is_withheld =
@@ -161,6 +166,17 @@ bool LeaderLoop::run(raft::Raft* raft, const membership::Gossip* gossip) {
   return has_proposed;
 }
 
+void LeaderLoop::report_healing() {
+  Healer& healer = policy_.healer();
+  if (!healer.obstacle().empty() && !context_.conditions.has(Condition::heal_blocked)) {
+    context_.log.write(LogLevel::warning, "cluster: healing is blocked: {}", healer.obstacle());
+  }
+  context_.conditions.set(Condition::heal_blocked, healer.obstacle());
+  if (const std::string warning = healer.take_warning(); !warning.empty()) {
+    context_.log.write(LogLevel::warning, "cluster: {}. Add a node in another rack", warning);
+  }
+}
+
 void LeaderLoop::hand_over(raft::Raft& raft, const membership::Gossip& gossip,
                            const Orders& orders) {
   const NodeNumber self = context_.self.number;
@@ -188,7 +204,8 @@ NodeNumber LeaderLoop::best_successor(const raft::Raft& raft,
                                       const membership::Gossip& gossip) const {
   using membership::Notes;
   constexpr uint32_t kHarmless = Notes::kClockKnown | Notes::kHasLoaded | Notes::kHasHints |
-                                 Notes::kBehind | Notes::kSpare | Notes::kDamaged;
+                                 Notes::kBehind | Notes::kSpare | Notes::kDamaged | Notes::kEvicts |
+                                 Notes::kDraining;
   const View view(*this, raft, gossip);
   const auto defects = [&](NodeNumber voter) {
     return std::pair(context_.health.is_degraded(voter), monitor_.unreached_by(voter).value_or(0));

@@ -43,6 +43,7 @@ class LeaderLoop {
  private:
   class View;
 
+  void report_healing();
   void hand_over(raft::Raft& raft, const membership::Gossip& gossip, const Orders& orders);
   [[nodiscard]] bool hand_over_if_slow(raft::Raft& raft, const membership::Gossip& gossip,
                                        uint64_t now);

@@ -11,6 +11,7 @@
 #include "cluster/topology/declarations.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/host_identity.h"
 #include "cluster/topology/member_settings.h"
 #include "cluster/topology/merge.h"
@@ -77,7 +78,11 @@ class Decider {
     orders_.configuration = next_voter_change(map_, configuration_, fitness, self_);
   }
 
-  void look_at_partitions(Planning& planning) {
+  void look_at_healing(Healer& healer) {
+    if (orders_.changes.empty()) orders_.changes = healer.decide(healing_facts());
+  }
+
+  void look_at_partitions(Planning& planning, Healer& healer) {
     if (!orders_.changes.empty() || planning.planned == map_.version) return;
     std::vector<topology::PrimaryChoice> choices;
     for (const PartitionIndex partition : topology::without_primary(map_)) {
@@ -94,7 +99,7 @@ class Decider {
     if (topology::are_moves_paused(map_)) {
       orders_.changes = topology::changes_of(topology::make_pause(map_));
     } else if (map_.shares_data()) {
-      if (!plan_moves(planning)) return;
+      if (!plan_moves(planning, healer)) return;
     } else {
       const topology::Plan plan = topology::make_plan(map_);
       orders_.changes = topology::changes_without_data(plan);
@@ -109,7 +114,7 @@ class Decider {
     if (!topology::is_unsplit(map_) || !orders_.changes.empty()) return;
     const bool are_ready = std::ranges::all_of(map_.members, [this](const Member& member) {
       const MemberView seen = view_.look(member.number);
-      return (member.number == self_ || is_here(member, seen)) && has_loaded(seen) &&
+      return (member.number == self_ || seen.is_here(member)) && has_loaded(seen) &&
              (seen.flags & membership::Notes::kDeclinesPartitions) == 0;
     });
     if (auto change = driver.decide(map_, are_ready && orders_.withhold.empty(), limits_.now_us)) {
@@ -132,8 +137,16 @@ class Decider {
   [[nodiscard]] Orders take() { return std::move(orders_); }
 
  private:
-  // Returns false if all remaining moves wait for the rate limit.
-  [[nodiscard]] bool plan_moves(Planning& planning) {
+  [[nodiscard]] HealingFacts healing_facts() const {
+    return {.map = map_,
+            .configuration = configuration_,
+            .view = view_,
+            .self = self_,
+            .now_us = limits_.now_us};
+  }
+
+  // Returns false if all remaining moves wait for the rate limit, or for room on their receivers.
+  [[nodiscard]] bool plan_moves(Planning& planning, Healer& healer) {
     size_t at_once = moves_at_once();
     const uint32_t rate = at_once == topology::kAllAtOnce ? 0 : topology::moves_per_second(map_);
     // A rate limit already spaces the moves out.
@@ -147,7 +160,10 @@ class Decider {
     if (!plan.moves.empty()) planning.next_us = limits_.now_us + limits_.between_plans_us;
     // Primaries transfer these partitions themselves, so that no request is interrupted.
     plan.handovers.clear();
+    const bool has_room = healer.allows_moves(healing_facts(), plan);
+    if (!has_room) plan.moves.clear();
     orders_.changes = topology::changes_of(plan);
+    if (!has_room) return !orders_.changes.empty();
     if (allowed > 0) {
       obsolete_placement_settings(plan);
     } else if (orders_.changes.empty()) {
@@ -249,12 +265,6 @@ class Decider {
     return is_empty ? topology::kAllAtOnce : limits_.moves_at_once;
   }
 
-  // Returns true if the process that the map names is alive and has nearly all of the Raft log.
-  [[nodiscard]] static bool is_here(const Member& member, const MemberView& seen) {
-    return seen.liveness == Liveness::alive && seen.was_heard && seen.boot == member.boot &&
-           seen.has_caught_up;
-  }
-
   void look_at_self(const Member& member) {
     const MemberView seen = view_.look(self_);
     const bool is_stale = member.state == MemberState::stale;
@@ -277,7 +287,7 @@ class Decider {
       case MemberState::joining:
         if (is_gone) {
           change(member, MemberState::down, seen);
-        } else if (is_here(member, seen) && !is_unfit(member, seen) &&
+        } else if (seen.is_here(member) && !is_unfit(member, seen) &&
                    !topology::awaits_host_name(map_, member) &&
                    !topology::awaits_declaration(map_, member)) {
           // Admission has already checked its clock.
@@ -286,7 +296,7 @@ class Decider {
         return;
       case MemberState::down:
         if (QUORIS_PLANTED("control: who is back stays down")) return;
-        if (is_gone || !is_here(member, seen)) return;
+        if (is_gone || !seen.is_here(member)) return;
         if (may_return(member, seen)) {
           change(member, MemberState::up, seen);
         } else if (is_unfit(member, seen)) {
@@ -297,7 +307,7 @@ class Decider {
         orders_.withhold.push_back(member.number);
         if (is_gone) {
           end_service(member, MemberState::down, seen);
-        } else if (is_here(member, seen) && may_return(member, seen)) {
+        } else if (seen.is_here(member) && may_return(member, seen)) {
           change(member, MemberState::up, seen);
         }
         return;
@@ -321,6 +331,13 @@ class Decider {
   }
 
   void change(const Member& member, MemberState to, const MemberView& seen) {
+    // If it came up while it departs, it would disconnect its clients.
+    if (member.state == MemberState::down && topology::is_vacated(map_, member)) {
+      return orders_.changes.push_back(topology::cancel_departure(map_, member));
+    }
+    if (member.state == MemberState::joining) {
+      std::ranges::move(topology::mark_joiner(map_, member), std::back_inserter(orders_.changes));
+    }
     const Incarnation incarnation = seen.boot == member.boot
                                         ? std::max(member.incarnation, seen.incarnation)
                                         : member.incarnation;
@@ -373,8 +390,8 @@ class Decider {
     const uint64_t away_us = member.state == MemberState::down ? seen.down_us
                              : has_disk(seen)                  ? 0
                                                                : seen.silent_us;
-    return {.is_promotable = member.state == MemberState::up && is_here(member, seen),
-            .is_responsive = is_here(member, seen) && has_disk(seen) && !seen.lacks_map,
+    return {.is_promotable = member.state == MemberState::up && seen.is_here(member),
+            .is_responsive = seen.is_here(member) && has_disk(seen) && !seen.lacks_map,
             .is_long_away = away_us >= limits_.voter_away_us};
   }
 
@@ -417,7 +434,8 @@ Orders LeaderPolicy::decide(const topology::ClusterMap& map,
   decider.look_at_members();
   decider.look_at_links();
   decider.look_at_voters();
-  decider.look_at_partitions(planning_);
+  decider.look_at_healing(healer_);
+  decider.look_at_partitions(planning_, healer_);
   decider.look_at_split(split_);
   decider.record_client_master(master_);
   return decider.take();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/control/health/peer_health.h"
+#include "cluster/control/leader/healer.h"
 #include "cluster/control/leader/move_rate.h"
 #include "cluster/control/leader/split_driver.h"
 #include "cluster/raft/configuration.h"
@@ -35,6 +36,14 @@ struct MemberView {
   uint64_t alive_us = 0;     // the same for alive
   uint64_t silent_us = 0;    // the time since its last Raft message
   uint64_t unlinked_us = 0;  // for how long the leader has had no direct link to it
+  LogIndex map_version{0};   // of the map with which it reported `flags`
+  std::optional<membership::Load> load{};
+  bool is_disk_low = false;
+
+  // Returns true if the process that the map names is alive and has nearly all of the Raft log.
+  [[nodiscard]] bool is_here(const topology::Member& member) const {
+    return liveness == Liveness::alive && was_heard && boot == member.boot && has_caught_up;
+  }
 };
 
 class LeaderView {
@@ -82,6 +91,8 @@ class LeaderPolicy {
                               const raft::Configuration& configuration, const LeaderView& view,
                               NodeNumber self, const LeaderLimits& limits);
 
+  [[nodiscard]] Healer& healer() { return healer_; }
+
   // Called when the leader changes.
   void reset() { *this = {}; }
 
@@ -89,6 +100,7 @@ class LeaderPolicy {
   Planning planning_;
   MasterTenure master_;
   SplitDriver split_;
+  Healer healer_;
 };
 
 }  // namespace quoris::control

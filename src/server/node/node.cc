@@ -283,6 +283,8 @@ void Node::tick() {
     map_watch_->declared.tick();
   }
   if (runtime_.cluster() != nullptr) {
+    runtime_.cluster()->set_draining(runtime_.drain().is_active());
+    runtime_.cluster()->set_evicts(evicts_any_key(runtime_.values().maxmemory_policy));
     runtime_.cluster()->set_keys(held_keys(modules_));
     runtime_.cluster()->set_load({.memory = storage_.counted_memory(),
                                   .maxmemory = runtime_.values().maxmemory,

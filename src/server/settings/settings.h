@@ -31,6 +31,11 @@ enum class EvictionPolicy : uint8_t {
   noeviction,
 };
 
+[[nodiscard]] constexpr bool evicts_any_key(EvictionPolicy policy) {
+  return policy == EvictionPolicy::allkeys_lru || policy == EvictionPolicy::allkeys_lfu ||
+         policy == EvictionPolicy::allkeys_random;
+}
+
 // enable-debug-command, enable-fault-command
 enum class AccessLevel : uint8_t { no, local, yes };
 
@@ -233,6 +238,8 @@ struct SettingValues {
   std::string host_id;
   std::string rack;
   bool spread_replicas = true;
+  int64_t heal_after_s = 300;
+  int64_t forget_after_s = 3'600;
   bool auto_split = true;
   std::string primary_rack;
   int64_t weight = 0;

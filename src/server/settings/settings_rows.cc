@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "cluster/topology/cluster_map.h"
-#include "cluster/topology/degraded.h"
 #include "server/settings/setting_row.h"
 #include "server/settings/special_settings.h"
 
@@ -649,15 +648,6 @@ constexpr SettingRow kRows[] = {
              "its primary is repaired, and the repair is logged. A check costs a few bytes per "
              "partition. A background scrub also rereads and compares the values in memory, "
              "which takes a few milliseconds per second. 0: never."},
-    {.name = "degraded-latency",
-     .group = SettingGroup::cluster,
-     .flags = not_in_redis | in_map,
-     .kind = Integer{.field = &V::degraded_latency,
-                     .low = 0,
-                     .high = int64_t{topology::kDegradedLatencyMaxMs}},
-     .help = "Round-trip time in milliseconds from which a node is degraded, if it is also eight "
-             "times slower than the majority. Other nodes take over a degraded node's partitions. "
-             "0: no node is ever degraded, not even an unreachable or flapping one."},
     {.name = "rebalance-rate",
      .alias = "moves-per-second",
      .group = SettingGroup::cluster,
@@ -788,6 +778,7 @@ std::span<const SettingRow> setting_rows() {
     all.insert(place, command_log_rows().begin(), command_log_rows().end());
     insert_before("repl-backlog-size", sequencer_rows());
     insert_before("replication-buffer-limit", follower_setting_rows());
+    insert_before("rebalance-rate", healing_rows());
     insert_before("seed", secret_rows());
     return all;
   }();

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cluster/topology/cluster_views.h"
+#include "cluster/topology/departures.h"
 #include "sim/cluster_looks.h"
 
 namespace quoris::sim {
@@ -276,7 +277,9 @@ std::vector<std::string> ClusterChecker::unrest() {
     }
     check_member(machine, map, wrong);
   }
-  if (map.members.size() != deployed) {
+  const auto vacated = std::ranges::count_if(
+      map.members, [&map](const topology::Member& member) { return is_vacated(map, member); });
+  if (map.members.size() != deployed + static_cast<size_t>(vacated)) {
     std::string names;
     for (const topology::Member& member : map.members) {
       names += fmt::format(" {} ({})", member.name, topology::state_name(member.state));

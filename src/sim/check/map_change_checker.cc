@@ -6,6 +6,8 @@
 #include <optional>
 #include <variant>
 
+#include "cluster/topology/healing.h"
+
 namespace quoris::sim {
 
 void MapChangeChecker::on_turn(Machine& machine) {
@@ -89,6 +91,8 @@ void MapChangeChecker::check_members(Replay& replay, const std::vector<topology:
     }
     changed_at = replay.map.version;
     if (after != nullptr || member.state != topology::MemberState::down) continue;
+    const bool may_forget = healing_delay_us(replay.map, topology::kForgetAfterSetting) > 0;
+    if (may_forget && was_forgotten(replay.map, member.number, member.boot)) continue;
     const bool has_successor = member.name.find('#') != std::string::npos;
     if (has_successor || removed_.contains(member.number)) continue;
     complain_of(replay.map, fmt::format("drops {}, which is down, without a REMOVE", member.name));

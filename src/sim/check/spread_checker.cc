@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <map>
 
+#include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/operator_settings.h"
 #include "sim/cluster_looks.h"
@@ -47,6 +49,7 @@ std::string SpreadChecker::violation() {
   std::vector<NodeNumber> members;
   bool are_weights_equal = true;
   for (const topology::Member& member : map.members) {
+    if (is_vacated(map, member)) continue;
     if (member.state != topology::MemberState::up) return {};  // ClusterChecker reports this
     members.push_back(member.number);
     are_weights_equal &= weight_of(map, member) == weight_of(map, map.members.front());
@@ -59,7 +62,11 @@ std::string SpreadChecker::violation() {
     return fmt::format("one of {} racks has {} of the {} voters", sizes.size(), votes.back(),
                        voters.size());
   }
-  const bool is_symmetric = are_weights_equal && sizes.back() <= sizes.front() + 1;
+  // No move gives degraded nodes a majority, not even for a better spread.
+  const auto degraded =
+      std::ranges::count_if(members, [&map](NodeNumber node) { return is_degraded(map, node); });
+  const bool is_symmetric = are_weights_equal && degraded <= map.replication_in_force / 2 &&
+                            sizes.back() <= sizes.front() + 1;
   if (!topology::spreads_replicas(map)) return {};
   std::string crowded = crowded_partition(world(), map, sizes.size());
   if (crowded.empty() || excuse_if(!is_symmetric, Excuse::spread_uneven)) return {};

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/units.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "sim/cluster_looks.h"
@@ -158,7 +160,9 @@ void CarelessOperator::follow(size_t node, const topology::ClusterMap& map) {
     member = nullptr;
   if (member == nullptr && topology::joins_later(map, number, boot)) return;
   known_[node].is_superseded = member == nullptr && topology::reuses_numbers(map);
-  const bool departs = member == nullptr || member->departs;
+  // A forgotten member rejoins by itself, and a vacated one stays if it returns.
+  if (member == nullptr && topology::was_forgotten(map, number, boot)) return;
+  const bool departs = member == nullptr || (member->departs && !is_vacated(map, *member));
   if (departs != machine.is_leaving()) {
     departs ? machine.expect_removal() : machine.expect_to_stay();
     on_departure_(node, departs);

@@ -15,22 +15,10 @@
 
 namespace quoris::server {
 
-// Describes what is lost if `node` and the members already removed are given up, as a clause for a
-// reply or the log. Returns nullopt if no acknowledged write is at risk. `details` has one entry
-// per member, in map order.
+// Returns topology::data_at_risk(). `details` has one entry per member, in map order.
 [[nodiscard]] std::optional<std::string> removal_cost(
     const topology::ClusterMap& map, const std::vector<member::MemberDetails>& details,
     NodeNumber node);
-
-// The number of replicas on a member, now and after the plan is carried out.
-struct ReplicaCounts {
-  size_t now = 0;
-  size_t planned = 0;
-};
-
-// Returns one entry per member, in map order.
-[[nodiscard]] std::vector<ReplicaCounts> count_replicas(const topology::ClusterMap& map,
-                                                        const topology::Plan& plan);
 
 // Returns the warnings of CLUSTER PLAN: departures that wait for the operator, nodes whose
 // planned replicas would exceed their maxmemory, and racks or hosts that hold a majority.

@@ -9,6 +9,7 @@
 #include "base/host_port.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/healing.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/cluster/change_costs.h"
@@ -96,9 +97,13 @@ std::vector<ChangeStep> removal_steps(const ClusterMap& seen, NodeNumber number,
         if (member == nullptr || member->state != MemberState::down) return std::nullopt;
         return depart(number, true)(map);
       }};
+  // The leader may have vacated the member between these steps.
+  steps.push_back(steps.front());
   if (!is_forced) return steps;
   for (const Member& member : seen.members) {
     if (member.number != number && !is_removed(seen, member)) continue;
+    const bool is_emptied = is_vacated(seen, member) && !holds_replicas(seen, member.number);
+    if (member.number != number && is_emptied) continue;
     steps.emplace_back([removed = member.number](const ClusterMap& map) {
       return topology::mark_given_up(map, removed);
     });
@@ -142,7 +147,7 @@ void handle_cluster_leave(NodeContext& context) {
   if (cluster == nullptr) return;
   const Member* member = member_argument(context, *cluster);
   if (member == nullptr) return;
-  if (member->departs) return context.reply().ok();
+  if (member->departs && !is_vacated(cluster->map(), *member)) return context.reply().ok();
   if (member->state == MemberState::down) {
     return context.reply().error(errors::is_down(member->name));
   }

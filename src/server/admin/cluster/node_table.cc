@@ -8,8 +8,10 @@
 #include "base/host_port.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
+#include "cluster/topology/plan_costs.h"
 #include "cluster/topology/planner.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/split_policy.h"
@@ -74,7 +76,7 @@ std::string describe_moves(const topology::MoveStats& moves, size_t member) {
 
 // Writes a field such as "512 -> 384 copies" for each node whose replica count changes.
 void write_changes(resp::ReplyWriter& reply, const ClusterMap& map, const topology::Plan& plan) {
-  const std::vector<ReplicaCounts> counts = count_replicas(map, plan);
+  const std::vector<topology::ReplicaCounts> counts = count_replicas(map, plan);
   Fields fields(reply);
   for (size_t i = 0; i < counts.size(); ++i) {
     const auto [now, planned] = counts[i];
@@ -193,6 +195,7 @@ PlanState plan_state(const ClusterMap& map, const PlanStatus& shown) {
     const bool is_up = topology::can_be_primary(map, member.number) &&
                        !topology::contains(shown.suspects, member.number);
     if (is_needed && !is_up) are_all_up = false;
+    if (is_up && is_waiting_newcomer(map, member.number)) are_all_up = false;
     // A slow member is a dependable replica, and may be slow for good because it is far away.
     const topology::Degradation reason = degradation_of(map, member.number);
     if (reason != topology::Degradation::none && reason != topology::Degradation::slow) {

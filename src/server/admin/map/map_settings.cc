@@ -12,6 +12,7 @@
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
@@ -40,6 +41,14 @@ std::optional<PlacementSetting> placement_setting_of(const SettingRow& row, Node
 // The map keeps a renamed setting under the name that nodes of older versions read.
 std::string_view name_in_map(const SettingRow& row) {
   return row.alias == topology::kMoveRateSetting ? row.alias : row.name;
+}
+
+// Some defaults apply only to new clusters, which record them. Returns what older clusters use.
+std::optional<std::string> value_after_upgrade(const SettingRow& row) {
+  if (row.name == topology::kSpreadReplicasSetting) return "no";
+  if (row.name == topology::kHealAfterSetting || row.name == topology::kForgetAfterSetting)
+    return "0";
+  return std::nullopt;
 }
 
 std::vector<ChangeStep> steps_to(const SettingRow& row, NodeNumber member,
@@ -86,7 +95,7 @@ std::optional<std::string> value_in_map(const ClusterMap& map, const SettingRow&
   if (const std::optional<PlacementSetting> placement = placement_setting_of(row, self))
     return present_value(map, *placement);
   if (const std::string* value = map.find_setting(name_in_map(row))) return *value;
-  if (row.name == topology::kSpreadReplicasSetting) return "no";  // created by an older release
+  if (std::optional<std::string> value = value_after_upgrade(row)) return value;
   // The leader reads these settings only from the map, so a missing entry means the default.
   if (name_in_map(row) == topology::kMoveRateSetting ||
       row.name == topology::kDegradedLatencySetting || row.name == topology::kAutoSplitSetting ||
@@ -160,8 +169,7 @@ std::vector<topology::Setting> settings_to_found_with(const Settings& settings) 
   std::vector<topology::Setting> found{topology::forming_marker()};
   for (const SettingRow& row : setting_rows()) {
     const bool is_of_all = row.has(in_map) && !placement_setting_of(row, topology::kNoNode);
-    const bool is_recorded =
-        settings.is_given(row.name) || row.name == topology::kSpreadReplicasSetting;
+    const bool is_recorded = settings.is_given(row.name) || value_after_upgrade(row).has_value();
     if (!is_of_all || !is_recorded) continue;
     found.push_back(
         {.name = std::string(name_in_map(row)), .value = format_setting(row, settings.values())});

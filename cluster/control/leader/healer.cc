@@ -1,0 +1,148 @@
+#include "cluster/control/leader/healer.h"
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+#include "base/planted.h"
+#include "cluster/control/leader/healing_checks.h"
+#include "cluster/control/leader/leader_policy.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/features.h"
+#include "cluster/topology/formation.h"
+#include "cluster/topology/healing.h"
+
+namespace quoris::control {
+
+namespace {
+
+// The checks make a plan, which takes milliseconds.
+constexpr uint64_t kHealingRetryUs = 1'000'000;
+
+// The staying members that have been down for `delay_us`. Those with replicas come first.
+std::vector<NodeNumber> dead_members(const HealingFacts& facts, uint64_t delay_us) {
+  std::vector<NodeNumber> dead;
+  for (const topology::Member& member : facts.map.members) {
+    if (member.state != topology::MemberState::down || member.departs) continue;
+    if (facts.view.look(member.number).down_us >= delay_us) dead.push_back(member.number);
+  }
+  std::ranges::sort(dead, std::greater(), [&facts](NodeNumber node) {
+    return std::tuple(holds_replicas(facts.map, node), facts.view.look(node).down_us, node);
+  });
+  return dead;
+}
+
+bool has_replicas_to_vacate(const topology::ClusterMap& map) {
+  return std::ranges::any_of(map.members, [&map](const topology::Member& member) {
+    return is_vacated(map, member) && holds_replicas(map, member.number);
+  });
+}
+
+}  // namespace
+
+std::vector<topology::MapChange> Healer::decide(const HealingFacts& facts) {
+  const topology::ClusterMap& map = facts.map;
+  if (!map.shares_data() || is_forming(map)) return {};
+  std::vector<topology::MapChange> changes;
+  if (tidied_ != map.version) {
+    changes = obsolete_healing_records(map);
+    newcomers_.clear();
+    for (const topology::Member& member : map.members) {
+      if (member.state == topology::MemberState::down) continue;
+      // Only a leader of an older release declares a vacated member up.
+      if (is_vacated(map, member)) changes.push_back(cancel_departure(map, member));
+      if (can_take_data(member) && is_waiting_newcomer(map, member.number)) {
+        newcomers_.push_back(member.number);
+      }
+    }
+    if (!has_replicas_to_vacate(map)) move_obstacle_.clear();
+    if (!changes.empty()) return changes;
+    tidied_ = map.version;
+  }
+  changes = forget_vacated(facts);
+  if (changes.empty()) changes = vacate_dead(facts);
+  if (changes.empty()) changes = release_newcomers(facts);
+  return changes;
+}
+
+bool Healer::allows_moves(const HealingFacts& facts, const topology::Plan& batch) {
+  move_obstacle_ = has_replicas_to_vacate(facts.map) && !batch.moves.empty()
+                       ? lack_of_room(facts.map, facts.view, batch)
+                       : std::string();
+  return move_obstacle_.empty();
+}
+
+std::string Healer::take_warning() { return std::exchange(warning_, {}); }
+
+std::vector<topology::MapChange> Healer::vacate_dead(const HealingFacts& facts) {
+  const topology::ClusterMap& map = facts.map;
+  std::vector<NodeNumber> replacements = newcomers_;
+  std::erase_if(replacements, [&map](NodeNumber node) { return !may_replace_member(map, node); });
+  std::vector<NodeNumber> replaced = dead_members(facts, kReplaceAfterUs);
+  replaced.resize(std::min(replaced.size(), replacements.size()));
+  // All go together, because a move waits for every replica that stays.
+  std::vector<NodeNumber> due = replaced;
+  if (const uint64_t delay_us = healing_delay_us(map, topology::kHealAfterSetting); delay_us > 0) {
+    for (const NodeNumber node : dead_members(facts, delay_us)) {
+      if (std::ranges::count(due, node) == 0) due.push_back(node);
+    }
+  }
+  if (due.empty()) vacate_obstacle_.clear();
+  if (due.empty() || facts.now_us < retry_us_) return {};
+  retry_us_ = facts.now_us + kHealingRetryUs;
+  VacateCheck check = check_vacating(facts, due);
+  if (!check.obstacle.empty() && !replaced.empty()) {
+    if (due != replaced) check = check_vacating(facts, replaced);
+    due = replaced;
+    // The platform waits for the newcomer, and would never bring a node in a better rack.
+    if (check.is_only_spread) warning_ = std::exchange(check.obstacle, {});
+  }
+  vacate_obstacle_ = std::move(check.obstacle);
+  if (!vacate_obstacle_.empty()) return {};
+  std::vector<topology::MapChange> changes;
+  for (size_t i = 0; i < due.size(); ++i) {
+    if (i < replacements.size())
+      changes.push_back(topology::mark_replacing(replacements[i], due[i]));
+    std::ranges::move(vacate(map, *map.find(due[i])), std::back_inserter(changes));
+  }
+  return changes;
+}
+
+std::vector<topology::MapChange> Healer::forget_vacated(const HealingFacts& facts) {
+  const topology::ClusterMap& map = facts.map;
+  std::map<NodeNumber, uint64_t> before = std::exchange(empty_since_us_, {});
+  for (const topology::Member& member : map.members) {
+    const NodeNumber node = member.number;
+    if (is_vacated(map, member) && facts.view.look(node).down_us > 0 &&
+        !holds_replicas(map, node)) {
+      empty_since_us_[node] = before.try_emplace(node, facts.now_us).first->second;
+    }
+  }
+  const uint64_t delay_us = healing_delay_us(map, topology::kForgetAfterSetting);
+  for (const auto& [node, since_us] : empty_since_us_) {
+    if (delay_us == 0 || facts.now_us < since_us + delay_us) continue;
+    if (facts.configuration.is_voter(node) || !supports(map, topology::Feature::healing)) continue;
+    if (has_all_majorities(facts) ||
+        QUORIS_PLANTED("healing: a member is forgotten in an outage")) {
+      return forget(map, *map.find(node));
+    }
+  }
+  return {};
+}
+
+std::vector<topology::MapChange> Healer::release_newcomers(const HealingFacts& facts) {
+  if (newcomers_.empty() || unreleased_ == facts.map.version) return {};
+  if (!is_cluster_whole(facts) && !QUORIS_PLANTED("healing: a newcomer is ready at once"))
+    return {};
+  const std::vector<NodeNumber> awaiting = members_awaiting_replicas(facts.map);
+  std::vector<topology::MapChange> changes;
+  for (const NodeNumber node : newcomers_) {
+    if (!topology::contains(awaiting, node)) changes.push_back(topology::end_waiting(node));
+  }
+  if (changes.empty()) unreleased_ = facts.map.version;
+  return changes;
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,179 @@
+#include "cluster/topology/healing.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <string>
+
+#include "base/field_codec.h"
+#include "base/planted.h"
+#include "base/text.h"
+#include "base/units.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/features.h"
+#include "cluster/topology/formation.h"
+#include "cluster/topology/member_settings.h"
+#include "cluster/topology/node_numbers.h"
+#include "cluster/topology/split.h"
+
+namespace quoris::topology {
+
+namespace {
+
+constexpr std::string_view kForgottenSetting = "forgotten-members";
+
+struct ForgottenMember {
+  NodeNumber number{0};
+  BootNumber boot{0};
+  std::string name;
+
+  static constexpr FieldList<&ForgottenMember::number, &ForgottenMember::boot,
+                             &ForgottenMember::name>
+      kFields{};
+};
+
+// The oldest comes first.
+std::vector<ForgottenMember> forgotten_members(const ClusterMap& map) {
+  const std::string* const value = map.find_setting(kForgottenSetting);
+  if (value == nullptr) return {};
+  return decode_fields<std::vector<ForgottenMember>>(*value).value_or(
+      std::vector<ForgottenMember>());
+}
+
+SetSetting store_forgotten(const std::vector<ForgottenMember>& members) {
+  SetSetting change{.name = std::string(kForgottenSetting), .value = std::nullopt};
+  if (!members.empty()) change.value = encode_fields(members);
+  return change;
+}
+
+// Its value is the number of the member that the newcomer replaces, or 0.
+std::string newcomer_setting(NodeNumber node) {
+  return fmt::format("{}{}", kNewcomerPrefix, raw(node));
+}
+
+std::string surplus_setting(NodeNumber node) {
+  return fmt::format("{}{}", kSurplusPrefix, raw(node));
+}
+
+SetSetting mark_surplus(NodeNumber node) { return {.name = surplus_setting(node), .value = "yes"}; }
+
+// Until then every joiner receives all partitions, and its readiness waits for those moves.
+bool has_first_members(const ClusterMap& map) {
+  const auto is_absent = [](const Member& member) {
+    return member.state != MemberState::up && member.state != MemberState::joining;
+  };
+  return map.members.size() > map.replication_wanted || std::ranges::any_of(map.members, is_absent);
+}
+
+// A surplus member counts again once it has filled a gap. While a vacated member is listed, a new
+// node may still arrive for the same gap.
+bool counts_again(const ClusterMap& map, const Member& member) {
+  if (member.departs || !holds_replicas(map, member.number)) return false;
+  const auto counted = std::ranges::count_if(map.members, [&map](const Member& other) {
+    return other.departs || !is_surplus(map, other.number);
+  });
+  return counted < map.replication_wanted;
+}
+
+}  // namespace
+
+uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting) {
+  const std::string* const value = map.find_setting(setting);
+  const uint64_t seconds = value == nullptr ? 0 : parse_uint64(*value).value_or(0);
+  return std::min(seconds, uint64_t{kHealingDelayMaxSeconds}) * kUsPerSecond;
+}
+
+bool holds_replicas(const ClusterMap& map, NodeNumber node) {
+  return std::ranges::any_of(map.partitions, [node](const Partition& partition) {
+    return contains(partition.replicas, node) || contains(partition.future, node);
+  });
+}
+
+std::vector<MapChange> mark_joiner(const ClusterMap& map, const Member& joiner) {
+  std::vector<MapChange> marks;
+  if (!map.shares_data() || is_forming(map) || !supports(joiner, Feature::healing)) return marks;
+  NodeNumber predecessor = kNoNode;
+  for (const Member& member : map.members) {
+    if (successor_of(map, member) == &joiner) predecessor = member.number;
+  }
+  const bool returns =
+      is_surplus(map, predecessor) ||
+      std::ranges::count(forgotten_members(map), joiner.name, &ForgottenMember::name) > 0;
+  if (returns && is_unsplit(map)) marks.emplace_back(mark_surplus(joiner.number));
+  if (has_first_members(map)) marks.push_back(mark_replacing(joiner.number, predecessor));
+  return marks;
+}
+
+bool is_waiting_newcomer(const ClusterMap& map, NodeNumber node) {
+  return map.find_setting(newcomer_setting(node)) != nullptr && supports(map, Feature::healing);
+}
+
+bool may_replace_member(const ClusterMap& map, NodeNumber newcomer) {
+  if (!is_waiting_newcomer(map, newcomer)) return false;
+  const uint64_t number = parse_uint64(*map.find_setting(newcomer_setting(newcomer))).value_or(0);
+  const Member* const replaced = map.find(static_cast<NodeNumber>(number));
+  return number == 0 || (replaced != nullptr && !replaced->departs);
+}
+
+MapChange mark_replacing(NodeNumber newcomer, NodeNumber replaced) {
+  return SetSetting{.name = newcomer_setting(newcomer), .value = fmt::to_string(raw(replaced))};
+}
+
+MapChange end_waiting(NodeNumber newcomer) {
+  return SetSetting{.name = newcomer_setting(newcomer), .value = std::nullopt};
+}
+
+bool is_surplus(const ClusterMap& map, NodeNumber node) {
+  return map.find_setting(surplus_setting(node)) != nullptr && supports(map, Feature::healing) &&
+         !QUORIS_PLANTED("healing: a returned member counts as growth");
+}
+
+std::vector<MapChange> vacate(const ClusterMap& map, const Member& member) {
+  std::vector<MapChange> changes{mark_vacated(map, member.number)};
+  if (is_unsplit(map)) changes.emplace_back(mark_surplus(member.number));
+  changes.emplace_back(SetDeparting{
+      .member = {.number = member.number, .boot = member.boot, .version = map.version}});
+  return changes;
+}
+
+std::vector<MapChange> forget(const ClusterMap& map, const Member& member) {
+  std::vector<ForgottenMember> forgotten = forgotten_members(map);
+  if (forgotten.size() >= kForgottenMax) forgotten.erase(forgotten.begin());
+  forgotten.push_back({.number = member.number, .boot = member.boot, .name = member.name});
+  return {store_forgotten(forgotten),
+          RemoveMember{
+              .member = {.number = member.number, .boot = member.boot, .version = map.version}}};
+}
+
+bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot) {
+  return std::ranges::any_of(forgotten_members(map), [&](const ForgottenMember& former) {
+    return former.number == number && generation_of(former.boot) == generation_of(boot);
+  });
+}
+
+std::vector<MapChange> obsolete_healing_records(const ClusterMap& map) {
+  std::vector<MapChange> changes = forget_member_settings(map, kNewcomerPrefix);
+  std::ranges::move(forget_member_settings(map, kSurplusPrefix), std::back_inserter(changes));
+  for (const Member& member : map.members) {
+    if (auto change = unmark_vacated(map, member)) changes.push_back(*std::move(change));
+  }
+  // Only one, because it changes the count for the others.
+  const auto counted = std::ranges::find_if(map.members, [&map](const Member& member) {
+    return is_surplus(map, member.number) && (!is_unsplit(map) || counts_again(map, member));
+  });
+  if (counted != map.members.end()) {
+    changes.emplace_back(
+        SetSetting{.name = surplus_setting(counted->number), .value = std::nullopt});
+  }
+  std::vector<ForgottenMember> forgotten = forgotten_members(map);
+  const auto is_listed = [&map](const ForgottenMember& former) {
+    const Member* const member = map.find_name(former.name);
+    return member != nullptr && member->state != MemberState::joining;
+  };
+  if (std::erase_if(forgotten, is_listed) > 0) changes.emplace_back(store_forgotten(forgotten));
+  return changes;
+}
+
+}  // namespace quoris::topology
