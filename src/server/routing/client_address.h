@@ -30,4 +30,9 @@ class Session;
   return format_host_port({.host = topology::client_host(member), .port = port});
 }
 
+// For MOVED. Clients take all before the last colon as the host, so IPv6 gets no brackets.
+[[nodiscard]] inline std::string redirect_address(const topology::Member& member, uint16_t port) {
+  return topology::client_host(member) + ':' + std::to_string(port);
+}
+
 }  // namespace quoris::server

@@ -119,7 +119,7 @@ void ClientFailover::redirect(const Session& session, const command::Command& co
   const Slot slot =
       keys && !keys->empty() ? topology::slot_of(arguments[keys->front().position]) : Slot{0};
   const uint16_t port = directory.master_port(*target);
-  reply.error(command::errors::moved(raw(slot), client_address(*target, port)));
+  reply.error(command::errors::moved(raw(slot), redirect_address(*target, port)));
 }
 
 bool ClientFailover::refuse_discovery(const Session& session, resp::ReplyWriter& reply) const {

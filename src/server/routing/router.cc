@@ -542,7 +542,7 @@ std::optional<std::string> Router::remote_primary(const Session& session,
   const topology::ClientDirectory directory = directory_for(cluster, session);
   const topology::Member* const master = cluster.map().find(directory.master_of(partition));
   if (master == nullptr || master->number == cluster.number()) return std::nullopt;
-  return client_address(*master, directory.master_port(*master));
+  return redirect_address(*master, directory.master_port(*master));
 }
 
 bool Router::lies_apart(const Session& session, const command::Command& command,
