@@ -65,6 +65,7 @@ void Joiner::ask() {
     const bool is_open = link.state == bus::Connection::State::open &&
                          link.link == bus::LinkKind::control && link.began_here;
     if (!is_open) continue;
+    warn_if_unanswered();
     static_cast<void>(channel_.send(link.peer, JoinRequest{.newcomer = self_.as_new_member(),
                                                            .reached_host = host_of(link.address),
                                                            .partitions = self_.file.partitions}));
@@ -73,6 +74,7 @@ void Joiner::ask() {
 
 Joiner::Progress Joiner::on_answer(const bus::Sender& from, const JoinAnswer& answer,
                                    bool may_bootstrap) {
+  unanswered_since_us_.reset();
   if (answer.number != topology::kNoNode) return accept_map(from, answer.map);
   if (!answer.map.empty()) {
     std::string& arrived = arriving_maps_[from.peer];
@@ -91,6 +93,18 @@ Joiner::Progress Joiner::on_answer(const bus::Sender& from, const JoinAnswer& an
                        has_no_cluster ? kBootstrapAdvice : std::string_view());
   }
   return not_admitted();
+}
+
+// Once members have admitted a node, they answer only on their own links to its announced address.
+void Joiner::warn_if_unanswered() {
+  // Longer than a member waits for a leader before it refuses the request.
+  constexpr uint64_t kPatienceUs = 10'000'000;
+  if (!unanswered_since_us_) unanswered_since_us_ = context_.now_us();
+  if (context_.now_us() < *unanswered_since_us_ + kPatienceUs || !is_new_refusal("no answer")) return;
+  const topology::Addresses own = self_.as_new_member().addresses;
+  context_.log.write(LogLevel::warning,
+                     "cannot join the cluster: a seed is connected, but no answer arrives. The members must be able to reach this node on port {} of {}. Check announce-host, port mappings and firewalls",
+                     own.cluster_port, own.host.empty() ? "the address that it connects from" : own.host);
 }
 
 // Takes this node's number from the map, and saves it before anything else happens.

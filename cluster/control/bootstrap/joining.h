@@ -39,11 +39,13 @@ class Joiner {
 
  private:
   [[nodiscard]] Progress accept_map(const bus::Sender& from, std::string_view encoded_map);
+  void warn_if_unanswered();
 
   const Context& context_;
   Self& self_;
   bus::Links& links_;
   bus::Channel<ControlMessages> channel_;
+  std::optional<uint64_t> unanswered_since_us_;
   uint64_t due_us_ = 0;
   std::string last_refusal_;
   std::map<bus::PeerId, std::string> arriving_maps_;  // the pieces received so far
