@@ -1,5 +1,7 @@
 #include "server/settings/usable_memory.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 
@@ -35,13 +37,25 @@ uint64_t usable_memory(const ConfigFiles& files) {
   const Result<std::string> cgroups = files.read("/proc/self/cgroup");
   if (!cgroups) return lowest;
   for (const std::string_view line : text_file::lines(*cgroups)) {
-    const bool is_v2 = line.starts_with("0::/");
-    if (!is_v2 && line.find(":memory:/") == std::string_view::npos) continue;
-    const std::string_view root = is_v2 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/memory";
-    const char* const file = is_v2 ? "/memory.max" : "/memory.limit_in_bytes";
-    std::string folder = std::string(root).append(line.substr(line.find('/')));
-    for (; folder.size() >= root.size(); folder.resize(folder.rfind('/'))) {
-      lowest = std::min(lowest, number_in_file(folder + file, "", files).value_or(lowest));
+    // Each line is "ID:CONTROLLERS:PATH". Version 2 names no controllers.
+    const size_t first = line.find(':');
+    const size_t second = line.find(":/");
+    if (second == std::string_view::npos || second == first) continue;
+    const std::string controllers(line.substr(first + 1, second - first - 1));
+    const auto lower_to = [&](const std::string& root, const char* file) {
+      std::string folder = root + std::string(line.substr(second + 1));
+      for (; folder.size() >= root.size(); folder.resize(folder.rfind('/'))) {
+        lowest = std::min(lowest, number_in_file(folder + file, "", files).value_or(lowest));
+      }
+    };
+    if (controllers.empty()) {
+      lower_to("/sys/fs/cgroup", "/memory.max");
+      // Above this limit the kernel throttles the process so much that it stops answering.
+      lower_to("/sys/fs/cgroup", "/memory.high");
+    } else if (fmt::format(",{},", controllers).find(",memory,") != std::string::npos) {
+      // Controllers that are mounted together share a folder, which may have a link for each.
+      lower_to("/sys/fs/cgroup/" + controllers, "/memory.limit_in_bytes");
+      lower_to("/sys/fs/cgroup/memory", "/memory.limit_in_bytes");
     }
   }
   return lowest;
