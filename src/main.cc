@@ -37,6 +37,7 @@
 #include "server/settings/config_file.h"
 #include "server/settings/container_values.h"
 #include "server/settings/man_page.h"
+#include "server/settings/plausibility.h"
 #include "server/settings/settings_page.h"
 #include "server/settings/settings_table.h"
 #include "server/settings/usable_memory.h"
@@ -154,7 +155,9 @@ Status check_places(const server::SettingValues& values) {
 Status check_encryption(const server::Settings& settings) {
   program::StderrSink warnings;
   net::UvClock clock;
-  return program::Encryption(warnings, clock, settings).load();
+  program::Encryption encryption(warnings, clock, settings);
+  const Status loaded = encryption.load();
+  return loaded ? encryption.check_cluster_trust() : loaded;
 }
 
 int run_check_config(const CommandLine& line) {
@@ -165,6 +168,9 @@ int run_check_config(const CommandLine& line) {
   }
   if (!status) return fail(status.error());
   if (const Status places = check_places(settings.values()); !places) return fail(places.error());
+  if (const Status host = server::check_announce_host(settings.values()); !host) {
+    return fail(host.error());
+  }
   if (const Status keys = check_encryption(settings); !keys) return fail(keys.error());
   if (const Status users = server::load_users(settings, &net::read_file); !users) {
     return fail(users.error());

@@ -101,6 +101,11 @@ Status Encryption::load() {
   return ok();
 }
 
+// Without tls-cluster, the CAs only verify others, whose certificates may have another issuer.
+Status Encryption::check_cluster_trust() const {
+  return settings_.values().tls_cluster ? context_.verify_own_certificates() : ok();
+}
+
 tls::ServerTerms Encryption::client_terms(std::string_view answer_to_plain) const {
   tls::PeerCertificate wanted = tls::PeerCertificate::none;
   switch (settings_.values().tls_auth_clients) {

@@ -38,11 +38,19 @@ class Encryption {
   // Reads all files again. Errors: texts for people.
   [[nodiscard]] Status load();
 
+  // Fails if nodes with these settings would refuse each other's certificates.
+  [[nodiscard]] Status check_cluster_trust() const;
+
+  [[nodiscard]] size_t handshakes_max() const { return handshakes_max_; }
+
+  // Limits the pending handshakes of each port that opens from now on.
+  void limit_handshakes(size_t count) { handshakes_max_ = count; }
+
   [[nodiscard]] const tls::TlsContext& context() const { return context_; }
 
   // For connections of the loop that `timers` belong to.
   [[nodiscard]] tls::Surroundings around(Timers& timers) {
-    return {.timers = timers, .reports = reports_};
+    return {.timers = timers, .reports = reports_, .handshakes_max = handshakes_max_};
   }
 
   // How clients are received, at tls-port and, with `answer_to_plain` in its own words, elsewhere.
@@ -84,6 +92,7 @@ class Encryption {
   Log log_;
   tls::Reports reports_;
   tls::TlsContext context_;
+  size_t handshakes_max_ = tls::kGreetingsMax;
 };
 
 }  // namespace quoris::program

@@ -18,9 +18,6 @@ namespace quoris::program {
 
 class HttpEdge final {
  public:
-  // Connections that are no clients of the node have descriptors, too, and so have greetings.
-  static constexpr uint64_t kDescriptors = http::Port::kUnusedMax + tls::kGreetingsMax;
-
   // All of it outlives this.
   HttpEdge(net::EventLoop& loop, Clock& clock, Timers& timers, Encryption& encryption,
            server::Node& node);

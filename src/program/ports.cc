@@ -178,15 +178,14 @@ std::string Ports::addresses() const {
   return addresses.empty() ? "nothing" : join_strings(addresses, ", ");
 }
 
-uint64_t Ports::descriptors(const SettingValues& values) {
+uint64_t Ports::descriptors(const SettingValues& values, size_t handshakes_max) {
   // Each listener has a spare descriptor, and `bind` can be changed to its maximum of addresses.
   uint64_t slots = 0;
   for (const SlotsListener::Kind& kind : SlotsListener::configured(values)) {
-    slots +=
-        uint64_t{2} * server::special::kBindAddressesMax + (kind.is_tls ? tls::kGreetingsMax : 0);
+    slots += uint64_t{2} * server::special::kBindAddressesMax + (kind.is_tls ? handshakes_max : 0);
   }
-  return slots + (values.tls_port != 0 ? tls::kGreetingsMax : 0) +
-         (values.http_port != 0 ? HttpEdge::kDescriptors : 0);
+  return slots + (values.tls_port != 0 ? handshakes_max : 0) +
+         (values.http_port != 0 ? http::Port::kUnusedMax + handshakes_max : 0);
 }
 
 }  // namespace quoris::program

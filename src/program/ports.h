@@ -62,7 +62,8 @@ class Ports {
   [[nodiscard]] std::string addresses() const;
 
   // Descriptors beside those of clients.
-  [[nodiscard]] static uint64_t descriptors(const server::SettingValues& values);
+  [[nodiscard]] static uint64_t descriptors(const server::SettingValues& values,
+                                            size_t handshakes_max);
 
  private:
   [[nodiscard]] Status open_slots_ports(const server::SettingValues& values);

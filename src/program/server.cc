@@ -17,6 +17,7 @@
 #include "server/admin/failover/failover.h"
 #include "server/admin/start_users.h"
 #include "server/settings/client_port.h"
+#include "server/settings/plausibility.h"
 #include "server/settings/special_settings.h"
 #include "server/settings/versions.h"
 
@@ -343,9 +344,15 @@ void Server::remove_made_directories() {
 
 // The system may allow fewer clients than the settings ask for: then the settings give way.
 Status Server::fit_maxclients() {
-  const uint64_t wanted = static_cast<uint64_t>(values().maxclients) + reserved_descriptors();
-  const uint64_t allowed = process_.raise_open_files(wanted);
-  if (allowed >= wanted) return ok();
+  constexpr size_t kHandshakesMin = 64;
+  const auto clients = static_cast<uint64_t>(values().maxclients);
+  const uint64_t allowed = process_.raise_open_files(clients + reserved_descriptors());
+  // Pending TLS handshakes give way first, until the clients fit or have half of the descriptors.
+  while (reserved_descriptors() + std::min(clients, allowed / 2) > allowed &&
+         encryption_->handshakes_max() > kHandshakesMin) {
+    encryption_->limit_handshakes(encryption_->handshakes_max() / 2);
+  }
+  if (allowed >= clients + reserved_descriptors()) return ok();
   if (allowed <= reserved_descriptors()) {
     return Error{
         Errc::limit_exceeded,
@@ -358,7 +365,7 @@ Status Server::fit_maxclients() {
 
 uint64_t Server::reserved_descriptors() const {
   return kReservedDescriptors + (cluster_ ? ClusterEdge::kDescriptors : 0) +
-         Ports::descriptors(values());
+         Ports::descriptors(values(), encryption_->handshakes_max());
 }
 
 // CONFIG SET maxclients: refused where the system doesn't allow as many.
@@ -422,6 +429,10 @@ void Server::announce() {
   log().write(LogLevel::notice, "quoris {}, port {}, mode {}, pid {}", server::kQuorisVersion,
               server::client_port(values()), mode, process_.facts().pid);
   log().write(LogLevel::notice, "listening on {}", ports_->addresses());
+  for (const Status& check :
+       {server::check_announce_host(values()), encryption_->check_cluster_trust()}) {
+    if (!check) log().write(LogLevel::warning, "{}", check.error().message);
+  }
   for (const std::string& warning : settings_.warnings()) {
     log().write(LogLevel::warning, "{}", warning);
   }

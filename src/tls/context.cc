@@ -215,6 +215,28 @@ std::vector<CertificateExpiry> read_expiries(const TlsOptions& options) {
   return expiries;
 }
 
+Status verify_certificate_of(SSL_CTX* context, std::string_view setting) {
+  X509* const certificate = context != nullptr ? SSL_CTX_get0_certificate(context) : nullptr;
+  if (certificate == nullptr) return ok();
+  STACK_OF(X509)* intermediates = nullptr;
+  SSL_CTX_get0_chain_certs(context, &intermediates);
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                              &X509_STORE_CTX_free);
+  if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context), certificate,
+                                    intermediates) != 1) {
+    return Error{Errc::limit_exceeded, "TLS: " + take_openssl_error()};
+  }
+  X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
+  const bool is_trusted = X509_verify_cert(check.get()) == 1;
+  ERR_clear_error();
+  if (is_trusted) return ok();
+  return Error{
+      Errc::invalid_argument,
+      fmt::format("the certificate in {} is not trusted ({}), so nodes with the same CAs will "
+                  "refuse it. Add its issuer to tls-ca-cert-file",
+                  setting, X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())))};
+}
+
 // Sets the SNI and the name to verify. Returns false if the check could not be set up.
 bool name_server(SSL* ssl, std::string name, bool verifies) {
   if (name.size() > 1 && name.ends_with('.')) name.pop_back();  // certificates have no root dot
@@ -267,6 +289,11 @@ Status TlsContext::load(const TlsOptions& options) {
 bool TlsContext::allows_client_auth() const {
   X509* const certificate = client_ ? SSL_CTX_get0_certificate(client_.get()) : nullptr;
   return certificate == nullptr || X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) == 1;
+}
+
+Status TlsContext::verify_own_certificates() const {
+  const Status server = verify_certificate_of(server_.get(), kServerNames.cert);
+  return server ? verify_certificate_of(client_.get(), kClientNames.cert) : server;
 }
 
 std::string TlsContext::warning() const {

@@ -81,6 +81,9 @@ class TlsContext {
   // Whether servers would accept the purpose of the certificate that this side shows as a client.
   [[nodiscard]] bool allows_client_auth() const;
 
+  // Fails if this side's CAs don't trust its own certificates. Dates are left to warning().
+  [[nodiscard]] Status verify_own_certificates() const;
+
   // One entry for each certificate file in force.
   [[nodiscard]] const std::vector<CertificateExpiry>& expiries() const { return expiries_; }
 

@@ -10,7 +10,7 @@ namespace quoris::tls {
 StreamHandler* TlsAcceptor::accept(std::unique_ptr<Stream> stream) {
   QUORIS_ASSERT(stream != nullptr);
   if (terms_.takes_plain && !context_.can_serve()) return next_.accept(std::move(stream));
-  if (greetings_.size() >= kGreetingsMax) {
+  if (greetings_.size() >= around_.handshakes_max) {
     around_.reports.note(greetings_.front()->peer_address(),
                          "too many pending handshakes, closing the oldest");
     greetings_.pop_front();

@@ -1,7 +1,7 @@
 // TlsAcceptor: puts TLS before another acceptor, which gets each connection once its greeting is
 // through. So nobody else sees callers that say nothing, show no good certificate or speak no TLS.
 //
-// Limits: kGreetingsMax at a time; above it the oldest has to go, which is the one that has been
+// Limits: `handshakes_max` at a time; above it the oldest has to go, which is the one that has been
 // silent for longest. kGreetingUs for each.
 #pragma once
 
@@ -13,10 +13,6 @@
 #include "tls/tls_stream.h"
 
 namespace quoris::tls {
-
-// Each costs a descriptor beside those that clients may have. Less: clients that all come at once
-// over slow links are in each other's way.
-inline constexpr size_t kGreetingsMax = 512;
 
 class TlsAcceptor final : public StreamAcceptor {
  public:

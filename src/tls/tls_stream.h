@@ -36,10 +36,15 @@ inline constexpr uint64_t kGreetingUs = 10'000'000;
 // is done behind the next turn.
 inline constexpr size_t kSealPerTurnBytes = 1024UL * 1024;
 
+// Pending handshakes of one port. Each costs a descriptor beside those that clients may have. Less: clients that all come at once
+// over slow links are in each other's way.
+inline constexpr size_t kGreetingsMax = 512;
+
 // What a connection needs of the world. All of it outlives the stream.
 struct Surroundings {
   Timers& timers;
   Reports& reports;
+  size_t handshakes_max = kGreetingsMax;
 };
 
 // How a server behaves towards those who call.

@@ -100,11 +100,14 @@ void Joiner::warn_if_unanswered() {
   // Longer than a member waits for a leader before it refuses the request.
   constexpr uint64_t kPatienceUs = 10'000'000;
   if (!unanswered_since_us_) unanswered_since_us_ = context_.now_us();
-  if (context_.now_us() < *unanswered_since_us_ + kPatienceUs || !is_new_refusal("no answer")) return;
+  if (context_.now_us() < *unanswered_since_us_ + kPatienceUs || !is_new_refusal("no answer"))
+    return;
   const topology::Addresses own = self_.as_new_member().addresses;
-  context_.log.write(LogLevel::warning,
-                     "cannot join the cluster: a seed is connected, but no answer arrives. The members must be able to reach this node on port {} of {}. Check announce-host, port mappings and firewalls",
-                     own.cluster_port, own.host.empty() ? "the address that it connects from" : own.host);
+  context_.log.write(
+      LogLevel::warning,
+      "cannot join the cluster: a seed is connected, but no answer arrives. The members must be "
+      "able to reach this node on port {} of {}. Check announce-host, port mappings and firewalls",
+      own.cluster_port, own.host.empty() ? "the address that it connects from" : own.host);
 }
 
 // Takes this node's number from the map, and saves it before anything else happens.

@@ -141,9 +141,11 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::limits,
      .flags = on_edge,
      .kind = Integer{.field = &V::maxclients, .low = 1, .high = kClientsMax},
-     .help = "Maximum number of client connections; further ones get an error and are closed. At "
-             "startup the server raises `ulimit -n` to this number plus 96, or lowers the setting "
-             "if it cannot. A cluster node needs 256 more file descriptors."},
+     .help =
+         "Maximum number of client connections; further ones get an error and are closed. At "
+         "startup the server raises `ulimit -n` to this number plus 96, or lowers the setting "
+         "if it cannot. A cluster node needs 256 more file descriptors, and so does the HTTP port. "
+         "Each TLS or HTTP port also needs 512 for handshakes, or 64 under a low limit."},
     {.name = "maxmemory",
      .group = SettingGroup::limits,
      .kind = MemorySize{.field = &V::maxmemory, .low = 0, .high = kUint64Max},

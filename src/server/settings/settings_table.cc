@@ -8,6 +8,7 @@
 #include "base/join_strings.h"
 #include "base/text.h"
 #include "server/settings/memory_budget.h"
+#include "server/settings/plausibility.h"
 #include "server/settings/redis_names.h"
 #include "store/partition_layout.h"
 
@@ -214,6 +215,7 @@ Status Settings::apply_all(std::span<const Assignment> assignments) {
     warnings_.push_back(
         fmt::format("io-threads is ignored: {}", instead_of_redis_setting("io-threads")));
   }
+  for (const std::string& warning : memory_warnings(values_)) add_warning(warning);
   if (refused == 0) return ok();
   if (refused > kComplaintsMax) {
     complaints.push_back(fmt::format("and {} more", refused - kComplaintsMax));
