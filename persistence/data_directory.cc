@@ -31,6 +31,16 @@ bool is_leftover(std::string_view name) {
 
 }  // namespace
 
+Result<std::unique_ptr<DataDirectory>> DataDirectory::lock_only(Disk& disk, Rng& rng,
+                                                                const std::string& path) {
+  auto lock = disk.lock(path);
+  if (!lock) return lock.error();
+  std::unique_ptr<DataDirectory> directory(new DataDirectory(disk, path));
+  directory->lock_ = std::move(lock).value();
+  directory->identity_ = make_identity(rng);
+  return directory;
+}
+
 Result<std::unique_ptr<DataDirectory>> DataDirectory::open(Disk& disk, Rng& rng,
                                                            const std::string& path) {
   if (const Status made = disk.make_directory(path); !made) return made.error();

@@ -32,6 +32,10 @@ class DataDirectory {
   [[nodiscard]] static Result<std::unique_ptr<DataDirectory>> open(Disk& disk, Rng& rng,
                                                                    const std::string& path);
 
+  // Locks a directory without reading it. The identity is a new one, and is not stored.
+  [[nodiscard]] static Result<std::unique_ptr<DataDirectory>> lock_only(Disk& disk, Rng& rng,
+                                                                        const std::string& path);
+
   [[nodiscard]] const std::string& path() const { return path_; }
 
   // A few blocks that are kept so that a small file can be written where nothing else can. Given

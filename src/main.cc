@@ -126,11 +126,18 @@ int print(const std::string& text) {
 }
 
 int run(const CommandLine& line) {
-  server::Settings settings{server::command_table()};
-  if (const Status status = load_settings(line, settings); !status) return fail(status.error());
-  const Result<std::unique_ptr<program::Server>> server = program::Server::open(settings);
-  if (!server) return fail(server.error());
-  return (*server)->run();
+  server::Settings loaded{server::command_table()};
+  if (const Status status = load_settings(line, loaded); !status) return fail(status.error());
+  // A restart reuses the settings, because standard input can be read only once.
+  for (control::StartMode mode;;) {
+    server::Settings settings = loaded;
+    const Result<std::unique_ptr<program::Server>> server = program::Server::open(settings, mode);
+    if (!server) return fail(server.error());
+    const int exit_status = (*server)->run();
+    const std::optional<control::StartMode>& next = (*server)->next_start();
+    if (!next) return exit_status;
+    mode = *next;
+  }
 }
 
 // Looks for what a start would find on this machine, as far as looking changes nothing.

@@ -50,6 +50,8 @@ struct PeerFacts {
   uint16_t version = 0;
   int64_t clock_offset_us = 0;  // its wall clock less ours; off by the way that it had to travel
   std::string address;          // as connections show it
+  // The process that already has a control link under this identity, if any.
+  const NodeFacts* connected = nullptr;
 };
 
 struct RefusalReport {
@@ -243,6 +245,9 @@ class Bus final : public Links, public StreamAcceptor, private ConnectionOwner {
   void leave(Peer& peer);
   void forget_number(const Peer& peer);
   void close_links(Peer& peer, EndReason reason);
+  [[nodiscard]] static const NodeFacts* connected_process(const Peer& peer,
+                                                          const Connection& candidate);
+  static void close_links_of_other_processes(Peer& peer);
   [[nodiscard]] ConnectionPtr release(Connection& connection);
   void settle(Peer& peer, ConnectionPtr connection);
   void end_companions(Peer& peer, const Connection& silent);

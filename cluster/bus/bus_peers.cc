@@ -215,13 +215,37 @@ std::optional<Notice> Bus::admit(Connection& connection) {
       return Notice{Refusal::not_ready, "too many nodes are joining at once"};
     }
   }
-  return owner_.admit({.node = node,
-                       .cluster_id = handshake.peer_cluster_id(),
-                       .link = handshake.link(),
-                       .began_here = connection.began_here(),
-                       .version = handshake.version(),
-                       .clock_offset_us = difference(node.wall_us, connection.greeted_wall_us()),
-                       .address = connection.peer_address()});
+  return owner_.admit(
+      {.node = node,
+       .cluster_id = handshake.peer_cluster_id(),
+       .link = handshake.link(),
+       .began_here = connection.began_here(),
+       .version = handshake.version(),
+       .clock_offset_us = difference(node.wall_us, connection.greeted_wall_us()),
+       .address = connection.peer_address(),
+       .connected = peer == nullptr ? nullptr : connected_process(*peer, connection)});
+}
+
+// The process that answers at a member's address wins against one that has only called: that link
+// is left over from a power cut, or belongs to a copy that announces the original's address.
+const NodeFacts* Bus::connected_process(const Peer& peer, const Connection& candidate) {
+  const PeerLink& control = peer.link(LinkKind::control);
+  if (control.out.get() == &candidate) return nullptr;
+  for (const Connection* connection : {control.out.get(), control.in.get()}) {
+    if (connection != nullptr && connection->is_open()) return &connection->handshake().peer();
+  }
+  return nullptr;
+}
+
+void Bus::close_links_of_other_processes(Peer& peer) {
+  for (const PeerLink& link : peer.links) {
+    for (Connection* connection : {link.out.get(), link.in.get()}) {
+      if (connection != nullptr && connection->is_open() &&
+          connection->handshake().peer().token() != peer.facts.token()) {
+        connection->end(EndReason::replaced);
+      }
+    }
+  }
 }
 
 void Bus::on_open(Connection& connection) {
@@ -237,6 +261,7 @@ void Bus::on_open(Connection& connection) {
                  name_of(connection.link()), connection.began_here() ? "to" : "from",
                  describe(peer.facts, peer.number(), connection.peer_address()));
   if (first) settle(peer, std::move(owned));
+  close_links_of_other_processes(peer);
   refresh(peer, connection.link(), EndReason::replaced);
   call_companions(peer);
 }

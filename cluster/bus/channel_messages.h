@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/fields.h"
 #include "base/ids.h"
@@ -61,6 +62,8 @@ inline constexpr uint16_t kNodeNumberMax = (1U << kNodeNumberBits) - 1;
 // Longest cluster name, cluster id, node id, host.
 inline constexpr size_t kNameMax = 255;
 inline constexpr size_t kRefusalTextMax = 512;
+// How many start tokens a directory keeps. A copy that has started more often is not recognized.
+inline constexpr size_t kStartTokensMax = 32;
 
 struct Address {
   std::string host;  // empty: unknown
@@ -79,6 +82,11 @@ struct NodeFacts {
   int64_t wall_us = 0;      // its wall clock when it said so
   Address client_address;   // where it serves clients
   Address cluster_address;  // where it can be called
+  // See topology/starts.h. Sent at the end of HELLO and CHALLENGE, since version 13.
+  std::vector<uint64_t> tokens{};
+
+  // Identifies the process; 0 for an older release.
+  [[nodiscard]] uint64_t token() const { return tokens.empty() ? 0 : tokens.back(); }
 
   bool operator==(const NodeFacts&) const = default;
   static constexpr FieldList<&NodeFacts::identity, &NodeFacts::number, &NodeFacts::boot,
@@ -97,10 +105,12 @@ struct Hello {
   bool has_secret = false;
   std::string nonce;
   NodeFacts node;
+  std::vector<uint64_t> tokens{};
 
+  static constexpr size_t kFieldsAtFirst = 9;
   static constexpr FieldList<&Hello::mark, &Hello::version_min, &Hello::version_max,
                              &Hello::cluster, &Hello::cluster_id, &Hello::link, &Hello::has_secret,
-                             &Hello::nonce, &Hello::node>
+                             &Hello::nonce, &Hello::node, &Hello::tokens>
       kFields{};
 };
 
@@ -112,10 +122,12 @@ struct Challenge {
   std::string cluster_id;
   std::string nonce;
   NodeFacts node;
+  std::vector<uint64_t> tokens{};
 
+  static constexpr size_t kFieldsAtFirst = 7;
   static constexpr FieldList<&Challenge::mark, &Challenge::version_min, &Challenge::version_max,
                              &Challenge::cluster, &Challenge::cluster_id, &Challenge::nonce,
-                             &Challenge::node>
+                             &Challenge::node, &Challenge::tokens>
       kFields{};
 };
 
@@ -140,11 +152,14 @@ enum class Refusal : uint8_t {
   itself,          // the address is the caller's own
   malformed,
   // What the owner may find:
-  clock,       // its clock is too far off
-  name_taken,  // the holder of its node id is up
-  removed,     // it was removed from the cluster
-  other_data,  // its data are of another cluster
-  not_ready,   // try again later
+  clock,        // its clock is too far off
+  name_taken,   // the holder of its node id is up
+  removed,      // it was removed from the cluster
+  other_data,   // its data are of another cluster
+  not_ready,    // try again later
+  outdated,     // its directory lacks the member's last start
+  forgotten,    // the cluster removed it without an operator, so it may rejoin
+  name_in_use,  // the holder of its node id is connected
 };
 
 [[nodiscard]] std::string_view name_of(Refusal refusal);

@@ -16,6 +16,9 @@ namespace quoris::bus {
 
 namespace {
 
+// All releases begin the refusal of another identity with these words.
+constexpr std::string_view kExpectedNode = "expected node ";
+
 std::string text_of(const ByteChain& chain) {
   std::vector<std::string_view> pieces;
   chain.pieces(pieces, SIZE_MAX);
@@ -71,7 +74,7 @@ std::string shown(std::string_view text) { return quote_for_display(text.substr(
 }  // namespace
 
 std::string_view name_of(Refusal refusal) {
-  constexpr std::array<std::string_view, 12> kNames{"unspecified",
+  constexpr std::array<std::string_view, 15> kNames{"unspecified",
                                                     "different cluster",
                                                     "incompatible version",
                                                     "cluster-secret mismatch",
@@ -82,8 +85,17 @@ std::string_view name_of(Refusal refusal) {
                                                     "node id conflict",
                                                     "removed",
                                                     "wrong data directory",
-                                                    "not ready"};
+                                                    "not ready",
+                                                    "outdated data directory",
+                                                    "forgotten",
+                                                    "node id conflict"};
   return kNames.at(static_cast<size_t>(refusal));
+}
+
+std::string_view expected_identity(const Notice& notice) {
+  const std::string_view text = notice.text;
+  if (notice.reason != Refusal::other_identity || !text.starts_with(kExpectedNode)) return {};
+  return text.substr(kExpectedNode.size(), kIdentityDigits);
 }
 
 Handshake::Handshake(const LocalNode& local, Role role, std::string nonce)
@@ -108,6 +120,7 @@ Handshake Handshake::begin(const LocalNode& local, const Call& call, std::string
   hello.has_secret = !local.secret.empty();
   hello.nonce = self.nonce_;
   hello.node = local.facts;
+  hello.tokens = local.facts.tokens;
   self.frame_ = frame_of(hello);
   self.transcript_ = bound_part(hello, self.frame_);
   return self;
@@ -165,10 +178,12 @@ template <class Greeting>
 bool Handshake::take_greeting(const Greeting& greeting) {
   notice_ = {};
   if (greeting.nonce.size() != kNonceBytes || greeting.cluster.size() > kNameMax ||
-      greeting.cluster_id.size() > kNameMax || !is_well_formed(greeting.node)) {
+      greeting.cluster_id.size() > kNameMax || !is_well_formed(greeting.node) ||
+      greeting.tokens.size() > kStartTokensMax) {
     return false;
   }
   peer_ = greeting.node;
+  peer_.tokens = greeting.tokens;
   peer_cluster_id_ = greeting.cluster_id;
   if (greeting.cluster != local_.cluster) {
     notice_ = {Refusal::other_cluster, fmt::format("this is cluster {}, not {}",
@@ -209,6 +224,7 @@ Handshake::Next Handshake::on_hello(Words words) {
   challenge.cluster_id = local_.cluster_id;
   challenge.nonce = nonce_;
   challenge.node = local_.facts;
+  challenge.tokens = local_.facts.tokens;
   frame_ = frame_of(challenge);
   transcript_ = bound_part(*hello, frame_of_words(words)) + frame_;
   await_ = Await::proof;
@@ -227,7 +243,7 @@ Handshake::Next Handshake::on_challenge(Words words) {
   }
   if (!expected_identity_.empty() && expected_identity_ != peer_.identity) {
     return end_with(Refusal::other_identity,
-                    fmt::format("expected node {} at this address, but node {} answered",
+                    fmt::format("{}{} at this address, but node {} answered", kExpectedNode,
                                 expected_identity_, peer_.identity),
                     true);
   }

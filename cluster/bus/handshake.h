@@ -41,6 +41,9 @@ struct Notice {
   std::string text{};
 };
 
+// The identity that the refusing node expected. Empty unless the reason is other_identity.
+[[nodiscard]] std::string_view expected_identity(const Notice& notice);
+
 class Handshake {
  public:
   struct Call {

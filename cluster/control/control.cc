@@ -9,8 +9,15 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
+#include "cluster/control/identity/copy_check.h"
+#include "cluster/control/identity/quarantine.h"
+#include "cluster/control/identity/rejoin_judge.h"
+#include "cluster/control/identity/second_process.h"
+#include "cluster/control/identity/set_aside.h"
 #include "cluster/control/newcomer_wait.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/map_codec.h"
+#include "cluster/topology/starts.h"
 
 namespace quoris::control {
 
@@ -54,7 +61,9 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
       links_(parts.links),
       on_fatal_(parts.on_fatal),
       forming_(context_, peers_, status_, config.shares_data),
-      bootstrap_(context_, self_, map_, links_, peers_, forming_, config) {
+      bootstrap_(context_, self_, map_, links_, peers_, forming_, config),
+      copy_check_(std::make_unique<CopyCheck>(context_, config.bind_host)),
+      outdated_(std::make_unique<OutdatedRefusals>()) {
   announcer_.set_host_identity(config.host);
   announcer_.set_declaration(config.declaration);
 }
@@ -64,6 +73,12 @@ Control::~Control() { context_.env.timers.cancel(timer_); }
 Result<std::unique_ptr<Control>> Control::open(const Parts& parts, const Options& options,
                                                const StartConfig& config) {
   std::unique_ptr<Control> control(new Control(parts, options, config));
+  if (config.mode.is_quarantine()) {
+    control->quarantine_ = std::make_unique<Quarantine>(control->context_, control->self_,
+                                                        parts.links, control->peers_);
+    if (Status loaded = control->quarantine_->load(config); !loaded) return loaded.error();
+    return control;
+  }
   Bootstrap::Progress state = control->bootstrap_.load(*control, control->storage_);
   if (!state) return state.error();
   if (*state) control->make_member(std::move(**state));
@@ -100,6 +115,10 @@ void Control::start() {
   end_breath();
 }
 
+void Control::check_for_original(Transport& transport, std::function<void()> start_bus) {
+  copy_check_->run(transport, peers_.known_map(), std::move(start_bus));
+}
+
 Status Control::add_seed(const HostPort& seed) {
   if (phase_ != Phase::joining) {
     return Error{Errc::unsupported,
@@ -112,7 +131,7 @@ Status Control::add_seed(const HostPort& seed) {
 
 // Runs one step of Bootstrap, and starts as a member if that step has completed it.
 void Control::advance_bootstrap(const std::function<Bootstrap::Progress()>& step) {
-  if (phase_ != Phase::joining) return;
+  if (phase_ != Phase::joining || is_quarantined()) return;
   const topology::ClusterMap before = map_;
   Bootstrap::Progress state = step();
   if (!state) return fatal(state.error().message);
@@ -136,10 +155,23 @@ std::optional<bus::Notice> Control::admit(const bus::PeerFacts& peer) {
 
 void Control::on_refused(const bus::RefusalReport& report) {
   const bool is_trusted = !report.by_peer || report.proven || self_.file.secret.empty();
+  if (is_quarantined()) {
+    if (is_trusted) quarantine_->on_refused(report);
+    return;
+  }
   // Only the answer to a connection that this node made can remove it.
   const bool is_answer = is_trusted && report.by_peer && report.began_here;
   if (is_answer && report.notice.reason == bus::Refusal::removed) {
     return depart("refused by the cluster: " + report.notice.text);
+  }
+  if (is_answer && raft_ != nullptr && leases_.left_us() == 0) {
+    if (report.notice.reason == bus::Refusal::forgotten) {
+      return restart(StartMode::Kind::forgotten, report.notice.text);
+    }
+    if (report.notice.reason == bus::Refusal::outdated &&
+        outdated_->add(report.node.number, raft_->configuration(), now_us())) {
+      return restart(StartMode::Kind::outdated, report.notice.text);
+    }
   }
   fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
 }
@@ -193,6 +225,18 @@ Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
   return ok();
 }
 
+void Control::on_rejoin_query(const bus::Sender& from, const RejoinQuery& query) {
+  if (phase_ != Phase::member) return;
+  const RejoinVerdict verdict = judge_rejoin(map_,
+                                             {.number = self_.number,
+                                              .leader = leader(),
+                                              .has_lease = leases_.left_us() > 0,
+                                              .behind = status_.counts().behind},
+                                             query);
+  if (verdict.change) propose(*verdict.change, [](const ProposalResult& /*result*/) {});
+  static_cast<void>(bus::Channel<ControlMessages>(links_).send(from.peer, verdict.answer));
+}
+
 template <class Message>
 void Control::dispatch(const bus::Sender& from, const Message& message) {
   if constexpr (std::same_as<Message, JoinRequest>) {
@@ -203,6 +247,10 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
     if (phase_ != Phase::over) bootstrap_.seeds().on_query(from, message);
   } else if constexpr (std::same_as<Message, SeedAnswer>) {
     bootstrap_.seeds().on_answer(from, message);
+  } else if constexpr (std::same_as<Message, RejoinQuery>) {
+    on_rejoin_query(from, message);
+  } else if constexpr (std::same_as<Message, RejoinAnswer>) {
+    if (is_quarantined()) quarantine_->on_answer(from, message);
   } else if constexpr (std::same_as<Message, Propose>) {
     if (raft_ != nullptr) proposals_.on_propose(from, message, *raft_);
   } else if constexpr (std::same_as<Message, ProposeAnswer>) {
@@ -213,7 +261,9 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
     if (raft_ != nullptr) leases_.on_grant(from, message, *raft_);
   } else if constexpr (kIsIn<Message, membership::Message>) {
     if (gossip_ != nullptr && from.number != topology::kNoNode) {
-      gossip_->step(from.number, message, time_.moment());
+      Message believed = message;
+      drop_rumors_of_copies(links_, believed.piggyback);
+      gossip_->step(from.number, std::move(believed), time_.moment());
       if (std::same_as<Message, membership::Ack> || !time_.is_known()) adjust_time();
     }
   } else {
@@ -279,7 +329,12 @@ void Control::do_what_is_due() {
   const uint64_t now = now_us();
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
-  if (phase_ == Phase::joining && bootstrap_.due_us() <= now) {
+  if (phase_ == Phase::joining && joining_due_us() <= now) {
+    if (is_quarantined() && quarantine_->run()) {
+      restart(StartMode::Kind::normal,
+              fmt::format("it moves its files to {}/{}, and rejoins as a new node", self_.directory,
+                          kSetAsideName));
+    }
     advance_bootstrap([this] { return bootstrap_.ask_seeds(*storage_); });
   }
   if (raft_ != nullptr && leases_.renewal_due_us() <= now) {
@@ -304,10 +359,10 @@ void Control::do_what_is_due() {
 bool Control::take_raft_output() {
   if (raft_ == nullptr) return false;
   if (const LogIndex lost = raft_->lost_index(); lost != LogIndex{0} && phase_ != Phase::over) {
-    fatal(fmt::format(
-        "this node acknowledged Raft entries up to {}, but its data directory lacks them: files "
-        "were lost, or restored from an older copy; start it with an empty data directory",
-        raw(lost)));
+    restart(StartMode::Kind::outdated, fmt::format("this node acknowledged Raft entries up to {}, "
+                                                   "but its data directory lacks them: files "
+                                                   "were lost, or restored from an older copy",
+                                                   raw(lost)));
     return false;
   }
   raft::Output output = raft_->take_output();
@@ -338,16 +393,26 @@ bool Control::take_gossip_output() {
   }
   for (const membership::Event& event : output.events) {
     if (event.kind == membership::EventKind::superseded) {
-      fatal(
-          fmt::format("other nodes have seen a later start of this node (boot number {}, but this "
-                      "is {}): another process runs, or ran, with a copy of this data directory",
-                      raw(event.boot), raw(self_.file.boot)));
+      on_rumor_of_later_start(event);
     } else {
       log_gossip_event(context_, event);
       leader_loop_.run_soon();
     }
   }
   return !output.messages.empty() || !output.events.empty();
+}
+
+// The later start may be that of a copy which the cluster never accepted, so a node that has served
+// ignores it. Peers would never hear a starting node's gossip, which needs a higher boot number.
+void Control::on_rumor_of_later_start(const membership::Event& event) {
+  const std::string rumor = fmt::format(
+      "other nodes have seen a later start of this node (boot number {}, but this is "
+      "{}): another process runs, or ran, with a copy of this data directory",
+      raw(event.boot), raw(self_.file.boot));
+  if (!leases_.first_map() || QUORIS_PLANTED("identity: a rumor ends a running member")) {
+    return fatal(rumor);
+  }
+  context_.log.write(LogLevel::warning, "cluster: {}. Stop that process", rumor);
 }
 
 void Control::on_persisted(uint64_t sequence) {
@@ -424,12 +489,16 @@ void Control::note_commit() {
   static_cast<void>(take_raft_output());
 }
 
+uint64_t Control::joining_due_us() const {
+  return is_quarantined() ? quarantine_->due_us() : bootstrap_.due_us();
+}
+
 uint64_t Control::next_due_us() const {
   uint64_t due = kNever;
   if (raft_ != nullptr) due = std::min({due, raft_->wake_at_us(), leases_.renewal_due_us()});
   if (gossip_ != nullptr) due = std::min({due, gossip_->next_due_us(), monitor_.due_us()});
   if (commit_due_us_ != 0) due = std::min(due, commit_due_us_);
-  if (phase_ == Phase::joining) due = std::min(due, bootstrap_.due_us());
+  if (phase_ == Phase::joining) due = std::min(due, joining_due_us());
   if (raft_ != nullptr && raft_->is_leader()) due = std::min(due, leader_loop_.due_us());
   const bool is_waiting =
       stopped_ != nullptr || QUORIS_PLANTED("control: a stop that is over is waited for");
@@ -465,6 +534,13 @@ void Control::map_changed(const topology::ClusterMap& before) {
   QUORIS_ASSERT(context_.is_taking_part());
   map_hash_.reset();
   proposals_.own().on_applied(map_.version);
+  if (const topology::Member* own = context_.own_entry();
+      own != nullptr && own->identity == self_.identity &&
+      topology::lacks_committed_start(map_, *own,
+                                      {.boot = self_.file.boot, .tokens = self_.file.tokens})) {
+    return restart(StartMode::Kind::outdated,
+                   "this node has since run on another copy of its data directory");
+  }
   // From now on the members are those of the map, not those of the log as it was at the start.
   if (peers_.take_end_of_ahead(before.version)) update_peers();
   log_degraded_members(context_, before, monitor_.judge());
@@ -473,6 +549,9 @@ void Control::map_changed(const topology::ClusterMap& before) {
   if (before.members == map_.members && before.partitions == map_.partitions) return;
   log_member_changes(context_, before, *gossip_, time_);
   if (before.find(self_.number) != nullptr && context_.own_entry() == nullptr) {
+    if (topology::was_forgotten(map_, self_.number, self_.file.boot)) {
+      return restart(StartMode::Kind::forgotten, "it was down for longer than forget-after");
+    }
     return depart("this node was removed from the cluster; its data directory is no longer needed");
   }
   if (before.members != map_.members) update_peers();
@@ -583,6 +662,12 @@ void Control::fatal(std::string why) {
   timer_ = TimerId{0};
   post([this, text = std::move(why)] { on_fatal_(text); });
   if (stopped_ != nullptr) post(std::exchange(stopped_, nullptr));
+}
+
+void Control::restart(StartMode::Kind kind, const std::string& why) {
+  if (phase_ == Phase::over) return;
+  next_start_ = StartMode{.kind = kind, .cause = why};
+  fatal(why);
 }
 
 void Control::fatal_if_failed(const Status& status) {

@@ -34,6 +34,10 @@
 
 namespace quoris::control {
 
+class CopyCheck;
+class OutdatedRefusals;
+class Quarantine;
+
 class Control final : private raft::StorageOwner {
  public:
   struct Parts {
@@ -59,6 +63,8 @@ class Control final : private raft::StorageOwner {
 
   // Gives the bus this node's identity and the peers to connect to. Call it before the bus starts.
   void start();
+  // Calls `start_bus` unless this node turns out to run on a copy (identity/copy_check.h).
+  void check_for_original(Transport& transport, std::function<void()> start_bus);
   // Transfers Raft leadership if this node has it, announces the shutdown, then calls `done`. Gives
   // up waiting after 1.5 s.
   void stop(std::function<void()> done);
@@ -103,6 +109,11 @@ class Control final : private raft::StorageOwner {
 
   // Returns true if the node is no longer a member, whether it left or was removed.
   [[nodiscard]] bool has_departed() const { return applier_.has_departed(); }
+
+  // Set if on_fatal asks for a restart within the process, instead of an exit.
+  [[nodiscard]] const std::optional<StartMode>& next_start() const { return next_start_; }
+
+  [[nodiscard]] bool is_quarantined() const { return quarantine_ != nullptr; }
 
   // Returns the applied map. Its is_founded() is false until this node has learned of a cluster.
   [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
@@ -206,6 +217,9 @@ class Control final : private raft::StorageOwner {
   template <class Message>
   void dispatch(const bus::Sender& from, const Message& message);
   [[nodiscard]] Status on_health_message(const bus::Sender& from, bus::Words words);
+  void on_rejoin_query(const bus::Sender& from, const RejoinQuery& query);
+  void on_rumor_of_later_start(const membership::Event& event);
+  [[nodiscard]] uint64_t joining_due_us() const;
   void note_lateness();
   void on_timer();
   void pump();
@@ -231,6 +245,7 @@ class Control final : private raft::StorageOwner {
   void fatal(std::string why);
   void fatal_if_failed(const Status& status);
   void depart(std::string why);
+  void restart(StartMode::Kind kind, const std::string& why);
   void go_on_stopping();
 
   Options options_;
@@ -263,6 +278,11 @@ class Control final : private raft::StorageOwner {
   JoinHandler join_handler_{context_, self_, links_, std::bind_front(&Control::propose, this)};
   NumberFence number_fence_{context_, std::bind_front(&Control::propose, this)};
   Announcer announcer_{context_, self_, links_, peers_, std::bind_front(&Control::propose, this)};
+
+  std::unique_ptr<CopyCheck> copy_check_;
+  std::unique_ptr<OutdatedRefusals> outdated_;
+  std::unique_ptr<Quarantine> quarantine_;  // if set, it runs instead of bootstrap_
+  std::optional<StartMode> next_start_;
 
   mutable std::optional<uint64_t> map_hash_;
   size_t map_bytes_ = 0;  // the size of the map when it was last encoded

@@ -11,6 +11,7 @@ namespace quoris::control {
 struct Behind {
   LogIndex map_version{0};
   uint32_t partitions = 0;
+  bool has_majorities = false;  // all partitions that it leads serve, with a majority in sync
 };
 
 class LocalStatus {

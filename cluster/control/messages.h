@@ -106,6 +106,38 @@ struct SeedAnswer {
       kFields{};
 };
 
+// A node in quarantine asks whether it may give up its files (identity/quarantine.h). Since version 13.
+struct RejoinQuery {
+  uint64_t round = 0;
+  NodeNumber number{0};
+  std::string name{};
+  BootNumber boot{0};
+  std::string expected_identity{};  // by the members that call the node's address
+
+  static constexpr FieldList<&RejoinQuery::round, &RejoinQuery::number, &RejoinQuery::name,
+                             &RejoinQuery::boot, &RejoinQuery::expected_identity>
+      kFields{};
+};
+
+struct RejoinAnswer {
+  struct Witness {
+    NodeNumber number{0};
+    std::string host{};
+    uint16_t port = 0;
+
+    static constexpr FieldList<&Witness::number, &Witness::host, &Witness::port> kFields{};
+  };
+
+  uint64_t round = 0;
+  LogIndex map_version{0};
+  std::string obstacle{};            // empty: the sender agrees
+  std::vector<Witness> witnesses{};  // the members that have to agree
+
+  static constexpr FieldList<&RejoinAnswer::round, &RejoinAnswer::map_version,
+                             &RejoinAnswer::obstacle, &RejoinAnswer::witnesses>
+      kFields{};
+};
+
 using ControlMessages = bus::MessageTable<
     // membership
     bus::Row<"PING", 10, bus::LinkKind::control, membership::Ping>,
@@ -132,6 +164,8 @@ using ControlMessages = bus::MessageTable<
     bus::Row<"LEASE", 44, bus::LinkKind::control, LeaseRequest>,
     bus::Row<"LEASE-GRANT", 45, bus::LinkKind::control, LeaseGrant>,
     bus::Row<"SEED-QUERY", 46, bus::LinkKind::control, SeedQuery>,
-    bus::Row<"SEED-ANSWER", 47, bus::LinkKind::control, SeedAnswer>>;
+    bus::Row<"SEED-ANSWER", 47, bus::LinkKind::control, SeedAnswer>,
+    bus::Row<"REJOIN-QUERY", 48, bus::LinkKind::control, RejoinQuery>,
+    bus::Row<"REJOIN-ANSWER", 49, bus::LinkKind::control, RejoinAnswer>>;
 
 }  // namespace quoris::control

@@ -51,6 +51,7 @@ void PeerDirectory::update_bus() {
   local.facts.identity = self.identity;
   local.facts.number = self.number;
   local.facts.boot = self.file.boot;
+  local.facts.tokens = self.file.tokens;
   local.facts.name = self.file.name;
   local.facts.client_address = {.host = self.host, .port = self.file.announced_port()};
   local.facts.cluster_address = {.host = self.host, .port = self.file.cluster_port};

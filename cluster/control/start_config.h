@@ -14,6 +14,16 @@
 
 namespace quoris::control {
 
+// How a node starts. It restarts within its process to enter and leave quarantine (identity/README.md).
+struct StartMode {
+  enum class Kind : uint8_t { normal, damaged, outdated, forgotten };
+
+  Kind kind = Kind::normal;
+  std::string cause{};  // for the log
+
+  [[nodiscard]] bool is_quarantine() const { return kind != Kind::normal; }
+};
+
 struct StartConfig {
   std::string cluster_name;
   std::optional<std::string> secret;  // empty: none
@@ -44,6 +54,8 @@ struct StartConfig {
   // Without `partitions`, a new cluster can split into this many. With 0 it is not growable.
   uint16_t capacity = 0;
   bool serves_slots = false;  // this node has a slots port or `cluster-client-mode slots`
+  uint64_t token = 0;  // unique to this start (topology/starts.h); 0 acts like an older release
+  StartMode mode{};
 };
 
 }  // namespace quoris::control

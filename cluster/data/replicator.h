@@ -206,6 +206,7 @@ class Replicator final : public store::BatchListener {
     uint32_t partitions = 0;
     std::optional<uint32_t> spare_replicas{};  // the minimum of Progress::spare_replicas()
     bool has_damaged_replicas = false;  // a takeover waits because a replica may have lost writes
+    bool has_majorities = true;  // all of them serve, with a majority of their replicas in sync
   };
 
   [[nodiscard]] Behind behind() const;

@@ -12,6 +12,11 @@ Replicator::Behind Replicator::behind() const {
   for (const auto& partition : partitions_) {
     if (partition->is_behind()) ++status.partitions;
     const Leadership* primary = partition->primary_role();
+    if (partition->entry().primary.node == context_.self() &&
+        (primary == nullptr || !primary->is_serving() ||
+         !primary->progress().has_available_majority())) {
+      status.has_majorities = false;
+    }
     if (primary == nullptr) continue;
     const auto spare = static_cast<uint32_t>(primary->progress().spare_replicas());
     status.spare_replicas = std::min(spare, status.spare_replicas.value_or(spare));

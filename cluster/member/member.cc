@@ -18,6 +18,7 @@ Member::Member(const Parts& parts, const control::Options& options)
                                                                        .transport = parts.transport,
                                                                        .log = parts.log},
                                                  options.bus)),
+      transport_(parts.transport),
       clock_(parts.env.clock) {}
 
 // Stops the bus first, which drops its links without calling back into Control.
@@ -46,7 +47,7 @@ void Member::connect(DataPath& data) { switchboard_->connect(data); }
 
 void Member::start() {
   control_->start();
-  bus().start();
+  control_->check_for_original(transport_, [this] { bus().start(); });
 }
 
 void Member::stop(std::function<void()> done) { control_->stop(std::move(done)); }
@@ -252,8 +253,9 @@ void Member::note_bottleneck(NodeNumber peer) { control_->monitor().note_bottlen
 
 void Member::note_transfer(NodeNumber peer) { control_->monitor().note_transfer(peer); }
 
-void Member::set_behind(LogIndex map_version, uint32_t partitions) {
-  control_->status().counts().behind = {.map_version = map_version, .partitions = partitions};
+void Member::set_behind(LogIndex map_version, uint32_t partitions, bool has_majorities) {
+  control_->status().counts().behind = {
+      .map_version = map_version, .partitions = partitions, .has_majorities = has_majorities};
 }
 
 void Member::set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas) {

@@ -212,7 +212,7 @@ class Member final : public TurnHandler {
   [[nodiscard]] Result<std::string_view> rewrite_lost_files();
 
   // Sets how many partitions led by this node have a replica out of sync, as of `map_version`.
-  void set_behind(LogIndex map_version, uint32_t partitions);
+  void set_behind(LogIndex map_version, uint32_t partitions, bool has_majorities);
 
   // Publishes this node's spare_replicas and has_damaged_replicas (see MemberDetails) to others.
   void set_redundancy(std::optional<uint32_t> spare_replicas, bool has_damaged_replicas);
@@ -270,6 +270,7 @@ class Member final : public TurnHandler {
   topology::SlotsPorts slots_ports_;
   LogIndex confirmed_split_phase_{0};
 
+  Transport& transport_;
   Clock& clock_;
   MoveReports moves_;
 };

@@ -328,7 +328,7 @@ void Replication::receive() {
       send_skip_notices(true);
       renew_sequencer_epoch();
       const data::Replicator::Behind behind = replicator_->behind();
-      parts_.member.set_behind(behind.map, behind.partitions);
+      parts_.member.set_behind(behind.map, behind.partitions, behind.has_majorities);
       parts_.member.set_redundancy(behind.spare_replicas, behind.has_damaged_replicas);
       parts_.member.set_has_hints(keeps_something());
       if (parts_.member.has_lease() && !awaits_fork()) {

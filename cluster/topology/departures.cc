@@ -8,6 +8,7 @@
 
 #include "base/planted.h"
 #include "cluster/topology/member_settings.h"
+#include "cluster/topology/rejoin.h"
 
 namespace quoris::topology {
 
@@ -55,7 +56,8 @@ bool is_given_up(const ClusterMap& map, const Member& member) {
   if (!is_down_and_departs(member)) return false;
   const std::string_view mark = mark_of(map, member.number);
   if (mark == kVacatedMark && QUORIS_PLANTED("healing: a vacated member is given up")) return true;
-  return mark == given_up_mark(member) || (is_superseded(member) && mark != kReturnedMark);
+  return mark == given_up_mark(member) ||
+         (is_superseded(member) && mark != kReturnedMark && !is_rejoining(map, member));
 }
 
 bool is_vacated(const ClusterMap& map, const Member& member) {

@@ -543,28 +543,6 @@ class Refusals(ClusterTest):
             and node.members().get(number, {"state": "DOWN"})["state"] == "DOWN"
             for node in cluster.nodes), "the new number has the id", RETURN_S)
 
-    def test_an_older_copy_of_its_directory_ends_a_member(self):
-        cluster = self.cluster(3)
-        leader = cluster.leader()
-        restored, other = cluster.others(leader)
-        restored.kill()
-        older = restored.data + ".older"
-        shutil.copytree(restored.data, older)
-        restored.begin(bare=True)
-        self.assertEqual(cluster.wait_agreed(3), leader)
-        other.kill()
-        cluster.wait(lambda: cluster.all_say(other.name, "DOWN", [leader, restored]),
-                     "the others say so", DOWN_S)
-        other.begin(bare=True)
-        self.assertEqual(cluster.wait_agreed(3), leader)
-        restored.kill()
-        restored.wipe()
-        os.rename(older, restored.data)
-        status, output = restored.run_to_the_end(bare=True)
-        self.assertNotEqual(status, 0)
-        self.assertIn("acknowledged Raft entries up to", output)
-        self.assertEqual(cluster.leader([leader, other]), leader)
-
     def test_a_copy_of_a_running_member_is_kept_out(self):
         cluster = self.cluster(3)
         original = cluster.others(cluster.leader())[0]
@@ -573,9 +551,9 @@ class Refusals(ClusterTest):
         ports = ("--port", str(copy.port), "--cluster-port", str(copy.cluster_port))
         copy.begin(*ports, bare=True)
         others = [node for node in cluster.nodes if node not in (original, copy)]
-        for node in (copy, *others):
-            cluster.wait(lambda node=node: "uses a copy of its data directory" in node.output(),
-                         f"{node.name} says so", JOIN_S)
+        cluster.wait(lambda: "uses a copy of its data directory" in copy.output(), "it says so",
+                     JOIN_S)
+        self.assertIn("quoris.clone", os.listdir(copy.data))
         copy.kill()
         self.assertTrue(original.running)
         for node in others:
@@ -613,35 +591,27 @@ class Refusals(ClusterTest):
         with open(os.path.join(node.data, name), "rb") as file:
             return file.read()
 
-    def test_a_member_that_lost_files_does_not_start(self):
-        cluster = self.cluster(3)
-        node = cluster.others(cluster.leader())[0]
+    def test_a_member_that_lost_files_resumes_once_they_are_back(self):
+        cluster = self.cluster(2)  # the other node alone can't allow a rejoin
+        node = cluster.nodes[1]
         node.kill()
-        names = [name for name in os.listdir(node.data)
-                 if name.startswith("raft-") or name == "quoris.raft"]
-        kept = {name: self.contents(node, name) for name in [*names, "quoris.cluster"]}
-        for lost, words in ((names, "quoris.raft is missing"),
-                            (["quoris.cluster"], "quoris.cluster is missing")):
-            for name in lost:
-                os.remove(os.path.join(node.data, name))
-            for more in ((), ("--port", str(node.port))):
-                status, output = node.run_to_the_end(*more, bare=True)
+        kept = os.path.join(node.data, "kept")
+        for name, words in (("quoris.raft", "quoris.raft is missing"),
+                            ("quoris.identity", "belongs to another node, or was lost"),
+                            ("quoris.cluster", "quoris.cluster is missing")):
+            os.rename(os.path.join(node.data, name), kept)
+            if name == "quoris.cluster":
+                status, output = node.run_to_the_end(bare=True)
                 self.assertEqual(status, 1)
-                self.assertIn(words, output)
-                self.assertIn("empty data directory", output)
-            for name in lost:
-                self.assertFalse(os.path.exists(os.path.join(node.data, name)))
-                with open(os.path.join(node.data, name), "wb") as file:
-                    file.write(kept[name])
-        # A new one is made, as in every directory; it is not the member's.
-        os.rename(os.path.join(node.data, "quoris.identity"), os.path.join(node.data, "kept"))
-        for _ in range(2):
-            status, output = node.run_to_the_end(bare=True)
-            self.assertEqual(status, 1)
-            self.assertIn("quoris.identity belongs to another node, or was lost", output)
-        os.rename(os.path.join(node.data, "kept"), os.path.join(node.data, "quoris.identity"))
+                self.assertRegex(output, f"{words}.*empty data directory")
+            else:
+                node.begin(bare=True)
+                cluster.wait(lambda words=words: re.search(f"(?s){words}.*waits to rejoin",
+                                                           node.output()), "it waits", JOIN_S)
+                self.assertEqual(node.terminate(), 0)
+            os.rename(kept, os.path.join(node.data, name))
         node.begin(bare=True)
-        cluster.wait_agreed(3)
+        cluster.wait_agreed(2)
 
     def test_a_secret_is_changed_at_all_nodes_at_once(self):
         cluster = self.cluster(3, "--cluster-secret", "old")

@@ -291,7 +291,10 @@ Status ClusterEdge::open_member() {
         mark_departure();
         on_fatal_(why);
       }};
-  auto member = member::Member::open(parts, control::Options(), start_config());
+  member::StartConfig config = start_config();
+  context_.rng.secret_bytes(std::as_writable_bytes(std::span(&config.token, 1)));
+  config.mode = context_.mode;
+  auto member = member::Member::open(parts, control::Options(), config);
   if (!member) return member.error();
   member_ = std::move(member).value();
   loop_->set_turn_handler(*member_);

@@ -46,6 +46,7 @@ class ClusterEdge final {
     Encryption& encryption;
     server::Settings& settings;
     const persistence::DataDirectory& directory;
+    const control::StartMode& mode;
   };
 
   // Why it can't go on; called from its loop.

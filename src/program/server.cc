@@ -11,6 +11,7 @@
 #include "base/large_bytes.h"
 #include "base/units.h"
 #include "cluster/control/control.h"
+#include "cluster/control/identity/set_aside.h"
 #include "net/crash_report.h"
 #include "net/files.h"
 #include "persistence/manifest.h"
@@ -34,8 +35,10 @@ constexpr uint64_t kReservedDescriptors = 32 + uint64_t{2} * 2 * server::special
 
 }  // namespace
 
-Result<std::unique_ptr<Server>> Server::open(server::Settings& settings) {
+Result<std::unique_ptr<Server>> Server::open(server::Settings& settings,
+                                             const control::StartMode& mode) {
   std::unique_ptr<Server> self(new Server(settings));
+  self->mode_ = mode;
   if (Status status = self->start(); !status) {
     self->remove_made_directories();
     return status.error();
@@ -58,7 +61,8 @@ int Server::run() {
   set_copy_breather(this);
   loop_->run();
   set_copy_breather(nullptr);
-  log().write(LogLevel::notice, "the server has stopped");
+  if (has_stop_signal_) next_start_.reset();
+  if (!next_start_) log().write(LogLevel::notice, "the server has stopped");
   return exit_status_;
 }
 
@@ -66,11 +70,17 @@ int Server::run() {
 
 void Server::stop(int exit_status) {
   exit_status_ = has_failed_ ? EXIT_FAILURE : exit_status;
-  net::Signals::stop_has_begun();
+  if (!next_start_) net::Signals::stop_has_begun();
   is_serving_ = false;
   if (copies_) copies_->end_all();
-  if (has_service_manager()) tell_service_manager("STOPPING=1");
+  if (has_service_manager() && !next_start_) tell_service_manager("STOPPING=1");
   loop_->stop();
+}
+
+void Server::on_load_failed(const Error& error) {
+  if (!control::is_curable_by_rejoin(*disk_, values().data_dir, error)) return;
+  next_start_ =
+      control::StartMode{.kind = control::StartMode::Kind::damaged, .cause = error.message};
 }
 
 void Server::stop_listening() { ports_->close(); }
@@ -147,7 +157,7 @@ Status Server::start() {
   if (Status status = make_parts(); !status) return status;
   if (Status status = find_paths(); !status) return status;
   if (Status status = server::load_users(settings_, &net::read_file); !status) return status;
-  if (Status status = open_directory(); !status) return status;
+  if (Status status = open_directory_or_quarantine(); !status) return status;
   const int64_t maxclients = values().maxclients;
   if (Status status = fit_maxclients(); !status) return status;
   make_node();
@@ -220,6 +230,17 @@ bool keeps_nothing(const SettingValues& values) {
          values.seeds.empty();
 }
 
+Status Server::open_directory_or_quarantine() {
+  Status opened = open_directory();
+  if (opened || mode_.is_quarantine() ||
+      !control::is_curable_by_rejoin(*disk_, values().data_dir, opened.error())) {
+    return opened;
+  }
+  directory_.reset();
+  mode_ = {.kind = control::StartMode::Kind::damaged, .cause = opened.error().message};
+  return open_directory();
+}
+
 // And finds out whether the node is a cluster's.
 Status Server::open_directory() {
   // One that holds data of ours is opened, which says why that fails.
@@ -227,7 +248,8 @@ Status Server::open_directory() {
       !net::exists(fmt::format("{}/{}", values().data_dir, persistence::kManifestName))) {
     return ok();
   }
-  auto directory = persistence::DataDirectory::open(*disk_, rng_, values().data_dir);
+  auto directory =
+      control::open_data_directory(*disk_, rng_, values().data_dir, mode_.is_quarantine());
   if (!directory) return directory.error();
   directory_ = std::move(directory).value();
   auto cluster = ClusterEdge::open({.loop = *loop_,
@@ -237,7 +259,8 @@ Status Server::open_directory() {
                                     .sink = *sink_,
                                     .encryption = *encryption_,
                                     .settings = settings_,
-                                    .directory = *directory_},
+                                    .directory = *directory_,
+                                    .mode = mode_},
                                    [this](const std::string& why) { on_cluster_fatal(why); });
   if (!cluster) return cluster.error();
   cluster_ = std::move(cluster).value();
@@ -262,7 +285,9 @@ Status Server::watch_signals() {
     log().write(LogLevel::notice, "received {}: stopping the server",
                 signal == SIGINT ? "SIGINT" : "SIGTERM");
     set_busy(true);
+    has_stop_signal_ = true;
     node_->shutdown({}, [this] {
+      has_stop_signal_ = false;
       net::Signals::stop_is_off();
       set_busy(false);
     });
@@ -476,6 +501,11 @@ void Server::warn_of_redis_files() {
 // --- the cluster --------------------------------------------------------------------------------
 
 void Server::on_cluster_fatal(const std::string& why) {
+  if (!node_->runtime().is_stopping() && cluster_->member().control().next_start()) {
+    next_start_ = cluster_->member().control().next_start();
+    log().write(LogLevel::notice, "cluster: this node is restarting: {}", why);
+    return node_->shutdown({.save = false, .force = true, .now = true}, [] {});
+  }
   log().write(LogLevel::warning,
               "cluster: this node is shutting down: {}. Before you restart it, see \"When a node "
               "exits\" in docs/cluster.md",

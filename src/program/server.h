@@ -40,7 +40,8 @@ namespace quoris::program {
 class Server final : public server::NodeEdge {
  public:
   // `settings` outlive it.
-  [[nodiscard]] static Result<std::unique_ptr<Server>> open(server::Settings& settings);
+  [[nodiscard]] static Result<std::unique_ptr<Server>> open(server::Settings& settings,
+                                                            const control::StartMode& mode);
 
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
@@ -49,8 +50,12 @@ class Server final : public server::NodeEdge {
   // Until the node stops; its exit status.
   [[nodiscard]] int run();
 
+  // After run(): set if the process is to open another server instead of exiting.
+  [[nodiscard]] const std::optional<control::StartMode>& next_start() const { return next_start_; }
+
   // --- NodeEdge -------------------------------------------------------------------------------
   void stop(int exit_status) override;
+  void on_load_failed(const Error& error) override;
   void stop_listening() override;
   Status replace_file(const std::string& path, std::string_view content) override;
   Result<std::string> read_file(const std::string& path) override;
@@ -85,6 +90,7 @@ class Server final : public server::NodeEdge {
   [[nodiscard]] Status start();
   [[nodiscard]] Status make_parts();
   [[nodiscard]] Status find_paths();
+  [[nodiscard]] Status open_directory_or_quarantine();
   [[nodiscard]] Status open_directory();
   [[nodiscard]] Status fit_maxclients();
   void make_node();
@@ -111,6 +117,7 @@ class Server final : public server::NodeEdge {
 
   // In the order in which they need each other; the destructor takes the node apart first.
   server::Settings& settings_;
+  control::StartMode mode_;
   std::unique_ptr<net::EventLoop> loop_;
   std::unique_ptr<net::UvTimers> timers_;
   std::unique_ptr<net::UvDisk> disk_;
@@ -129,6 +136,8 @@ class Server final : public server::NodeEdge {
   std::unique_ptr<net::SignsOfLife> signs_of_life_;  // null: nobody waits for them
   std::unique_ptr<net::ProcessCopies> copies_;       // null: there was none
   TimerId tls_reload_timer_{0};
+  std::optional<control::StartMode> next_start_;
+  bool has_stop_signal_ = false;
   bool is_serving_ = false;
   bool owns_pid_file_ = false;
   std::vector<std::string> made_directories_;  // by this start, for the data

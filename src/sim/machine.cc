@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/assert.h"
+#include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/primary_rack.h"
@@ -112,6 +113,10 @@ void Machine::start() {
   state_ = State::running;
   ++lives_;
   is_ready_ = false;
+  if (std::exchange(has_rejoin_begun_, false)) {
+    ++wipes_;
+    expects_rejoin_ = false;
+  }
   note(ProcessEvent::started);
   auto life = std::make_unique<Life>();
   for (const auto& [name, value] : options_.settings) {
@@ -121,7 +126,9 @@ void Machine::start() {
                                                  .where = "--" + name});
     QUORIS_ASSERT(applied.has_value());
   }
-  auto directory = persistence::DataDirectory::open(disk_, rng_, kDirectory);
+  life->mode = std::exchange(next_start_, {});
+  auto directory =
+      control::open_data_directory(disk_, rng_, kDirectory, life->mode.is_quarantine());
   if (state_ == State::off) return;
   if (!directory) return fail_start(directory.error());
   life->directory = std::move(directory).value();
@@ -163,6 +170,9 @@ Status Machine::open_member(Life& life) {
   life.release = installed_;
   const std::string_view program =
       installed_ != nullptr ? installed_->name : server::kQuorisVersion;
+  member::StartConfig config = start_config(life.settings);
+  if (installed_ == nullptr) config.token = (uint64_t{options_.index} << 32U) + lives_;
+  config.mode = life.mode;
   auto opened =
       member::Member::open({.env = {.clock = clock_, .rng = rng_, .timers = timers_, .disk = disk_},
                             .transport = world_.network().transport(host_),
@@ -171,7 +181,7 @@ Status Machine::open_member(Life& life) {
                             .identity = life.directory->identity().node_id,
                             .program = std::string(program),
                             .on_fatal = [this](const std::string& why) { on_fatal(why); }},
-                           options, start_config(life.settings));
+                           options, config);
   if (!opened) return opened.error();
   life.member = std::move(opened).value();
   if (installed_ != nullptr) {
@@ -186,6 +196,7 @@ Status Machine::open_member(Life& life) {
 member::StartConfig Machine::start_config(const server::Settings& settings) {
   member::StartConfig config;
   config.announce_host = options_.address;
+  config.bind_host = options_.address;
   config.client_port = kClientPort;
   config.cluster_port = kClusterPort;
   if (const std::string& hosts = world_.options().hosts; !hosts.empty()) {
@@ -232,7 +243,8 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
 
 void Machine::fail_start(const Error& error) {
   write(LogLevel::warning, "the start failed: " + error.message);
-  note(ProcessEvent::start_failed);
+  on_load_failed(error);
+  note(next_start_.is_quarantine() ? ProcessEvent::gave_up : ProcessEvent::start_failed);
   world_.queue().schedule(0, [this, life = lives_] {
     if (state_ != State::running || life != lives_) return;
     end_process();
@@ -358,6 +370,9 @@ void Machine::wipe() {
   world_.queue().cancel(start_event_);
   disk_.wipe();
   disk_.heal();
+  next_start_ = {};
+  expects_rejoin_ = false;
+  has_rejoin_begun_ = false;
   ++wipes_;
   installed_ = nullptr;
   is_second_founder_ = false;
@@ -433,7 +448,13 @@ void Machine::on_disk_stopped() {
 
 // --- NodeEdge ------------------------------------------------------------------------------------
 
+void Machine::on_load_failed(const Error& error) {
+  if (!expects_rejoin_ || !control::is_curable_by_rejoin(disk_, kDirectory, error)) return;
+  next_start_ = {.kind = control::StartMode::Kind::damaged, .cause = error.message};
+}
+
 void Machine::stop(int exit_status) {
+  if (next_start_.is_quarantine()) return end_soon(ProcessEvent::gave_up);
   end_soon(exit_status == 0 ? ProcessEvent::stopped : ProcessEvent::start_failed);
 }
 
@@ -467,6 +488,10 @@ Status Machine::apply_setting(std::string_view /*name*/, const server::SettingVa
 
 void Machine::on_fatal(const std::string& why) {
   write(LogLevel::warning, "this node is shutting down: " + why);
+  if (const std::optional<control::StartMode>& next = life_->member->control().next_start()) {
+    has_rejoin_begun_ = !next->is_quarantine();
+    if (expects_rejoin_ || next->kind == control::StartMode::Kind::forgotten) next_start_ = *next;
+  }
   end_soon(ProcessEvent::gave_up);
 }
 

@@ -136,6 +136,10 @@ class Machine final : private server::NodeEdge,
   // From now on nobody starts a process here, its supervisor included; one that runs goes on.
   void keep_down() { is_kept_down_ = true; }
 
+  // Its files were damaged or rolled back on purpose, so it may enter quarantine and rejoin once.
+  // Otherwise damage fails the start, because a rejoin would hide the bug that caused it.
+  void expect_rejoin() { expects_rejoin_ = true; }
+
   // A process starts, if there is none and the power is on.
   void let_start();
 
@@ -229,6 +233,7 @@ class Machine final : private server::NodeEdge,
     std::optional<server::Node> node;
     std::optional<LongScript> script;
     const Release* release = nullptr;
+    control::StartMode mode;
   };
 
   // Checkers ask for these dozens of times after each turn.
@@ -242,6 +247,7 @@ class Machine final : private server::NodeEdge,
 
   // --- NodeEdge ----------------------------------------------------------------------------------
   void stop(int exit_status) override;
+  void on_load_failed(const Error& error) override;
   Status replace_file(const std::string& path, std::string_view content) override;
   Result<std::string> read_file(const std::string& path) override;
   Status apply_setting(std::string_view name, const server::SettingValues& values) override;
@@ -313,6 +319,9 @@ class Machine final : private server::NodeEdge,
   bool is_second_founder_ = false;
   size_t deployments_ = 0;
   size_t wipes_ = 0;
+  control::StartMode next_start_;
+  bool expects_rejoin_ = false;
+  bool has_rejoin_begun_ = false;
 
   struct Span {
     uint64_t from_us = 0;

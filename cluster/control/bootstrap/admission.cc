@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include "base/planted.h"
+#include "cluster/control/identity/second_process.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/split.h"
@@ -16,30 +18,6 @@ using bus::Refusal;
 using topology::Member;
 
 namespace {
-
-// Refuses a member that is already connected from another address. One of the two processes runs on
-// a copy of the directory, and the first to connect wins. A node that was killed and restarts
-// elsewhere has no links left.
-std::optional<Notice> refuse_second(const bus::Links& links, const Member& member,
-                                    const bus::NodeFacts& said) {
-  if (!links.is_up(member.number, bus::LinkKind::control)) return std::nullopt;
-  const std::optional<bus::PeerId> first = links.find(member.number);
-  const bus::NodeFacts* facts = first ? links.facts(*first) : nullptr;
-  if (facts == nullptr) return std::nullopt;
-  const bus::Address& here = facts->cluster_address;
-  const bus::Address& there = said.cluster_address;
-  const bool is_same = here.port == there.port &&
-                       (here.host.empty() || there.host.empty() || here.host == there.host);
-  if (is_same) return std::nullopt;
-  const auto text_of = [](const bus::Address& address) {
-    return format_host_port({.host = address.host, .port = address.port});
-  };
-  return Notice{
-      .reason = Refusal::name_taken,
-      .text = fmt::format(
-          "node {} is already running at {}; the process at {} uses a copy of its data directory",
-          raw(member.number), text_of(here), text_of(there))};
-}
 
 Notice refuse_older(const bus::PeerFacts& peer, std::string_view because) {
   return {.reason = Refusal::other_version,
@@ -98,9 +76,7 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
           .text = fmt::format("{} says that it is node {}, but the cluster map says {}",
                               peer.node.name, raw(peer.node.number), raw(member->number))};
     }
-    if (!peer.began_here) {
-      if (std::optional<Notice> refusal = refuse_second(links_, *member, peer.node)) return refusal;
-    }
+    if (std::optional<Notice> refusal = refuse_copy(map, peer)) return refusal;
     // If this node made the connection, it found the peer at its address in the map or at a seed.
     peers_.note_address(*member, peer.node, host_of(peer.address));
     peers_.note_version(member->number, peer.version);
@@ -115,6 +91,11 @@ std::optional<Notice> Admission::admit(const bus::PeerFacts& peer) {
     }
     // An uncommitted log entry can admit a peer, but never refuses one.
     if (map.find_identity(peer.node.identity) != nullptr) return std::nullopt;
+    if (peer.version >= bus::kVersionOfFifthRelease &&
+        topology::was_forgotten(map, peer.node.number, peer.node.boot)) {
+      return Notice{.reason = Refusal::forgotten,
+                    .text = "it was down for longer than forget-after"};
+    }
     const Member* const holder = peers_.known_map().find(peer.node.number);
     if (holder != nullptr &&
         topology::generation_of(holder->boot) == topology::generation_of(peer.node.boot)) {
@@ -146,7 +127,10 @@ std::optional<Notice> Admission::admit_new_node(const bus::PeerFacts& peer) cons
   }
   const Member* holder = context_.map.find_name(peer.node.name);
   if (holder == nullptr || holder->state == topology::MemberState::down) return std::nullopt;
-  return Notice{.reason = Refusal::name_taken,
+  const bool is_running = holder->number == context_.self.number ||
+                          links_.is_up(holder->number, bus::LinkKind::control);
+  const bool knows_reason = peer.version >= bus::kVersionOfFifthRelease;
+  return Notice{.reason = is_running && knows_reason ? Refusal::name_in_use : Refusal::name_taken,
                 .text = fmt::format("the node-id {} is already used by node {}, which is not down",
                                     peer.node.name, raw(holder->number))};
 }

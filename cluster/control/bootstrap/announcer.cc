@@ -6,6 +6,7 @@
 #include "cluster/topology/declarations.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/split.h"
+#include "cluster/topology/starts.h"
 #include "cluster/topology/tls_ports.h"
 
 namespace quoris::control {
@@ -78,6 +79,10 @@ void Announcer::announce_self() {
   } else if (topology::is_unsplit(context_.map) &&
              topology::has_slots_mode(context_.map, self_.number) != has_slots_mode_) {
     change = topology::announce_slots_mode(self_.number, has_slots_mode_);
+  }
+  if (!change) {
+    change = topology::announce_start(context_.map, *self,
+                                      {.boot = self_.file.boot, .tokens = self_.file.tokens});
   }
   if (!change) return;
   is_announcing_ = true;

@@ -42,6 +42,9 @@ bool starts_growable(const NodeFile& file, const StartConfig& config, uint8_t re
 Result<StoredNode> read_stored_node(Disk& disk, const Self& self) {
   Result<std::optional<NodeFile>> file = read_node_file(disk, self.directory);
   if (!file) return file.error();
+  if (*file && (*file)->has_old_files) {
+    return Error{Errc::io, "the old files of a rejoin were not moved aside; start the node again"};
+  }
   uint64_t torn_bytes = 0;
   auto state = raft::read_state(disk, self.directory, torn_bytes);
   if (!state) return state.error();
@@ -64,7 +67,7 @@ Result<StoredNode> read_stored_node(Disk& disk, const Self& self) {
   stored.map = std::move(map).value();
   if (!stored.file.cluster_id.empty() && stored.file.cluster_id != stored.map.id) {
     return Error{
-        Errc::corrupt,
+        Errc::invalid_argument,
         fmt::format("the recovery of {} was interrupted: run `quoris recover --new-cluster` again",
                     self.directory)};
   }
@@ -241,6 +244,9 @@ Status Bootstrap::on_refused(const bus::RefusalReport& report, bool is_trusted) 
   if (!report.began_here && (report.notice.reason == bus::Refusal::other_identity ||
                              report.notice.reason == bus::Refusal::other_data)) {
     if (Status status = forming_.on_called_by_other_cluster(report); !status) return status;
+  }
+  if (context_.phase == Phase::joining && report.notice.reason == bus::Refusal::name_in_use) {
+    joiner_.on_name_in_use(report.node.number);
   }
   if (context_.phase != Phase::joining || !joiner_.is_new_refusal(report.notice.text)) return ok();
   context_.log.write(LogLevel::warning, "cannot join the cluster: refused by {} at {}: {}", who,

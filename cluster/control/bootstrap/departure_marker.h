@@ -1,9 +1,9 @@
 // Empty marker files that tell a start script that a data directory's node is no longer a member.
 //
-// The server writes one before it exits and never reads it: membership is decided by the cluster
-// map.
+// Membership is decided by the cluster map. A marked directory never rejoins because of damage.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 
@@ -14,7 +14,14 @@ namespace quoris::control {
 enum class DepartureMarker : uint8_t {
   left,     // quoris.left: CLUSTER LEAVE has completed
   removed,  // quoris.removed: the node was removed or replaced while it was down
+  copy,     // quoris.clone: the member was found running on another directory
 };
+
+inline constexpr std::array kDepartureMarkers = {DepartureMarker::left, DepartureMarker::removed,
+                                                 DepartureMarker::copy};
+
+[[nodiscard]] bool has_departure_marker(Disk& disk, const std::string& directory,
+                                        DepartureMarker marker);
 
 // The marker is durable when this returns.
 [[nodiscard]] Status write_departure_marker(Disk& disk, const std::string& directory,

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include "base/assert.h"
+#include "base/conditions/table.h"
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/topology/map_check.h"
 #include "cluster/topology/map_codec.h"
@@ -61,6 +63,8 @@ std::optional<JoinAnswer> check_join(const Context& context, const JoinRequest& 
 void Joiner::ask() {
   QUORIS_ASSERT(context_.phase == Phase::joining);
   due_us_ = context_.now_us() + context_.options.join_retry_us;
+  if (is_duplicate_ && !QUORIS_PLANTED("identity: a duplicate waits for its namesake to stop"))
+    return;
   for (const bus::LinkStatus& link : links_.links()) {
     const bool is_open = link.state == bus::Connection::State::open &&
                          link.link == bus::LinkKind::control && link.began_here;
@@ -70,6 +74,25 @@ void Joiner::ask() {
                                                            .reached_host = host_of(link.address),
                                                            .partitions = self_.file.partitions}));
   }
+}
+
+void Joiner::on_name_in_use(NodeNumber refuser) {
+  // Both exceed what the link to a dead predecessor can cause before it times out.
+  constexpr uint32_t kRefusalsMin = 5;
+  constexpr uint64_t kRefusedUs = 8'000'000;
+  const uint64_t now = context_.now_us();
+  if (name_refusals_.empty()) first_name_refusal_us_ = now;
+  if (++name_refusals_[refuser] < kRefusalsMin || now < first_name_refusal_us_ + kRefusedUs ||
+      std::exchange(is_duplicate_, true)) {
+    return;
+  }
+  const std::string cause = fmt::format("a running member has the node-id {}", self_.file.name);
+  context_.conditions.raise(Condition::joining, cause);
+  context_.log.write(
+      LogLevel::warning,
+      "cannot join the cluster: {}, so this node has stopped trying. Give it another "
+      "node-id, or stop that member and then restart this node",
+      cause);
 }
 
 Joiner::Progress Joiner::on_answer(const bus::Sender& from, const JoinAnswer& answer,

@@ -32,6 +32,10 @@ class Joiner {
 
   void on_link_down(bus::PeerId peer) { arriving_maps_.erase(peer); }
 
+  // Called when a member says that another node with this name is connected. If that lasts, this
+  // node stops asking, or it would replace that node during its next restart.
+  void on_name_in_use(NodeNumber refuser);
+
   // False if the last refusal gave the same reason, so that each is logged once.
   [[nodiscard]] bool is_new_refusal(const std::string& why) {
     return std::exchange(last_refusal_, why) != why;
@@ -48,6 +52,9 @@ class Joiner {
   std::optional<uint64_t> unanswered_since_us_;
   uint64_t due_us_ = 0;
   std::string last_refusal_;
+  std::map<NodeNumber, uint32_t> name_refusals_;  // by member
+  uint64_t first_name_refusal_us_ = 0;
+  bool is_duplicate_ = false;
   std::map<bus::PeerId, std::string> arriving_maps_;  // the pieces received so far
 };
 

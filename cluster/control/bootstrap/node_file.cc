@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/cluster_map.h"
 #include "persistence/record_file.h"
@@ -77,7 +78,10 @@ Result<std::optional<NodeFile>> read_node_file(Disk& disk, const std::string& di
   if (!good) return Error{Errc::corrupt, path + ": a number is missing or out of range"};
   file.number = NodeNumber{number};
   file.boot = BootNumber{boot};
+  if (!take(*record, "rejoined-at", file.rejoined_at_s)) file.rejoined_at_s = 0;
+  file.has_old_files = record->find("old-files") != nullptr;
   for (const auto& [name, value] : record->fields) {
+    if (name == "token") file.tokens.push_back(parse_uint64(value).value_or(0));
     if (name != "contact") continue;
     Result<HostPort> contact = parse_host_port(value);
     if (!contact) return Error{Errc::corrupt, path + ": " + contact.error().message};
@@ -106,6 +110,9 @@ Status write_node_file(Disk& disk, const std::string& directory, const NodeFile&
   record.add("replication-factor", uint64_t{file.replication_factor});
   record.add("partitions", uint64_t{file.partitions});
   for (const HostPort& contact : file.contacts) record.add("contact", format_host_port(contact));
+  for (const uint64_t token : file.tokens) record.add("token", token);
+  if (file.rejoined_at_s != 0) record.add("rejoined-at", file.rejoined_at_s);
+  if (file.has_old_files) add("old-files", "yes");
   return persistence::replace_record(disk, directory, kNodeFileName, kKind, record);
 }
 

@@ -35,6 +35,9 @@ struct NodeFile {
   uint16_t partitions = 0;         // the same
   std::vector<HostPort> contacts;  // seeds, and members when it was written
   std::string promised_to{};       // see seed_bootstrap.h; stored only until the node is a member
+  std::vector<uint64_t> tokens{};  // of the last starts; see topology/starts.h
+  uint64_t rejoined_at_s = 0;      // wall time of the last rejoin
+  bool has_old_files = false;      // a rejoin has yet to move them (identity/set_aside.h)
 
   [[nodiscard]] bool is_member() const { return number != NodeNumber{0}; }
 

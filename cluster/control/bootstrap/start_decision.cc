@@ -63,7 +63,7 @@ bool has_identity_flags(const StartConfig& config) {
 
 NodeFile apply_flags(NodeFile file, const StartConfig& config, const std::string& identity) {
   // A node that was never admitted is not bound by the flags of its last start.
-  if (!file.is_member() && has_identity_flags(config)) {
+  if (!file.is_member() && file.rejoined_at_s == 0 && has_identity_flags(config)) {
     NodeFile fresh;
     fresh.boot = file.boot;
     fresh.promised_to = std::move(file.promised_to);
@@ -113,6 +113,10 @@ Result<StartDecision> decide_start(Self self, const StoredNode& stored,
   self.file = apply_flags(stored.file, config, self.identity);
   self.alternate_secret = config.alternate_secret;
   self.file.boot = BootNumber{raw(self.file.boot) + 1};
+  std::vector<uint64_t>& tokens = self.file.tokens;
+  tokens.push_back(config.token);
+  if (tokens.size() > bus::kStartTokensMax) tokens.erase(tokens.begin());
+  if (config.token == 0) tokens.clear();
   self.host = !self.file.announce_host.empty() ? self.file.announce_host : config.bind_host;
   // The other members may not know a new secret.
   const bool is_alone = stored.map.is_founded() && known_map.members.size() <= 1;

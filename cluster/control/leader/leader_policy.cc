@@ -19,8 +19,10 @@
 #include "cluster/topology/planner.h"
 #include "cluster/topology/primaries.h"
 #include "cluster/topology/primary_rack.h"
+#include "cluster/topology/rejoin.h"
 #include "cluster/topology/slots_ports.h"
 #include "cluster/topology/split.h"
+#include "cluster/topology/starts.h"
 #include "cluster/topology/stranded_moves.h"
 #include "cluster/topology/tls_ports.h"
 
@@ -205,7 +207,8 @@ class Decider {
     std::ranges::move(topology::forget_tls_ports(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_declarations(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_slots_ports(map_), std::back_inserter(orders_.changes));
-    for (const std::string_view prefix : {topology::kHostOf, topology::kSlotsModeOf}) {
+    for (const std::string_view prefix :
+         {topology::kHostOf, topology::kStartOf, topology::kRejoinOf, topology::kSlotsModeOf}) {
       std::ranges::move(topology::forget_member_settings(map_, prefix),
                         std::back_inserter(orders_.changes));
     }

@@ -168,6 +168,12 @@ bool Progress::can_write_all() const {
   return are_available(entry_.replicas) && (!newcomers_count_ || are_available(entry_.future));
 }
 
+bool Progress::has_available_majority() const {
+  const auto available = std::ranges::count_if(
+      entry_.replicas, [this](NodeNumber node) { return is_available(node); });
+  return static_cast<size_t>(available) > entry_.replicas.size() / 2;
+}
+
 size_t Progress::spare_replicas() const {
   const auto available = static_cast<size_t>(std::ranges::count_if(
       entry_.replicas, [this](NodeNumber node) { return is_available(node); }));

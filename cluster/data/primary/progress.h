@@ -96,6 +96,7 @@ class Progress {
   [[nodiscard]] bool can_write_all() const;
   // Returns how many more replicas can fail before the partition loses its majority.
   [[nodiscard]] size_t spare_replicas() const;
+  [[nodiscard]] bool has_available_majority() const;
   // Returns the other nodes whose replicas are in sync and reachable.
   [[nodiscard]] std::vector<NodeNumber> in_sync_replicas() const;
   // Counts the other replicas for min-replicas-to-write: they are reachable, in sync, and no

@@ -23,9 +23,9 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .severity = Severity::critical,
      .is_unready = true,
      .is_unavailable = true,
-     .cause = "the node's files are damaged",
-     .remedy = "The node refills from its peers if they have a majority. Otherwise run `quoris "
-               "check --repair` or `quoris recover`."},
+     .cause = "the node's files are damaged or outdated",
+     .remedy = "The node refills from its peers if they have a majority. If that is gone for "
+               "good, run `quoris recover --new-cluster` on one node."},
     {.id = Condition::joining,
      .name = "joining",
      .severity = Severity::warning,

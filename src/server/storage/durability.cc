@@ -101,6 +101,7 @@ void Durability::fail_start(const Error& error) {
                            ? "cannot start: the data is intact, but the disk is too full"
                            : "cannot start: the data cannot be read, and no file was changed",
                        error.message);
+  runtime_.edge().on_load_failed(error);
   runtime_.stop_now(EXIT_FAILURE);
   // The loop still finishes its turn, in which a write would be answered without a log or replicas.
   runtime_.enter(StopPhase::sealed);

@@ -37,6 +37,7 @@ std::string TestNode::address() const { return world_.network_.address(host_); }
 
 Status TestNode::start() {
   fatal.clear();
+  config.token = ++world_.starts_;
   if (Status made = disk_->make_directory(kDirectory); !made) return made;
   auto opened = member::Member::open(
       {.env = {.clock = clock_, .rng = rng_, .timers = timers_, .disk = *disk_},
@@ -90,6 +91,18 @@ void TestNode::wipe() {
 }
 
 void TestNode::lose_identity() { identity_ = persistence::make_identity(rng_).node_id; }
+
+void TestNode::copy_from(TestNode& original) {
+  wipe();
+  REQUIRE(disk_->make_directory(kDirectory));
+  const auto names = original.disk().list(kDirectory);
+  for (const std::string& name : names.value()) {
+    const std::string path = fmt::format("{}/{}", kDirectory, name);
+    disk_->put(path, original.disk().content(path).value());
+  }
+  identity_ = original.identity_;
+  config.name = original.config.name;
+}
 
 bool TestNode::has_logged(std::string_view part) const {
   return std::ranges::any_of(

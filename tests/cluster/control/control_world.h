@@ -48,6 +48,8 @@ class TestNode final : private LogSink {
   void wipe();
   // The directory is somebody else's now, by its identity; all else is as it was.
   void lose_identity();
+  // Takes a copy of the directory of `original`, and with it that identity and name.
+  void copy_from(TestNode& original);
 
   [[nodiscard]] bool is_up() const { return member_ != nullptr && fatal.empty(); }
 
@@ -124,6 +126,7 @@ class ControlWorld {
   sim::EventQueue queue_;
   sim::SimNetwork network_;
   uint64_t seed_;
+  uint64_t starts_ = 0;
   std::vector<std::unique_ptr<TestNode>> nodes_;
   std::vector<std::pair<sim::HostId, sim::HostId>> cuts_;
 

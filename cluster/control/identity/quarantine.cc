@@ -1,0 +1,144 @@
+#include "cluster/control/identity/quarantine.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/conditions/table.h"
+#include "base/planted.h"
+#include "cluster/control/bootstrap/start_decision.h"
+#include "cluster/control/identity/set_aside.h"
+
+namespace quoris::control {
+
+namespace {
+
+// Covers the longest round trip with which a handshake succeeds.
+constexpr uint64_t kRejoinRoundUs = 500'000;
+// Keeps a disk that damages every file from causing one resync after another.
+constexpr uint64_t kRejoinIntervalS = 3'600;
+constexpr size_t kRejoinContactsMax = size_t{2} * topology::kNodeNumberMax;
+
+std::string_view quarantine_cause(StartMode::Kind kind) {
+  if (kind == StartMode::Kind::forgotten) return "the cluster has forgotten this node";
+  return kind == StartMode::Kind::outdated ? "this node's data directory is an outdated copy"
+                                           : "this node's files are damaged";
+}
+
+}  // namespace
+
+Status Quarantine::load(const StartConfig& config) {
+  Disk& disk = context_.env.disk;
+  auto file = read_node_file(disk, self_.directory);
+  if (!file) return file.error();
+  if (!*file) return Error{Errc::corrupt, config.mode.cause};
+  stored_ = std::move(**file);
+  Result<StartDecision> decision = decide_start(self_, {.file = stored_}, {}, config);
+  if (!decision) return decision.error();
+  self_ = std::move(decision->self);
+  // The member's own name would be refused while it is in use.
+  self_.file.name += "#quarantined";
+  const auto peers = stored_peers(disk, self_.directory, stored_.number);
+  for (const HostPort& peer : peers.value_or(std::vector<HostPort>())) add_contact(peer);
+  cause_ = config.mode.kind;
+  query_ = {.number = stored_.number, .name = stored_.name, .boot = stored_.boot};
+  context_.log.write(
+      LogLevel::warning,
+      "cluster: this node is in quarantine: {}. It changes no file, and rejoins as a "
+      "new node once the others confirm that they have all data. If a majority "
+      "is gone for good, run `quoris recover --new-cluster` on one node",
+      config.mode.cause);
+  return ok();
+}
+
+bool Quarantine::run() {
+  due_us_ = context_.now_us() + kRejoinRoundUs;
+  std::string obstacle = cluster_obstacle();
+  if (obstacle.empty()) {
+    const Status committed = commit();
+    if (committed) return true;
+    obstacle = committed.error().message;
+  }
+  report(obstacle);
+  answers_.clear();
+  ++query_.round;
+  peers_.update_bus();
+  for (const bus::LinkStatus& link : links_.links()) {
+    if (!link.began_here) continue;
+    static_cast<void>(bus::Channel<ControlMessages>(links_).send(link.peer, query_));
+  }
+  return false;
+}
+
+std::string Quarantine::cluster_obstacle() const {
+  if (answers_.empty()) return "no member of release 0.5.0 or later has answered";
+  const auto rank = [](const auto& entry) {
+    return std::pair(entry.second.map_version, entry.second.witnesses.size());
+  };
+  const RejoinAnswer& newest = std::ranges::max_element(answers_, {}, rank)->second;
+  if (!newest.obstacle.empty()) return newest.obstacle;
+  for (const RejoinAnswer::Witness& witness : newest.witnesses) {
+    const auto answer = answers_.find(witness.number);
+    if (answer == answers_.end() || answer->second.map_version != newest.map_version) {
+      return fmt::format("node {} has not confirmed yet", raw(witness.number));
+    }
+    if (!answer->second.obstacle.empty()) return answer->second.obstacle;
+  }
+  return {};
+}
+
+Status Quarantine::commit() {
+  const uint64_t now_s = static_cast<uint64_t>(context_.env.clock.wall_us()) / kUsPerSecond;
+  const uint64_t last_s = stored_.rejoined_at_s;
+  // The clock may have been set back since.
+  const bool is_recent = std::max(now_s, last_s) - std::min(now_s, last_s) < kRejoinIntervalS;
+  if (is_recent && cause_ != StartMode::Kind::forgotten &&
+      !QUORIS_PLANTED("identity: a bad disk rejoins again and again")) {
+    return Error{Errc::limit_exceeded, "it has rejoined within the last hour; check its disk"};
+  }
+  Disk& disk = context_.env.disk;
+  if (Status room = check_room_to_set_aside(disk, self_.directory); !room) return room;
+  NodeFile file = stored_;
+  file.contacts = self_.file.contacts;
+  return begin_set_aside(disk, self_.directory, std::move(file), now_s);
+}
+
+void Quarantine::report(const std::string& obstacle) {
+  const std::string text =
+      fmt::format("{}, and it waits to rejoin: {}", quarantine_cause(cause_), obstacle);
+  context_.conditions.raise(
+      cause_ == StartMode::Kind::forgotten ? Condition::joining : Condition::files_damaged, text);
+  if (query_.round > 1 && logged_.may_log(text, context_.env.clock.monotonic_ns())) {
+    context_.log.write(LogLevel::notice, "cluster: {}", text);
+  }
+}
+
+void Quarantine::on_answer(const bus::Sender& from, const RejoinAnswer& answer) {
+  const bus::NodeFacts* const facts = links_.facts(from.peer);
+  if (facts == nullptr || answer.round != query_.round) return;
+  answers_[facts->number] = answer;
+  for (const RejoinAnswer::Witness& witness : answer.witnesses) {
+    add_contact({.host = witness.host, .port = witness.port});
+  }
+}
+
+// Members keep calling the address that they know, and refuse the temporary identity there.
+void Quarantine::on_refused(const bus::RefusalReport& report) {
+  if (report.began_here || !report.by_peer) return;
+  const std::string_view expected = bus::expected_identity(report.notice);
+  if (expected.empty()) return;
+  query_.expected_identity = expected;
+  const bus::Address& caller = report.node.cluster_address;
+  add_contact(
+      {.host = caller.host.empty() ? host_of(report.address) : caller.host, .port = caller.port});
+}
+
+void Quarantine::add_contact(const HostPort& address) {
+  // An invalid address would make the node file unreadable.
+  if (self_.file.contacts.size() < kRejoinContactsMax &&
+      parse_host_port(format_host_port(address))) {
+    self_.file.add_contact(address);
+  }
+}
+
+}  // namespace quoris::control

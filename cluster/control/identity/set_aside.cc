@@ -1,0 +1,138 @@
+#include "cluster/control/identity/set_aside.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "cluster/control/bootstrap/backup_marker.h"
+#include "cluster/control/bootstrap/departure_marker.h"
+#include "cluster/control/offline/kept_map.h"
+#include "cluster/raft/raft_files.h"
+#include "persistence/end_mark.h"
+#include "persistence/journal_files.h"
+#include "persistence/paths.h"
+
+namespace quoris::control {
+
+namespace {
+
+// The directory may also hold the user's files, such as quoris.conf or quoris.log.
+bool is_member_state(std::string_view name) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {persistence::kIdentityName, persistence::kCeilingName, persistence::kManifestName,
+       persistence::kFunctionsName, raft::kStateName, persistence::kEndMarkName});
+  return std::ranges::find(kNames, name) != kNames.end() || name.ends_with(".qlog") ||
+         name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix);
+}
+
+Result<std::vector<std::string>> list_member_state(Disk& disk, const std::string& directory) {
+  Result<std::vector<std::string>> names = disk.list(directory);
+  if (names) std::erase_if(*names, [](const std::string& name) { return !is_member_state(name); });
+  return names;
+}
+
+// Files that can't be opened count as empty.
+uint64_t member_state_bytes(Disk& disk, const std::string& directory) {
+  const auto names = list_member_state(disk, directory);
+  if (!names) return 0;
+  uint64_t bytes = 0;
+  for (const std::string& name : *names) {
+    const auto file = disk.open(persistence::join(directory, name), Disk::Open::read);
+    if (!file) continue;
+    if (const Result<uint64_t> size = (*file)->size()) bytes += *size;
+  }
+  return bytes;
+}
+
+// An unreadable node file is reported later in the start.
+std::optional<NodeFile> pending_set_aside(Disk& disk, const std::string& directory) {
+  auto stored = read_node_file(disk, directory);
+  return stored && *stored && (*stored)->has_old_files ? *stored : std::nullopt;
+}
+
+Status finish_set_aside(Disk& disk, const std::string& directory) {
+  if (!pending_set_aside(disk, directory)) return ok();
+  const auto lock = disk.lock(directory);
+  if (!lock) return lock.error();
+  // Another process may have finished the move before this one got the lock.
+  std::optional<NodeFile> file = pending_set_aside(disk, directory);
+  if (!file) return ok();
+  const std::string aside = persistence::join(directory, kSetAsideName);
+  if (Status made = disk.make_directory(aside); !made) return made;
+  const auto names = list_member_state(disk, directory);
+  if (!names) return names.error();
+  for (const std::string& name : *names) {
+    Status moved = disk.rename(persistence::join(directory, name), persistence::join(aside, name));
+    if (!moved) return moved;
+  }
+  if (Status synced = disk.sync_directory(aside); !synced) return synced;
+  if (Status synced = disk.sync_directory(directory); !synced) return synced;
+  file->has_old_files = false;
+  return write_node_file(disk, directory, *file);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<persistence::DataDirectory>> open_data_directory(
+    Disk& disk, Rng& rng, const std::string& directory, bool is_quarantined) {
+  if (is_quarantined) return persistence::DataDirectory::lock_only(disk, rng, directory);
+  if (Status moved = finish_set_aside(disk, directory); !moved) return moved.error();
+  return persistence::DataDirectory::open(disk, rng, directory);
+}
+
+bool is_curable_by_rejoin(Disk& disk, const std::string& directory, const Error& failure) {
+  if (failure.code != Errc::corrupt) return false;
+  const auto file = read_node_file(disk, directory);
+  if (!file || !*file || !(*file)->is_member()) return false;
+  for (const auto marker : kDepartureMarkers) {
+    if (has_departure_marker(disk, directory, marker)) return false;
+  }
+  if (!check_backup_marker(disk, directory, true)) return false;
+  const auto peers = stored_peers(disk, directory, (*file)->number);
+  return !peers || !peers->empty();
+}
+
+std::optional<std::vector<HostPort>> stored_peers(Disk& disk, const std::string& directory,
+                                                  NodeNumber self) {
+  uint64_t torn_bytes = 0;
+  const auto state = raft::read_state(disk, directory, torn_bytes, raft::ShortLog::accepted);
+  if (!state || !*state) return std::nullopt;
+  const Result<topology::ClusterMap> map = newest_map(**state);
+  if (!map || map->find(self) == nullptr) return std::nullopt;
+  std::vector<HostPort> peers;
+  for (const topology::Member& member : map->members) {
+    if (member.number == self || member.departs) continue;
+    peers.push_back({.host = member.addresses.host, .port = member.addresses.cluster_port});
+  }
+  return peers;
+}
+
+Status check_room_to_set_aside(Disk& disk, const std::string& directory) {
+  const Result<uint64_t> available = disk.free_bytes(directory);
+  if (!available) return available.error();
+  uint64_t needed = member_state_bytes(disk, directory);
+  needed -= std::min(needed, member_state_bytes(disk, persistence::join(directory, kSetAsideName)));
+  if (*available >= needed) return ok();
+  return Error{Errc::no_space,
+               fmt::format("the disk needs {} free bytes to keep the old files", needed)};
+}
+
+Status begin_set_aside(Disk& disk, const std::string& directory, NodeFile file, uint64_t wall_s) {
+  const std::string aside = persistence::join(directory, kSetAsideName);
+  if (Status made = disk.make_directory(aside); !made) return made;
+  const auto earlier = list_member_state(disk, aside);
+  if (!earlier) return earlier.error();
+  for (const std::string& name : *earlier) {
+    if (Status removed = disk.remove(persistence::join(aside, name)); !removed) return removed;
+  }
+  if (Status kept = write_node_file(disk, aside, file); !kept) return kept;
+  file.number = topology::kNoNode;
+  file.boot = BootNumber{0};
+  file.tokens.clear();
+  file.rejoined_at_s = wall_s;
+  file.has_old_files = true;
+  return write_node_file(disk, directory, file);
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,35 @@
+// The data directory's part of a rejoin: the old files move to `set-aside`, and the node starts
+// empty with its name, its secret and its cluster's id.
+//
+// begin_set_aside() commits to that by rewriting quoris.cluster. The next start moves the files,
+// and repeats the move after a crash.
+#pragma once
+
+#include "cluster/control/bootstrap/node_file.h"
+#include "persistence/data_directory.h"
+
+namespace quoris::control {
+
+inline constexpr std::string_view kSetAsideName = "set-aside";
+
+// Opens the directory for a start, after finishing a pending move. In quarantine it is only locked.
+[[nodiscard]] Result<std::unique_ptr<persistence::DataDirectory>> open_data_directory(
+    Disk& disk, Rng& rng, const std::string& directory, bool is_quarantined);
+
+// Returns true if a start has failed because of damage, and other members may have the data.
+[[nodiscard]] bool is_curable_by_rejoin(Disk& disk, const std::string& directory,
+                                        const Error& failure);
+
+// The other members' addresses in the stored map, or nothing if the map is unreadable.
+[[nodiscard]] std::optional<std::vector<HostPort>> stored_peers(Disk& disk,
+                                                                const std::string& directory,
+                                                                NodeNumber self);
+
+// Fails unless the disk can hold the data a second time, in place of an earlier rejoin's files.
+[[nodiscard]] Status check_room_to_set_aside(Disk& disk, const std::string& directory);
+
+// Deletes an earlier rejoin's files. `file` is the member's node file.
+[[nodiscard]] Status begin_set_aside(Disk& disk, const std::string& directory, NodeFile file,
+                                     uint64_t wall_s);
+
+}  // namespace quoris::control

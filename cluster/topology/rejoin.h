@@ -1,0 +1,18 @@
+// The map's part of a rejoin, in which a member gives up its files and joins as a new node.
+//
+// A successor that an operator starts accepts the loss of whatever only its predecessor held
+// (departures.h). A rejoin is automatic and must not, so the predecessor is marked first. Pure.
+#pragma once
+
+#include "cluster/topology/map_change.h"
+
+namespace quoris::topology {
+
+// The value is the member's boot number, so the mark is void once the member runs again. Not in
+// kMemberSettingPrefixes, for the reason given in starts.h.
+inline constexpr std::string_view kRejoinOf = "rejoin-of-";
+
+[[nodiscard]] bool is_rejoining(const ClusterMap& map, const Member& member);
+[[nodiscard]] SetSetting mark_rejoining(const Member& member);
+
+}  // namespace quoris::topology
