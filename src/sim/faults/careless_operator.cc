@@ -160,6 +160,13 @@ void CarelessOperator::follow(size_t node, const topology::ClusterMap& map) {
     member = nullptr;
   if (member == nullptr && topology::joins_later(map, number, boot)) return;
   known_[node].is_superseded = member == nullptr && topology::reuses_numbers(map);
+  // FORCE also gives up the members that the leader is vacating.
+  if (member != nullptr && is_vacated(map, *member)) {
+    removed_.insert(number);
+    for (Observer* observer : world_.observers()) {
+      if (open_forces_ > 0) observer->on_discarded(number);
+    }
+  }
   // A forgotten member rejoins by itself, and a vacated one stays if it returns.
   if (member == nullptr && topology::was_forgotten(map, number, boot)) return;
   const bool departs = member == nullptr || (member->departs && !is_vacated(map, *member));

@@ -50,6 +50,7 @@ class Swarm {
   void draw_upgrade();
   void draw_split();
   void draw_follower();
+  void draw_healing();
   void configure_split();
 
  private:
@@ -143,6 +144,16 @@ void Swarm::draw_follower() {
       std::ranges::none_of(options_.settings, sets_backlog)) {
     options_.settings.emplace_back("repl-backlog-size", "512kb");
   }
+}
+
+// With the default delays, no run is long enough. Named and exclusive scenarios script their members.
+void Swarm::draw_healing() {
+  const auto is_exclusive = [](const std::string& name) { return find_scenario(name)->is_exclusive; };
+  if (!is_open("scenario") || std::ranges::any_of(options_.scenarios, is_exclusive)) return;
+  SimRng draws = rng("healing");
+  if (options_.machines() <= options_.replication_factor || !draws.chance(300)) return;
+  options_.settings.emplace_back("heal-after", "1");
+  if (draws.chance(400)) options_.settings.emplace_back("forget-after", "1");
 }
 
 void Swarm::configure_split() {
@@ -317,6 +328,7 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
     swarm.draw_upgrade();
     swarm.draw_split();
     swarm.draw_follower();
+    swarm.draw_healing();
   }
   swarm.configure_split();
   return options;

@@ -1,0 +1,349 @@
+#include "cluster/control/leader/healer.h"
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <map>
+#include <string>
+
+#include "base/units.h"
+#include "cluster/control/leader/leader_policy.h"
+#include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/healing.h"
+#include "cluster/topology/host_identity.h"
+#include "cluster/topology/operator_settings.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
+#include "tests/cluster/topology/test_cluster.h"
+#include "tests/fails_with.h"
+
+namespace quoris::control::healer_test {
+
+using Catch::Contains;
+using membership::Notes;
+using topology::MemberState;
+using topology::testing::node;
+using topology::testing::nodes;
+
+topology::Newcomer recent_node(uint64_t number, char rack) {
+  topology::Newcomer who = topology::testing::newcomer(number, std::string(1, rack));
+  who.program = "0.5.0";
+  return who;
+}
+
+// Runs the policy of node 1, and carries out its orders. `racks` has a letter for each member.
+struct Healing final : topology::testing::TestCluster, LeaderView {
+  explicit Healing(std::string_view racks, uint16_t partitions = 1)
+      : TestCluster(partitions, 3, recent_node(1, racks[0])) {
+    set(topology::kDataSetting, "shared");
+    set(topology::kHealAfterSetting, "30");
+    set(topology::kForgetAfterSetting, "60");
+    configuration.voters = nodes({1});
+    start(1);
+    for (const char rack : racks.substr(1)) {
+      add(rack);
+      run(3);
+    }
+  }
+
+  void set(std::string_view name, const char* value) { map.put_setting(name, value); }
+
+  void start(uint16_t number) {
+    Notes notes{.flags = Notes::kHasLoaded};
+    notes.set_behind(0);
+    views[number] = {.was_heard = true,
+                     .boot = BootNumber{1},
+                     .flags = notes.flags,
+                     .clock_offset_us = 0,
+                     .keys = 100,
+                     .has_caught_up = true,
+                     .is_lease_over = true,
+                     .load = membership::Load{.memory = 1'000}};
+  }
+
+  void add(char rack = 'a', std::string_view name = {}) {
+    topology::Newcomer who = recent_node(raw(map.next_number), rack);
+    if (!name.empty()) who.name = name;
+    const NodeNumber number = must(topology::AddMember{.newcomer = who}).number;
+    must(topology::announce_host_identity(number, {.kernel = who.identity}));
+    start(raw(number));
+  }
+
+  void kill(uint16_t number) { views[number].liveness = Liveness::down; }
+
+  [[nodiscard]] MemberView look(NodeNumber number) const override { return views.at(raw(number)); }
+
+  void run(uint64_t seconds) {
+    constexpr uint64_t kStepUs = 250'000;
+    for (uint64_t i = 0; i < seconds * kUsPerSecond / kStepUs; ++i) {
+      limits.now_us += kStepUs;
+      for (auto& [number, view] : views) {
+        if (view.liveness == Liveness::down) view.down_us += kStepUs;
+        if (view.down_us == 0 && number != silent) view.map_version = map.version;
+      }
+      const Orders orders = policy.decide(map, configuration, *this, node(1), limits);
+      for (const topology::MapChange& change : orders.changes) must(change);
+      if (orders.configuration) reconfigure(*orders.configuration);
+      end_moves([this](const topology::Partition& partition) {
+        return do_moves_end && std::ranges::all_of(partition.future, [this](NodeNumber one) {
+          return can_be_primary(map, one);
+        });
+      });
+    }
+  }
+
+  void reconfigure(const raft::Change& change) {
+    std::erase(configuration.voters, change.node);
+    std::erase(configuration.learners, change.node);
+    if (change.kind == raft::ChangeKind::remove) return;
+    auto& to = change.kind == raft::ChangeKind::promote ? configuration.voters : configuration.learners;
+    to.insert(std::ranges::lower_bound(to, change.node), change.node);
+  }
+
+  [[nodiscard]] bool lists(uint16_t number) const { return map.find(node(number)) != nullptr; }
+
+  [[nodiscard]] const topology::Member& member(uint16_t number) const {
+    REQUIRE(lists(number));
+    return *map.find(node(number));
+  }
+
+  [[nodiscard]] bool vacated(uint16_t number) const { return is_vacated(map, member(number)); }
+
+  [[nodiscard]] bool holds(uint16_t number) const { return holds_replicas(map, node(number)); }
+
+  [[nodiscard]] bool waits(uint16_t number) const { return is_waiting_newcomer(map, node(number)); }
+
+  [[nodiscard]] std::string obstacle() { return policy.healer().obstacle(); }
+
+  raft::Configuration configuration;
+  std::map<uint16_t, MemberView> views;
+  LeaderPolicy policy;
+  LeaderLimits limits{.clock_limit_us = 500'000, .voter_away_us = 10'000'000, .moves_at_once = 4};
+  uint16_t silent = 0;  // has died, but nobody has noticed
+  bool do_moves_end = true;
+};
+
+TEST_CASE("healer: a dead member is vacated, stays listed, and is forgotten", "[control]") {
+  fails_with("healing: a vacated member is dropped at once");
+  fails_with("healing: a vacated member is given up");
+  Healing cluster("aaaa", GENERATE(as<uint16_t>(), 1, 16));
+  cluster.kill(3);
+  cluster.run(29);
+  CHECK(cluster.holds(3));
+  cluster.run(55);
+  CHECK(cluster.vacated(3));
+  CHECK_FALSE(is_given_up(cluster.map, cluster.member(3)));
+  CHECK_FALSE(cluster.holds(3));
+  CHECK(cluster.configuration.voters == nodes({1, 2, 4}));
+  CHECK(going_members(cluster.map).empty());
+  SECTION("it stays away") {
+    cluster.run(10);
+    CHECK_FALSE(cluster.lists(3));
+    CHECK(was_forgotten(cluster.map, node(3), BootNumber{2}));
+  }
+  SECTION("an operator removes it") {
+    cluster.must(mark_removed(cluster.map, node(3)).value());
+    cluster.run(1);
+    CHECK_FALSE(cluster.lists(3));
+    CHECK_FALSE(was_forgotten(cluster.map, node(3), BootNumber{2}));
+  }
+  SECTION("it returns") {
+    cluster.start(3);
+    cluster.run(10);
+    CHECK(cluster.member(3).state == MemberState::up);
+    CHECK(cluster.holds(3) == (cluster.map.partitions.size() > 1));
+  }
+}
+
+TEST_CASE("healer: nobody is vacated without enough members, or while paused", "[control]") {
+  fails_with("healing: too few members remain");
+  Healing cluster("aaa");
+  cluster.kill(3);
+  cluster.run(40);
+  CHECK(cluster.obstacle() == "replacing node3: only 2 healthy members remain for 3 replicas");
+  cluster.must(topology::pause_moves(true));
+  cluster.add();
+  cluster.run(5);
+  CHECK_THAT(cluster.obstacle(), Contains("paused"));
+  CHECK_FALSE(cluster.vacated(3));
+  cluster.must(topology::pause_moves(false));
+  cluster.run(5);
+  CHECK_FALSE(cluster.holds(3));
+  CHECK(cluster.obstacle().empty());
+}
+
+TEST_CASE("healer: a lost majority is neither vacated nor a time to forget", "[control]") {
+  fails_with("healing: a majority is vacated");
+  fails_with("healing: a member is forgotten in an outage");
+  Healing cluster("aaaaaa");
+  cluster.kill(6);
+  cluster.run(35);
+  cluster.kill(2);
+  cluster.kill(3);
+  cluster.run(70);
+  CHECK_THAT(cluster.obstacle(), Contains("may lose acknowledged writes"));
+  CHECK_FALSE(cluster.vacated(2));
+  CHECK(cluster.vacated(6));
+  cluster.start(2);
+  cluster.run(5);
+  CHECK_FALSE(cluster.holds(3));
+  CHECK_FALSE(cluster.lists(6));
+}
+
+TEST_CASE("healer: a receiver needs memory, unless it may evict any key", "[control]") {
+  fails_with("healing: the receivers' room is ignored");
+  Healing cluster("aaaa");
+  cluster.views[4].load->maxmemory = 1'100;
+  cluster.kill(3);
+  cluster.run(35);
+  CHECK_THAT(cluster.obstacle(), Contains("node4 would use more than 90%"));
+  CHECK_FALSE(cluster.vacated(3));
+  SECTION("more memory") { cluster.views[4].load->maxmemory = 1'200; }
+  SECTION("a cache") { cluster.views[4].flags |= Notes::kEvicts; }
+  cluster.run(3);
+  CHECK_FALSE(cluster.holds(3));
+}
+
+TEST_CASE("healer: the moves stop when a receiver's disk runs low", "[control]") {
+  Healing cluster("aaaa", 16);
+  cluster.do_moves_end = false;
+  cluster.kill(3);
+  cluster.run(35);
+  REQUIRE(cluster.count_moving() > 0);
+  for (auto& [number, view] : cluster.views) view.is_disk_low = true;
+  cluster.do_moves_end = true;
+  cluster.run(70);
+  CHECK(cluster.holds(3));
+  CHECK_THAT(cluster.obstacle(), Contains("disk space"));
+  for (auto& [number, view] : cluster.views) view.is_disk_low = false;
+  cluster.run(5);
+  CHECK_FALSE(cluster.holds(3));
+  CHECK(cluster.lists(3));
+  CHECK(cluster.obstacle().empty());
+}
+
+TEST_CASE("healer: three racks wait out the loss of one, unless a newcomer waits", "[control]") {
+  fails_with("healing: a rack gains a majority");
+  Healing cluster("abca");
+  cluster.kill(3);
+  cluster.run(35);
+  CHECK_THAT(cluster.obstacle(), Contains("rack 'a'"));
+  cluster.add('a');
+  cluster.run(5);
+  CHECK_FALSE(cluster.holds(3));
+  CHECK_FALSE(cluster.waits(5));
+  CHECK_THAT(cluster.policy.healer().take_warning(), Contains("rack 'a'"));
+  cluster.start(3);
+  cluster.run(5);
+  CHECK(cluster.holds(3));
+}
+
+TEST_CASE("healer: a newcomer waits until the cluster is whole", "[control]") {
+  fails_with("healing: a newcomer is ready at once");
+  fails_with("healing: an old report counts as an answer");
+  Healing cluster("aaa");
+  SECTION("a member has just died") { cluster.silent = 3; }
+  SECTION("a member is down") { cluster.kill(3); }
+  SECTION("a member drains") { cluster.views[3].flags |= Notes::kDraining; }
+  SECTION("a replica is behind") { cluster.views[1].flags |= Notes::kBehind; }
+  cluster.add();
+  cluster.run(8);
+  CHECK(cluster.waits(4));
+  cluster.silent = 0;
+  cluster.start(1);
+  cluster.start(3);
+  cluster.run(2);
+  CHECK_FALSE(cluster.waits(4));
+  CHECK_FALSE(cluster.holds(4));
+}
+
+TEST_CASE("healer: each newcomer replaces one member, even with heal-after 0", "[control]") {
+  Healing cluster("aaaaa");
+  cluster.set(topology::kHealAfterSetting, "0");
+  cluster.set(topology::kForgetAfterSetting, "0");
+  cluster.do_moves_end = false;
+  cluster.kill(5);
+  cluster.kill(3);
+  cluster.run(40);
+  CHECK_FALSE(cluster.vacated(3));
+  cluster.add();
+  cluster.run(5);
+  cluster.policy.reset();
+  cluster.run(5);
+  CHECK(cluster.waits(6));
+  cluster.do_moves_end = true;
+  cluster.run(70);
+  CHECK(cluster.vacated(3));
+  CHECK_FALSE(cluster.vacated(5));
+  CHECK_FALSE(cluster.waits(6));
+}
+
+TEST_CASE("healer: an older member stops healing", "[control]") {
+  Healing cluster("aaaa");
+  cluster.map.find(node(3))->program = "0.4.0";
+  cluster.kill(3);
+  cluster.run(35);
+  CHECK_FALSE(cluster.vacated(3));
+  CHECK_THAT(cluster.obstacle(), Contains("CLUSTER REMOVE"));
+}
+
+TEST_CASE("healer: a replaced member's return causes no split, but growth does", "[control]") {
+  fails_with("healing: a returned member counts as growth");
+  Healing cluster("aaa");
+  for (const auto& [name, value] : topology::growable_settings(16)) cluster.map.put_setting(name, value);
+  // The newcomer arrives before the map says that the member is down.
+  cluster.kill(3);
+  cluster.add();
+  cluster.run(15);
+  REQUIRE(cluster.vacated(3));
+  SECTION("with its data") { cluster.start(3); }
+  SECTION("with an empty disk") { cluster.add('a', "node3"); }
+  SECTION("after it was forgotten") {
+    cluster.run(65);
+    REQUIRE_FALSE(cluster.lists(3));
+    cluster.add('a', "node3");
+  }
+  SECTION("and it fills the next gap") {
+    cluster.start(3);
+    cluster.kill(2);
+    cluster.run(100);
+    REQUIRE(cluster.holds(3));
+  }
+  cluster.run(5);
+  REQUIRE(cluster.map.find_name("node3")->state == MemberState::up);
+  REQUIRE_FALSE(is_split_due(cluster.map));
+  CHECK_FALSE(was_forgotten(cluster.map, node(3), BootNumber{1}));
+  cluster.add();
+  cluster.run(1);
+  CHECK(is_split_due(cluster.map));
+}
+
+TEST_CASE("healer: the record of forgotten members has a limit, and fits", "[control]") {
+  Healing cluster("aaa");
+  for (uint16_t number = 4; number <= 4 + topology::kForgottenMax; ++number) {
+    cluster.add('a', std::string(topology::kNameMax - 2, 'n') + std::to_string(number));
+    cluster.set_state(node(number), MemberState::down);
+    for (const auto& change : vacate(cluster.map, cluster.member(number))) cluster.must(change);
+    for (const auto& change : forget(cluster.map, cluster.member(number))) cluster.must(change);
+  }
+  CHECK_FALSE(was_forgotten(cluster.map, node(4), BootNumber{1}));
+  CHECK(was_forgotten(cluster.map, node(5), BootNumber{1}));
+}
+
+TEST_CASE("healer: neither balance nor healing gives degraded nodes a majority", "[control]") {
+  fails_with("topology: degraded nodes get a majority");
+  Healing cluster("aaa", 16);
+  for (const NodeNumber slow : nodes({4, 5})) {
+    cluster.add();
+    cluster.must(mark_degraded(slow, topology::Degradation::slow));
+  }
+  cluster.run(5);
+  cluster.kill(3);
+  cluster.run(40);
+  CHECK_FALSE(cluster.holds(3));
+  for (const topology::Partition& partition : cluster.map.partitions) {
+    CHECK(partition.replicas.at(1) == node(2));
+  }
+}
+
+}  // namespace quoris::control::healer_test
