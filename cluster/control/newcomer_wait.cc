@@ -15,7 +15,7 @@ namespace quoris::control {
 
 namespace {
 
-// A leader of an older release marks no newcomer. So a node goes on waiting from its join, or for
+// Beside an older member, no newcomer is marked. So a node goes on waiting from its join, or for
 // the member whose replacement the map says it is.
 bool waits_unmarked(const Context& context, const topology::Member& dead) {
   const auto is_this_pair = [&](const topology::Replacement& pair) {

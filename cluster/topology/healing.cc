@@ -93,7 +93,7 @@ bool holds_replicas(const ClusterMap& map, NodeNumber node) {
 
 std::vector<MapChange> mark_joiner(const ClusterMap& map, const Member& joiner) {
   std::vector<MapChange> marks;
-  if (!map.shares_data() || is_forming(map) || !supports(joiner, Feature::healing)) return marks;
+  if (!map.shares_data() || is_forming(map) || !supports(map, Feature::healing)) return marks;
   NodeNumber predecessor = kNoNode;
   for (const Member& member : map.members) {
     if (successor_of(map, member) == &joiner) predecessor = member.number;

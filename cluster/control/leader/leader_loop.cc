@@ -23,6 +23,15 @@ bool may_retire_numbers(const topology::ClusterMap& map, const raft::Raft& raft)
          std::ranges::all_of(raft.configuration().learners, is_member);
 }
 
+bool reports_low_disk(const HealthReports& reports, NodeNumber node) {
+  const auto is_about_space = [](const ReportedCondition& condition) {
+    return condition.name == condition_row(Condition::disk_low).name ||
+           condition.name == condition_row(Condition::disk_full).name;
+  };
+  const auto report = reports.find(node);
+  return report != reports.end() && std::ranges::any_of(report->second.conditions, is_about_space);
+}
+
 }  // namespace
 
 class LeaderLoop::View final : public LeaderView {
@@ -53,6 +62,7 @@ class LeaderLoop::View final : public LeaderView {
     view.flags = seen->notes.flags;
     view.map_version = LogIndex{seen->notes.map_version};
     view.load = seen->load;
+    view.is_disk_low = reports_low_disk(loop_.monitor_.reports(), node);
     if (seen->notes_version > 0) view.keys = seen->notes.keys;
     if (node == context.self.number) view.keys = loop_.status_.counts().keys;
     if ((view.flags & membership::Notes::kClockKnown) != 0) {

@@ -163,6 +163,11 @@ void StampsChecker::excuse_owed(const Machine& machine, uint64_t since_us) {
 }
 
 void StampsChecker::on_process(Machine& machine, ProcessEvent event) {
+  // A member that `forget-after` has removed sets its hints aside with its other files.
+  if (event == ProcessEvent::gave_up && machine.control() != nullptr) {
+    const auto& next = machine.control()->next_start();
+    if (next && next->kind == control::StartMode::Kind::forgotten) on_removal(machine);
+  }
   if (event != ProcessEvent::power_cut || policy_ == server::AppendFsync::always) return;
   excuse_owed(machine, policy_ == server::AppendFsync::everysec
                            ? machine.served_since_us(Losses::kEverysecUs)

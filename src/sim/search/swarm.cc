@@ -148,7 +148,9 @@ void Swarm::draw_follower() {
 
 // With the default delays, no run is long enough. Named and exclusive scenarios script their members.
 void Swarm::draw_healing() {
-  const auto is_exclusive = [](const std::string& name) { return find_scenario(name)->is_exclusive; };
+  const auto is_exclusive = [](const std::string& name) {
+    return find_scenario(name)->is_exclusive;
+  };
   if (!is_open("scenario") || std::ranges::any_of(options_.scenarios, is_exclusive)) return;
   SimRng draws = rng("healing");
   if (options_.machines() <= options_.replication_factor || !draws.chance(300)) return;

@@ -86,8 +86,8 @@ struct Healing final : topology::testing::TestCluster, LeaderView {
       if (orders.configuration) reconfigure(*orders.configuration);
       end_moves([this](const topology::Partition& partition) {
         return do_moves_end && std::ranges::all_of(partition.future, [this](NodeNumber one) {
-          return can_be_primary(map, one);
-        });
+                 return can_be_primary(map, one);
+               });
       });
     }
   }
@@ -96,7 +96,8 @@ struct Healing final : topology::testing::TestCluster, LeaderView {
     std::erase(configuration.voters, change.node);
     std::erase(configuration.learners, change.node);
     if (change.kind == raft::ChangeKind::remove) return;
-    auto& to = change.kind == raft::ChangeKind::promote ? configuration.voters : configuration.learners;
+    auto& to =
+        change.kind == raft::ChangeKind::promote ? configuration.voters : configuration.learners;
     to.insert(std::ranges::lower_bound(to, change.node), change.node);
   }
 
@@ -290,7 +291,8 @@ TEST_CASE("healer: an older member stops healing", "[control]") {
 TEST_CASE("healer: a replaced member's return causes no split, but growth does", "[control]") {
   fails_with("healing: a returned member counts as growth");
   Healing cluster("aaa");
-  for (const auto& [name, value] : topology::growable_settings(16)) cluster.map.put_setting(name, value);
+  for (const auto& [name, value] : topology::growable_settings(16))
+    cluster.map.put_setting(name, value);
   // The newcomer arrives before the map says that the member is down.
   cluster.kill(3);
   cluster.add();

@@ -10,6 +10,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/split.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/cluster/failures.h"
@@ -141,6 +142,18 @@ void add_replication(Modules& node, const topology::ClusterMap& map, Verdict& ve
     verdict.add(Condition::transaction_stuck);
 }
 
+void add_healing(const topology::ClusterMap& map, Verdict& verdict) {
+  for (const topology::Member& member : map.members) {
+    if (!is_vacated(map, member)) continue;
+    verdict.add(Condition::member_vacated,
+                member.name + " is vacated, and blocks splits and FAILOVER while it is listed");
+  }
+  // Without a further member, neither setting has an effect.
+  const bool is_unset = map.find_setting(topology::kHealAfterSetting) == nullptr &&
+                        map.find_setting(topology::kForgetAfterSetting) == nullptr;
+  if (is_unset && map.members.size() > map.replication_wanted) verdict.add(Condition::healing_off);
+}
+
 void advise_split(const ClusterView& view, Verdict& verdict) {
   if (!verdict.has(Condition::memory_high) && !verdict.has(Condition::memory_full)) return;
   if (!topology::is_unsplit(view.map()) || verdict.has(Condition::splitting)) return;
@@ -163,6 +176,7 @@ void add_cluster_conditions(Modules& node, Verdict& verdict) {
   add_plan(map, shown, verdict);
   if (node.shared_data != nullptr && node.shared_data->has_begun())
     add_replication(node, map, verdict);
+  add_healing(map, verdict);
   advise_split(view, verdict);
 }
 
