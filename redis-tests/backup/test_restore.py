@@ -1,6 +1,7 @@
 """quoris restore: backups of a node and of a cluster under writes, into servers and clusters of
 other sizes. Every key is compared."""
 
+import glob
 import os
 import threading
 import time
@@ -170,6 +171,26 @@ class OfACluster(Restoring):
         for node in target.nodes:
             self.assertEqual(node.ask("CONFIG", "SET", "cluster-client-mode", "any"), "OK")
         self.check_same(target.nodes[1], wanted, [0])
+
+    def test_damaged_directories_are_left_out(self):
+        def damage(copy):
+            with open(min(glob.glob(os.path.join(copy, "log-*.qlog"))), "r+b") as log:
+                log.seek(200)
+                log.write(b"not what was written")
+
+        cluster = self.cluster(3)
+        wanted = self.fill(cluster)
+        copies = self.backups(*[node.data for node in cluster.nodes])
+        target = self.server()
+        to = ("--to", f"127.0.0.1:{target.port}")
+        damage(copies[0])
+        self.assertIn(f"leaving out {copies[0]}", self.restore(*copies, *to))
+        self.check_same(target, wanted, [0])
+        damage(copies[1])
+        self.refused("may lack acknowledged writes", *copies, *to, "--replace")
+        self.assertIn("fewer than half", self.restore(*copies, *to, "--replace", "--partial"))
+        damage(copies[2])
+        self.refused(copies[0], *copies, *to, "--replace", "--partial")
 
     def test_a_directory_that_is_missing_is_named(self):
         cluster = self.cluster(2, "--replication-factor", "1", "--partitions", "16")

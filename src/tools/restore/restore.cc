@@ -63,6 +63,8 @@ class Restorer {
     Share share;
   };
 
+  using Damaged = std::vector<std::pair<std::string, Error>>;  // directories
+
   [[nodiscard]] int64_t now_ms() const { return clock_.wall_us() / kUsPerMs; }
 
   // --- what there is ----------------------------------------------------------------------------
@@ -76,9 +78,14 @@ class Restorer {
       return Error{Errc::invalid_argument,
                    "--users and --settings need a backup from `quoris backup`"};
     }
+    Damaged damaged;
     for (const std::string& directory : options_.directories) {
       print_(fmt::format("reading {}", directory));
       auto opened = Backup::open(disk_, directory, now_ms());
+      if (!opened && opened.error().code == Errc::corrupt) {
+        damaged.emplace_back(directory, opened.error());
+        continue;
+      }
       if (!opened) return opened.error();
       backups_.push_back(std::move(opened).value());
       const Backup& first = *backups_.front();
@@ -97,10 +104,25 @@ class Restorer {
                         first.directory(), directory)};
       }
     }
+    if (Status spared = do_without(damaged); !spared) return spared;
     const uint16_t most =
         (*std::ranges::max_element(backups_, {}, &Backup::partitions))->partitions();
     for (const auto& backup : backups_) {
       if (backup->partitions() < most) backup->assume_split();
+    }
+    return ok();
+  }
+
+  // Other members' directories can stand in for damaged ones.
+  Status do_without(const Damaged& damaged) const {
+    if (damaged.empty()) return ok();
+    const Error& first = damaged.front().second;
+    if (backups_.empty() || backups_.front()->cluster_id().empty()) return first;
+    if (uncovered_partitions() > 0 && !options_.is_partial) {
+      return Error{first.code, first.message + ". The intact directories may lack acknowledged writes. Name the directories of more nodes, or restore what there is with --partial"};
+    }
+    for (const auto& [directory, error] : damaged) {
+      print_(fmt::format("WARNING: leaving out {}, which is damaged: {}", directory, error.message));
     }
     return ok();
   }
@@ -211,21 +233,31 @@ class Restorer {
     }
   }
 
-  // A write is on a majority of its replicas, so any half of them has it.
-  void warn_of_missing_members() const {
+  [[nodiscard]] std::set<NodeNumber> present_members() const {
     std::set<NodeNumber> members;
     for (const auto& backup : backups_) members.insert(backup->history().member);
+    return members;
+  }
+
+  // A write is on a majority of its replicas, so any half of them has it.
+  [[nodiscard]] uint64_t uncovered_partitions() const {
+    const std::set<NodeNumber> members = present_members();
     uint64_t uncovered = 0;
     for (const topology::Partition& partition : with_newest_map().history().map) {
       size_t present = 0;
       for (const NodeNumber node : partition.replicas) present += members.count(node);
       if (2 * present < partition.replicas.size()) ++uncovered;
     }
+    return uncovered;
+  }
+
+  void warn_of_missing_members() const {
+    const uint64_t uncovered = uncovered_partitions();
     if (uncovered == 0) return;
     print_(
         fmt::format("WARNING: these directories come from {}, and hold fewer than half of the "
                     "replicas of {}. Writes that only other members had are missing",
-                    counted(members.size(), "member"), counted(uncovered, "partition")));
+                    counted(present_members().size(), "member"), counted(uncovered, "partition")));
   }
 
   Status check_whole(const Choice& choice) {
