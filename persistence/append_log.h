@@ -32,6 +32,7 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "base/env.h"
 #include "base/weak_self.h"
@@ -184,6 +185,14 @@ class AppendLog {
 
   // Beginning of what is kept.
   [[nodiscard]] LogPosition first() const { return segments_.front()->head.begin; }
+
+  // Beginning of the segment that is being written, which no snapshot can release.
+  [[nodiscard]] LogPosition last_segment() const { return segments_.back()->head.begin; }
+
+  // Changes Options::segment_bytes, also for the segment that is being written.
+  void set_segment_bytes(uint64_t bytes) {
+    if (std::exchange(options_.segment_bytes, bytes) > bytes && !failed_) prepare_segment();
+  }
 
   [[nodiscard]] LogFigures figures() const;
 

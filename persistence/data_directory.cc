@@ -6,6 +6,7 @@
 #include "base/planted.h"
 #include "persistence/journal_files.h"
 #include "persistence/paths.h"
+#include "persistence/reserve.h"
 #include "persistence/restore_files.h"
 #include "persistence/segment.h"
 #include "persistence/spill_file.h"
@@ -13,9 +14,6 @@
 namespace quoris::persistence {
 
 namespace {
-
-constexpr std::string_view kReserveName = "quoris.reserve";
-constexpr size_t kReserveBytes = size_t{16} << 10;
 
 constexpr auto kOurPrefixes = std::to_array<std::string_view>(
     {"log-", "snapshot-", "raft-", "quoris.", kSpillPrefix, kJournalPrefix});
@@ -49,21 +47,8 @@ Result<std::unique_ptr<DataDirectory>> DataDirectory::open(Disk& disk, Rng& rng,
   if (!lock) return lock.error();
   directory->lock_ = std::move(lock).value();
   if (const Status loaded = directory->load(rng); !loaded) return loaded.error();
-  directory->take_reserve();
+  create_reserve(disk, path);
   return directory;
-}
-
-void DataDirectory::give_up_reserve() {
-  static_cast<void>(disk_.remove(join(path_, kReserveName)));
-}
-
-void DataDirectory::take_reserve() {
-  const std::string path = join(path_, kReserveName);
-  if (disk_.open(path, Disk::Open::read)) return;
-  const auto file = disk_.open(path, Disk::Open::create);
-  const std::string bytes(kReserveBytes, '.');
-  const std::string_view piece = bytes;
-  if (file && !(*file)->write_at(0, {&piece, 1})) give_up_reserve();
 }
 
 Status DataDirectory::load(Rng& rng) {
@@ -71,6 +56,7 @@ Status DataDirectory::load(Rng& rng) {
   Result<Manifest> manifest = read_manifest(disk_, path_);
   if (!manifest) return manifest.error();
   manifest_ = std::move(manifest).value();
+  if (!has_room_to_start(disk_, path_, kAmpleFreeBytes)) release_reserve(disk_, path_);
   // A cluster member writes its own small files before recovery begins.
   if (!has_room_to_start(disk_, path_, 0)) {
     Result<LogFiles> files = find_log_files(disk_, path_);

@@ -5,7 +5,7 @@
 //   quoris.identity        node id, hash secret, how the node last ended (persistence/identity.h)
 //   quoris.ceiling         the version ceiling
 //   quoris.written         how far a member's log is written (persistence/end_mark.h)
-//   quoris.reserve         room for the next manifest on a disk that is full
+//   quoris.reserve         space for when the disk is full (persistence/reserve.h)
 //   quoris.manifest        the good snapshots, the beginning of the log (persistence/manifest.h)
 //   log-<position>.qlog    segments (persistence/segment.h)
 //   cut-*.qlog             what starts cut off the log (persistence/cut_tail.h)
@@ -37,11 +37,6 @@ class DataDirectory {
                                                                         const std::string& path);
 
   [[nodiscard]] const std::string& path() const { return path_; }
-
-  // A few blocks that are kept so that a small file can be written where nothing else can. Given
-  // up before, taken back afterwards if there is room.
-  void give_up_reserve();
-  void take_reserve();
 
   // The identity as it was when the directory was opened.
   [[nodiscard]] const Identity& identity() const { return identity_; }

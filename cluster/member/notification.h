@@ -51,6 +51,8 @@ struct Notification {
     followers = 46,
     // Asks for bytes of the node's disk backlog. Needs Feature::journal.
     backlog_read = 51,
+    // `text` is the DiskLevel of the member `subject`. Needs Feature::disk_levels.
+    disk_level = 55,
   };
 
   Kind kind = Kind::message;

@@ -12,6 +12,7 @@
 
 #include "base/fields.h"
 #include "base/ids.h"
+#include "cluster/member/contract/disk_errors.h"
 #include "cluster/member/contract/transaction_event.h"
 #include "store/mutation.h"
 
@@ -54,7 +55,7 @@ struct Refusals {
 
   void add(const Refusals& other) {
     is_out_of_memory = is_out_of_memory || other.is_out_of_memory;
-    if (of_writes.empty()) of_writes = other.of_writes;
+    if (refusal_rank(of_writes) < refusal_rank(other.of_writes)) of_writes = other.of_writes;
     if (of_all.empty()) of_all = other.of_all;
   }
 

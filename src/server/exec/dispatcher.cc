@@ -16,6 +16,7 @@
 #include "server/exec/closing_gates.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/demotion_fence.h"
+#include "server/exec/disk_refusal.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/flush_log.h"
@@ -332,7 +333,7 @@ void Dispatcher::run_for(Caller& caller, const command::Command& command,
   QUORIS_ASSERT(command.spec->handler != nullptr);
   has_only_read_ = true;
   const uint32_t flags = exec_.scripts().flags_of(command, arguments);
-  const std::string error = data_error(*command.spec, flags, caller.db);
+  const std::string error = data_error({command, flags, arguments}, caller.db);
   if (!error.empty()) return refuse(&command, reply, error);
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&command, reply, errors::kCopyingSource);
@@ -352,7 +353,8 @@ void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const W
                          resp::ReplyWriter& reply, std::vector<size_t>* ends) {
   const command::Command& exec = *runtime_.commands().find_original("EXEC");
   has_only_read_ = true;
-  const std::string error = data_error(*exec.spec, transaction.flags_of_all, caller.db);
+  const std::string error =
+      data_error({exec, transaction.flags_of_all, {}, transaction.bytes}, caller.db);
   if (!error.empty()) return refuse(&exec, reply, error);
   if (hides_partition_from(runtime_, storage_, caller)) [[unlikely]]
     return refuse(&exec, reply, errors::kCopyingSource);
@@ -436,7 +438,15 @@ std::string Dispatcher::right_error(Session& session, const command::Command& co
   const bool runs_away = command.spec->handler != nullptr && runtime_.replication() != nullptr &&
                          !gate.refuses(GateAction::run_on_data);
   if (!runs_away) {
-    std::string data = data_error(*command.spec, flags_to_run(session, command, arguments));
+    const uint32_t flags = flags_to_run(session, command, arguments);
+    std::string data = data_error(*command.spec, flags);
+    if (gate.holds(GateAction::unmetered_write) && data.empty() &&
+        runtime_.replication() == nullptr) [[unlikely]] {
+      const size_t queued = session.in_multi() ? session.transaction()->bytes : 0;
+      // Queuing a delete takes memory, but no disk space.
+      const uint32_t own = is_exec(command) ? flags : exec_.scripts().flags_of(command, arguments);
+      data = disk_refusal(storage_, session.db, {command, own, arguments, queued});
+    }
     if (!data.empty()) return data;
   }
   return mode_error(session, command);
@@ -459,12 +469,16 @@ std::string Dispatcher::right_error(Session& session, const command::Command& co
   return {};
 }
 
-std::string Dispatcher::data_error(const command::CommandSpec& spec, uint32_t flags, DbIndex db) {
-  std::string error = data_error(spec, flags);
+std::string Dispatcher::data_error(const DiskDemand& demand, DbIndex db) {
+  const uint32_t flags = demand.flags;
+  std::string error = data_error(*demand.command.spec, flags);
   if (const SequencedRun* const run = exec_.sequenced()) [[unlikely]] {
     if (!run->refusals.of_all.empty()) return run->refusals.of_all;
-    return error.empty() && (flags & command::write) != 0 ? run->refusals.of_writes : error;
+    if (error.empty()) error = unless_spared(run->refusals.of_writes, demand.command, flags);
+    return error;
   }
+  if (runtime_.gate().holds(GateAction::unmetered_write) && error.empty()) [[unlikely]]
+    error = disk_refusal(storage_, db, demand);
   const bool may_grow =
       (flags & command::denyoom) == 0 || storage_.memory_limit().replicas_have_room(db);
   if (error.empty() && !may_grow) error = errors::kOutOfMemory;

@@ -22,6 +22,7 @@
 namespace quoris::server {
 
 class Connections;
+struct DiskDemand;
 class Exec;
 class Runtime;
 class Storage;
@@ -158,8 +159,7 @@ class Dispatcher {
   // The gates of the data: loading, memory, disk. `flags`: of all that is to run.
   [[nodiscard]] std::string data_error(const command::CommandSpec& spec, uint32_t flags);
   // The same for a partition, which has copies on other nodes too.
-  [[nodiscard]] std::string data_error(const command::CommandSpec& spec, uint32_t flags,
-                                       DbIndex db);
+  [[nodiscard]] std::string data_error(const DiskDemand& demand, DbIndex db);
   // The arguments as another node takes them: with the command's own name, whatever it is called
   // here. The views last until the next call.
   [[nodiscard]] std::span<const std::string_view> in_own_name(

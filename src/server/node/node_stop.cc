@@ -6,6 +6,7 @@
 #include "server/admin/cluster/cluster_admin.h"
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
+#include "server/storage/disk_space.h"
 
 namespace quoris::server {
 
@@ -37,7 +38,11 @@ void Node::begin_stop(const Shutdown& how) {
   }
   // Even NOSAVE must leave files that can be loaded, but it doesn't insist.
   const bool lacks_files = durability.files().check() && durability.saving().lost_before();
-  const bool saves = lacks_files || how.save.value_or(!runtime_.values().save.empty());
+  // A complete log has all data, and enlarging a full volume may take a restart.
+  const bool spares_disk = runtime_.values().appendonly && !durability.saving().has_log_gap() &&
+                           durability.space().is_short();
+  const bool saves =
+      lacks_files || how.save.value_or(!runtime_.values().save.empty() && !spares_disk);
   if (disk_fails || !saves) return leave(how.now);
   auto saved = [this, how](const Error* error) {
     const bool may_fail = how.force || !how.save.value_or(true);

@@ -8,6 +8,7 @@
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -55,6 +56,9 @@ void Notifier::receive(ClusterObserver& observer) {
       case Notification::Kind::link_status:
       case Notification::Kind::link_hold:
         observer.on_cluster_wide(notification);
+        break;
+      case Notification::Kind::disk_level:
+        storage_.durability().space().receive(notification);
         break;
       case Notification::Kind::fsync:
         answer_fsync(runtime_, storage_, shared_, notification);

@@ -7,6 +7,7 @@
 #include "server/exec/exec.h"
 #include "server/routing/spools/spool_service.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -81,7 +82,8 @@ void SharedData::run() {
 }
 
 void SharedData::receive(ClusterObserver& observer) {
-  replication_.note_disk(runtime_.gate().allows(GateAction::lead));
+  replication_.note_disk(runtime_.gate().allows(GateAction::lead) &&
+                         !storage_.durability().space().should_hand_over());
   exec_.waiting().serve();
   replication_.receive();
   split_progress_.begin_turn();
@@ -131,6 +133,7 @@ uint64_t SharedData::synced() const {
 }
 
 uint64_t SharedData::room() const {
+  if (!storage_.durability().space().may_follow()) return 0;
   const persistence::AppendLog* log = storage_.durability().log();
   // Writers don't wait for the slowest replica. So if its disk falls behind until its memory is
   // almost used up, the replica has to stop, and resync later. Like AppendLog::room(), this leaves

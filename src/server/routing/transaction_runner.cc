@@ -18,6 +18,7 @@
 #include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -102,6 +103,8 @@ member::Refusals TransactionRunner::on_locked(PartitionIndex partition, const Fo
     refusals.of_writes = storage_.durability().refusal();
   } else if (lacks_good_replicas(runtime_, caller.db)) {
     refusals.of_writes = errors::kTooFewReplicas;
+  } else {
+    refusals.of_writes = storage_.durability().space().refusal(caller.db);
   }
   if (hides_partition_from(runtime_, storage_, caller)) refusals.of_all = errors::kCopyingSource;
   return refusals;

@@ -73,7 +73,7 @@ constexpr auto kRows = std::to_array<GateRow>({
     {.reason = Reason::disk_full, .condition = Condition::disk_full, .refuses = {apply_source}},
     {.reason = Reason::disk_exhausted,
      .condition = Condition::disk_full,
-     .holds = {expire, expire_on_read, retry_claims}},
+     .holds = {expire, expire_on_read, retry_claims, insert_in_journal}},
     // Only the source removes keys: its next INCR would recreate a missing key with a wrong value.
     {.reason = Reason::following,
      .refuses = {client_write, exec_in_place, expire_on_read, expire_on_write, expire, evict,

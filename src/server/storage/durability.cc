@@ -10,6 +10,7 @@
 #include "cluster/member/member.h"
 #include "command/errors.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/storage.h"
 #include "store/write/renames.h"
 
@@ -58,6 +59,7 @@ Durability::Durability(Runtime& runtime, Storage& storage, persistence::DataDire
     : runtime_(runtime),
       storage_(storage),
       directory_(directory),
+      space_(std::make_unique<DiskSpace>(runtime, storage, *this)),
       retention_(runtime, *this),
       saving_(runtime, storage, *this) {}
 
@@ -182,6 +184,7 @@ void Durability::end_loading() {
   storage_.store().need_format(directory_->format());
   // A directory of a later format may hold a journal too.
   storage_.store().need_format(std::min(directory_->format(), store::DataFormat::journal));
+  space_->tick();
   storage_.owner().data_is_ready();
   if (runtime_.replication() == nullptr || !log_) return;
   storage_.outbox().end_turn();
@@ -282,7 +285,7 @@ Status Durability::open_log() {
                                 log_start_);
   if (!opened) return opened.error();
   log_ = std::move(opened).value();
-  log_->set_memory_budget(storage_.budget().log_sync, storage_.budget().log);
+  limit_log();
   acknowledged_version_ = storage_.store().versions().last();
   update_gate();
   storage_.outbox().add_first_listener(*this);
@@ -296,6 +299,14 @@ persistence::LogPosition Durability::renew_log() {
   }
   log_->renew();
   return log_->appended();
+}
+
+void Durability::limit_log() {
+  if (!log_) return;
+  const uint64_t unsynced_max = space_->unsynced_bytes_max();
+  log_->set_memory_budget(std::min(storage_.budget().log_sync, unsynced_max / 2),
+                          std::min(storage_.budget().log, unsynced_max));
+  log_->set_segment_bytes(std::min(AppendLog::Options().segment_bytes, unsynced_max / 2));
 }
 
 void Durability::close_log_if_unwanted() {
@@ -377,7 +388,7 @@ void Durability::settings_changed() {
     return;
   }
   if (!log_) return;
-  log_->set_memory_budget(storage_.budget().log_sync, storage_.budget().log);
+  limit_log();
   log_->set_policy(policy_of(runtime_.values().appendfsync));
   release_acknowledged();
 }
@@ -391,7 +402,8 @@ void Durability::update_gate() {
 }
 
 std::string Durability::refusal() const {
-  return log_fails() ? command::errors::disk_fails_log(disk_problem()) : saving_.refusal();
+  if (log_fails()) return command::errors::disk_fails_log(disk_problem());
+  return saving_.has_failed() ? saving_.refusal() : std::string(space_->refusal(DbIndex{0}));
 }
 
 std::string Durability::disk_problem() const {
@@ -422,6 +434,7 @@ void Durability::on_batch(std::span<const store::Mutation> batch) {
     storage_.outbox().encoded_body() = log_->append(batch);
   }
   turn_has_batches_ = true;
+  space_->note_batch(storage_.outbox().open_bytes());
   if (log_->room() == 0) [[unlikely]]
     update_gate();
   for (const store::Mutation& mutation : batch) {
@@ -441,6 +454,7 @@ void Durability::on_turn_end() {
   note_format();
   log_->finish_turn();
   time_marker_.end_turn();
+  space_->note_turn(raw(log_->appended()));
   if (std::exchange(turn_has_flush_, false)) saving_.note_flush(log_->appended());
   unacknowledged_.push_back(
       {.end = log_->appended(), .newest = storage_.store().versions().last()});
@@ -511,14 +525,15 @@ void Durability::on_log_advanced() {
 
 void Durability::on_log_failed(const Error& error) {
   update_gate();
-  if (error.code == Errc::no_space && retention_.give_way()) {
+  if (error.code == Errc::no_space && space_->make_room()) {
     ticks_making_room_ = kTicksMakingRoom;
     update_gate();
-    runtime_.log().write(LogLevel::warning,
-                         "the append-only log cannot be written: {}. Freeing space by removing the "
-                         "old files kept for point-in-time restore (restore-retention), so those "
-                         "earlier states can no longer be restored. Free more disk space",
-                         error.message);
+    runtime_.log().write(
+        LogLevel::warning,
+        "the append-only log cannot be written: {}. Freeing space by removing the "
+        "reserve and any old files kept for point-in-time restore (restore-retention), so those "
+        "earlier states can no longer be restored. Free more disk space",
+        error.message);
     return;
   }
   runtime_.log().write(LogLevel::warning,
@@ -627,6 +642,7 @@ void Durability::tick() {
   if (ceiling_) ceiling_->tick(storage_.store().versions().last());
   if (ticks_making_room_ > 0) --ticks_making_room_;
   update_gate();
+  space_->tick();
   look_after_waiting();
   serve_sync_waiters();
   files_.tick();

@@ -31,6 +31,7 @@
 
 namespace quoris::server {
 
+class DiskSpace;
 class Runtime;
 class Storage;
 
@@ -96,6 +97,11 @@ class Durability final : public store::BatchListener, private persistence::LogOw
 
   // Continues the log, open or not, in a new file. No older file is needed from the result on.
   [[nodiscard]] persistence::LogPosition renew_log();
+
+  [[nodiscard]] DiskSpace& space() const { return *space_; }
+
+  // Fits the log's unsynced bytes and its segments to the memory budget and the disk space.
+  void limit_log();
 
   // Null without a directory.
   [[nodiscard]] persistence::DataDirectory* directory() const { return directory_; }
@@ -232,6 +238,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   persistence::Awaited awaited_marked_ = persistence::Awaited::nothing;  // in the directory
   // What the start made of the life before stands in the log, up to here.
   persistence::LogPosition start_end_{0};
+  std::unique_ptr<DiskSpace> space_;
   Retention retention_;
   Saving saving_;
   persistence::TimeMarker time_marker_;
@@ -240,7 +247,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   std::deque<SyncWaiter> sync_waiters_;  // ordered by `end`
   Position oldest_seen_{0};              // of them, at the last tick
   unsigned ticks_waited_ = 0;            // since when it is the oldest
-  // While retained files are removed from a full disk, writes wait instead of being refused.
+  // While space is being freed on a full disk, writes wait instead of being refused.
   unsigned ticks_making_room_ = 0;
   bool gives_up_ = false;
   bool turn_has_flush_ = false;

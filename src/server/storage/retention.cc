@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "persistence/log_files.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/durability.h"
 
 namespace quoris::server {
@@ -80,7 +81,9 @@ void Retention::tick(uint64_t snapshot_bytes) {
   if (files_.bytes() > 0) check_free_space(wanted_free_bytes());
 }
 
-uint64_t Retention::wanted_free_bytes() const { return snapshot_bytes_ + kFreeBytesMin; }
+uint64_t Retention::wanted_free_bytes() const {
+  return std::max(snapshot_bytes_ + kFreeBytesMin, durability_.space().wanted_bytes());
+}
 
 void Retention::check_free_space(uint64_t wanted) {
   if (is_checking_space_ || is_removing()) return;

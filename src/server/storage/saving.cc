@@ -11,7 +11,9 @@
 #include "command/errors.h"
 #include "persistence/log_files.h"
 #include "persistence/paths.h"
+#include "persistence/reserve.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/durability.h"
 #include "server/storage/storage.h"
 
@@ -134,9 +136,9 @@ Status Saving::begin_anew(persistence::LogPosition end) {
   Disk& disk = runtime_.env().disk;
   persistence::DataDirectory& directory = *durability_.directory();
   const Manifest after{.log_begin = end, .log_end = end, .begins_empty = true};
-  directory.give_up_reserve();
+  persistence::remove_reserve(disk, directory.path());
   if (Status written = write_manifest(disk, directory.path(), after); !written) {
-    directory.take_reserve();
+    persistence::create_reserve(disk, directory.path());
     return written;
   }
   manifest_ = after;
@@ -144,7 +146,7 @@ Status Saving::begin_anew(persistence::LogPosition end) {
   figures_.last_bytes = 0;
   remove_unnamed_snapshots(disk, directory.path(), after);
   Status removed = persistence::remove_log(disk, directory.path());
-  directory.take_reserve();
+  persistence::create_reserve(disk, directory.path());
   return removed;
 }
 
@@ -182,6 +184,7 @@ void Saving::begin_walk() {
   figures_.entries_total = durability_.keys();
   was_empty_ = durability_.is_empty();
   has_begun_ = false;
+  durability_.space().note_snapshot_begun();
   writer_ = std::make_unique<SnapshotWriter>(
       runtime_.env().disk, storage_.store(),
       SnapshotWriter::Options{.directory = durability_.directory()->path(),
@@ -233,6 +236,7 @@ void Saving::slice(const TimeShare& share) {
     if (phase != SnapshotWriter::Phase::walking) break;
     if (is_slowed_down(storage_.store())) return schedule_slice(kSlowPauseUs);
   } while (runtime_.env().clock.monotonic_ns() - began < kSliceNs || share.is_left());
+  if (writer_) durability_.space().note_snapshot_progress(writer_->figures().bytes);
   if (phase == SnapshotWriter::Phase::through) return end_walk();
   if (phase != SnapshotWriter::Phase::walking && phase != SnapshotWriter::Phase::waiting) return;
   schedule_slice(kPauseUs);
@@ -263,7 +267,7 @@ void Saving::finished(const Result<SnapshotInfo>& info) {
 
 // A failed snapshot makes the node refuse writes, which retained files must not cause.
 void Saving::fail(const Error& error) {
-  if (error.code != Errc::no_space || !durability_.retention().give_way()) return conclude(&error);
+  if (error.code != Errc::no_space || !durability_.space().make_room()) return conclude(&error);
   waits_for_room_ = true;
   retry_when_there_is_room();
 }
@@ -297,6 +301,8 @@ Manifest Saving::manifest_with(const SnapshotInfo& info) const {
     if (!is_logged_on) after.log_end = info.end;
   } else if (was_empty_) {
     after = {.log_begin = info.begin, .begins_empty = true};
+  } else if (durability_.space().is_short()) {
+    after = {.log_begin = info.begin, .needs_snapshot = true};
   }
   after.snapshots.insert(after.snapshots.begin(),
                          {.name = info.name, .begin = info.begin, .end = info.end});
@@ -348,6 +354,12 @@ void Saving::conclude(const Error* error) {
   figures_.running_since_s = 0;
   const bool was_refusing = !refusal().empty();
   figures_.last_was_good = error == nullptr;
+  DiskSpace& space = durability_.space();
+  lacked_space_ = error != nullptr && error->code == Errc::no_space && space.is_scarce();
+  was_optional_ = lacked_space_ && !was_refusing && kind_ == Kind::rewrite && !has_log_gap();
+  using End = DiskSpace::SnapshotEnd;
+  const End failure = lacked_space_ ? End::lacked_space : End::failed;
+  space.note_snapshot_end(error == nullptr ? End::saved : failure);
   durability_.update_gate();
   figures_.failures_in_a_row = error == nullptr ? 0 : figures_.failures_in_a_row + 1;
   if (error == nullptr) {
@@ -404,10 +416,13 @@ void Saving::tick() {
   // While the log can't be written no snapshot becomes good.
   if (is_running() || durability_.log_fails()) return;
   if (runtime_.env().clock.monotonic_ns() < retry_at_ns_) return;
+  // Where the files lack changes, only a failed attempt shows that they are not being saved.
+  if (!durability_.space().may_fit_snapshot() && !has_log_gap() && !lost_before_) return;
   // Nothing else might ask for one for as long as writes are refused because the last one failed.
   if (!refusal().empty()) return begin(Kind::snapshot, {});
   if (lost_before_) return begin(Kind::rewrite, {});
   if (is_due_by_gap() || is_due_by_repair() || is_due_by_log()) return begin(Kind::rewrite, {});
+  if (was_optional_ || durability_.space().wants_compaction()) return begin(Kind::rewrite, {});
   if (is_due_by_save_points()) begin(Kind::snapshot, {});
 }
 
@@ -436,6 +451,16 @@ uint64_t Saving::log_since_snapshot() const {
   return log == nullptr ? 0 : persistence::distance(newest, log->appended());
 }
 
+uint64_t Saving::kept_bytes() const {
+  uint64_t bytes = 0;
+  for (const ManifestSnapshot& snapshot : manifest_.snapshots) {
+    const auto point =
+        std::ranges::find(manifest_.restore_points, snapshot, &RestorePoint::snapshot);
+    bytes += point == manifest_.restore_points.end() ? figures_.last_bytes : point->bytes;
+  }
+  return bytes;
+}
+
 bool Saving::is_due_by_log() const {
   const persistence::AppendLog* log = durability_.log();
   const SettingValues& values = runtime_.values();
@@ -459,7 +484,8 @@ bool Saving::is_due_by_log() const {
 
 std::string Saving::refusal() const {
   const SettingValues& values = runtime_.values();
-  if (figures_.last_was_good || values.save.empty() || !values.stop_writes_on_bgsave_error) {
+  if (figures_.last_was_good || was_optional_ || values.save.empty() ||
+      !values.stop_writes_on_bgsave_error) {
     return {};
   }
   return std::string(command::errors::kSnapshotFails);

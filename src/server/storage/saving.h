@@ -9,7 +9,7 @@
 // before; older files go to Retention. What changed while nothing was logged is in no log, so no
 // recovery may go across such a gap: before a log is opened behind one the manifest has a log_end,
 // and a snapshot made then is the only one it names. A snapshot of no data at all needs nothing
-// that stands before it.
+// that stands before it, and on a disk that is short of space none keeps an older one.
 //
 // Source: docs/durability.md.
 #pragma once
@@ -118,7 +118,17 @@ class Saving {
   // The disk is well again: a snapshot that is due is not put off any more.
   void log_recovered() { retry_at_ns_ = 0; }
 
-  [[nodiscard]] bool has_failed() const { return !figures_.last_was_good; }
+  // Returns true if the last snapshot failed, unless DiskSpace deals with the cause.
+  [[nodiscard]] bool has_failed() const { return !figures_.last_was_good && !lacked_space_; }
+
+  // Returns true if stop-writes-on-bgsave-error applies because a snapshot didn't fit. Deletes go
+  // on then, since they can make it fit.
+  [[nodiscard]] bool stops_growth() const { return lacked_space_ && !refusal().empty(); }
+
+  [[nodiscard]] uint64_t log_since_snapshot() const;
+
+  // Returns the size of the snapshots that a start can use.
+  [[nodiscard]] uint64_t kept_bytes() const;
 
   // Some changes were made while the log was off, and no snapshot has them yet.
   [[nodiscard]] bool has_log_gap() const { return manifest_.log_end.has_value(); }
@@ -156,7 +166,6 @@ class Saving {
   void fail(const Error& error);
   void retry_when_there_is_room();
   void conclude(const Error* error);
-  [[nodiscard]] uint64_t log_since_snapshot() const;
   void give_up_if_stuck();
   [[nodiscard]] bool is_due_by_save_points() const;
   [[nodiscard]] bool is_due_by_log() const;
@@ -178,6 +187,8 @@ class Saving {
   bool was_empty_ = false;                       // there was no data when the walk that runs began
   bool has_begun_ = false;                       // the walk
   bool publishing_ = false;
+  bool lacked_space_ = false;    // the last one failed, and space was known to be scarce
+  bool was_optional_ = false;    // and it was only to shorten a complete log
   bool follows_repair_ = false;  // the log that was loaded has been repaired
   bool waits_for_log_ = false;   // the one before it is being closed
   bool waits_for_room_ = false;  // retained files, or a dropped snapshot, are being removed

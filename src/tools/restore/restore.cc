@@ -119,10 +119,14 @@ class Restorer {
     const Error& first = damaged.front().second;
     if (backups_.empty() || backups_.front()->cluster_id().empty()) return first;
     if (uncovered_partitions() > 0 && !options_.is_partial) {
-      return Error{first.code, first.message + ". The intact directories may lack acknowledged writes. Name the directories of more nodes, or restore what there is with --partial"};
+      return Error{first.code,
+                   first.message +
+                       ". The intact directories may lack acknowledged writes. Name the "
+                       "directories of more nodes, or restore what there is with --partial"};
     }
     for (const auto& [directory, error] : damaged) {
-      print_(fmt::format("WARNING: leaving out {}, which is damaged: {}", directory, error.message));
+      print_(
+          fmt::format("WARNING: leaving out {}, which is damaged: {}", directory, error.message));
     }
     return ok();
   }

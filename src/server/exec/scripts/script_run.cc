@@ -12,6 +12,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/connection/session.h"
+#include "server/exec/disk_refusal.h"
 #include "server/exec/exec.h"
 #include "server/exec/flush_log.h"
 #include "server/exec/min_replicas.h"
@@ -103,7 +104,7 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   if (rules_.is_readonly && command->may_change_data()) {
     return refuse(command, std::string(errors::kWriteInReadonlyScript));
   }
-  std::string state = state_against(*command);
+  std::string state = state_against(*command, arguments);
   if (!state.empty()) return refuse(command, std::move(state));
   if (caller_.may_redirect && undo_.is_active() && spans_partitions(*command, arguments)) {
     caller_.is_redirected = is_killed_ = true;
@@ -187,13 +188,19 @@ member::LongScript ScriptRun::status() const {
           .can_be_undone = undo_.is_active()};
 }
 
-std::string ScriptRun::state_against(const command::Command& command) const {
+std::string ScriptRun::state_against(const command::Command& command, Arguments arguments) const {
   if (has_written_ || !command.has(command::write)) return {};
   if (rules_.is_read_only_replica) return std::string(errors::kReadOnlyReplica);
   if (runtime_.gate().refuses(GateAction::write)) return storage_.durability().refusal();
   if (lacks_good_replicas(runtime_, session_.db)) return std::string(errors::kTooFewReplicas);
   const SequencedRun* const run = exec_.sequenced();
-  if (run != nullptr && !run->refusals.of_writes.empty()) return run->refusals.of_writes;
+  std::string_view refusal;
+  if (run != nullptr) {
+    refusal = unless_spared(run->refusals.of_writes, command, command.spec->flags);
+  } else if (runtime_.gate().holds(GateAction::unmetered_write)) {
+    refusal = disk_refusal(storage_, session_.db, {command, command.spec->flags, arguments});
+  }
+  if (!refusal.empty()) return std::string(refusal);
   const bool may_grow = !command.has(command::denyoom) || rules_.may_pass_memory_limit;
   if (may_grow) return {};
   const bool has_full_replica = run == nullptr &&

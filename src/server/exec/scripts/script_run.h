@@ -64,7 +64,8 @@ class ScriptRun final : public script::Host {
   // script has run past busy-reply-threshold, if it has.
   void tell_cluster(std::optional<uint64_t> overdue_ms);
   // Why the command may not run as the node is; empty: it may.
-  [[nodiscard]] std::string state_against(const command::Command& command) const;
+  [[nodiscard]] std::string state_against(const command::Command& command,
+                                          Arguments arguments) const;
   [[nodiscard]] bool has_keys_elsewhere(const command::Command& command, Arguments arguments) const;
   // Returns true if the command needs the sequencer, which includes commands on all keys.
   [[nodiscard]] bool spans_partitions(const command::Command& command, Arguments arguments) const;
