@@ -2,7 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <iterator>
+
 #include "base/assert.h"
+#include "server/admin/declared/declaration.h"
 #include "server/admin/map/map_settings.h"
 #include "server/admin/monitoring/readiness.h"
 
@@ -37,6 +41,9 @@ void Fleet::apply_flags(const Machine& machine, const server::Settings& settings
   (options.is_growable ? config.capacity : config.partitions) = options.partitions;
   config.replication_factor = options.replication_factor;
   config.settings = server::settings_to_found_with(settings);
+  std::ranges::move(server::adoption_at_bootstrap(settings, false),
+                    std::back_inserter(config.settings));
+  config.declaration = server::declaration_to_announce(settings);
   config.shares_data = true;
   config.bootstraps_with_seeds = true;
   config.seeds.clear();
@@ -90,7 +97,7 @@ std::string probe_readiness(Machine& machine) {
     return "it does not answer";
   }
   return machine.observe([&machine](control::Control& /*control*/) {
-    return std::string(server::why_not_ready(machine.node()->modules()));
+    return server::why_not_ready(machine.node()->modules());
   });
 }
 

@@ -122,6 +122,7 @@ void Platform::fill_disks() {
 void Platform::damage_files() {
   Machine* const machine = draw_member_to_rejoin();
   if (machine == nullptr) return;
+  machine->expect_rejoin();
   if (rng_.chance(250)) {
     fleet_.note(*machine, delete_from_volume(*machine, rng_));
     steps_.sleep(rng_.below(kHeldFaultUs));
