@@ -39,7 +39,8 @@ std::string why_newcomer_waits(const Context& context) {
     return fmt::format("this node is new, and {} is down and still has replicas{}", member.name,
                        heals || member.departs ? "" : "; start it, or use CLUSTER REMOVE");
   }
-  return heals ? "this node is new, and waits until all replicas are in sync and all voters answer" : "";
+  return heals ? "this node is new, and waits until all replicas are in sync and all voters answer"
+               : "";
 }
 
 }  // namespace

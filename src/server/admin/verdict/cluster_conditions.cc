@@ -29,6 +29,7 @@ void add_member_state(const ClusterView& view, size_t index, Verdict& verdict) {
   using enum member::DisplayState;
   const topology::Member& member = view.map().members[index];
   const member::DisplayState state = view.statuses[index].state;
+  if (is_vacated(view.map(), member) && !holds_replicas(view.map(), member.number)) return;
   if (state != alive) {
     const bool is_planned = state == joining || state == leaving;
     verdict.add(is_planned ? Condition::not_settled : Condition::member_down,
