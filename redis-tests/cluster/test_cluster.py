@@ -120,6 +120,12 @@ class Growing(ClusterTest):
         cluster.wait_agreed(3, START_S + JOIN_S)
         hosts = {member["client-address"] for member in third.members().values()}
         self.assertEqual(hosts, {f"[::1]:{node.port}" for node in cluster.nodes})
+        founder.call("CLUSTER", "CONFIG", "SET", "cluster-client-mode", "slots")
+
+        def redirects(node):
+            with node.client() as client:
+                return client.raw("GET", "foo").startswith(b"-MOVED 12182 ::1:")
+        cluster.wait(lambda: any(map(redirects, cluster.nodes)), "MOVED has no brackets", JOIN_S)
 
     def test_a_seed_that_is_not_up_yet_is_tried_until_it_is(self):
         cluster = self.cluster()

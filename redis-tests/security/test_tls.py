@@ -141,6 +141,13 @@ class Clients(TlsTest):
         said = self.run_quoris(1, *flags, "--data-dir", self.certificates.path("ca.crt/data"))
         self.assertIn("ca.crt is not a directory", said)
 
+    def test_check_config_refuses_a_cluster_certificate_of_an_unknown_issuer(self):
+        self.certificates.make("self-signed")
+        flags = ["check-config", "--tls-port", "6380", *self.certificates.settings("self-signed")]
+        self.run_quoris(0, *flags)
+        said = self.run_quoris(1, *flags, "--tls-cluster", "yes")
+        self.assertIn("tls-cert-file is not trusted", said)
+
     def test_a_key_of_another_type_is_refused_and_the_old_pair_stays(self):
         server = self.server()
         key = self.certificates.path("other.key")

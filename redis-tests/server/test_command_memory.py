@@ -15,6 +15,7 @@ from support.process_memory import peak_bytes
 MIB = 2**20
 LIMIT = 84 * MIB
 REFUSED = rb"-OOM the command needs more memory|-ERR Insufficient memory"
+ABORTED = rb"^-EXECABORT .*: OOM the command needs more memory"
 
 # For each group of commands, the Lua that adds the piece `x` with the number `i` to the key.
 FILLERS = {
@@ -105,9 +106,13 @@ class Limited(unittest.TestCase):
         script = "return redis.pcall(unpack(ARGV))"
         before = self.client.call("DBSIZE"), self.client.call("MEMORY", "USAGE", "k")
         self.assertRegex(self.client.raw(*words)[:99], REFUSED, f"{words!r:.200}")
-        first, refusal, last = in_multi(self.client, ("ECHO", "a"), words, ("ECHO", "b")).value
-        self.assertEqual((first.value, last.value), (b"a", b"b"))
-        self.assertRegex(refusal.raw[:99], REFUSED)
+        reply = in_multi(self.client, ("ECHO", "a"), words, ("ECHO", "b"))
+        if words[0] == "JSON.GET":
+            first, refusal, last = reply.value
+            self.assertEqual((first.value, last.value), (b"a", b"b"))
+            self.assertRegex(refusal.raw[:99], REFUSED)
+        else:
+            self.assertRegex(reply.raw[:99], ABORTED)
         self.assertRegex(self.client.raw("EVAL", script, 0, *words)[:99], rb"^-.*memory")
         self.assertEqual((self.client.call("DBSIZE"), self.client.call("MEMORY", "USAGE", "k")),
                          before)
@@ -150,7 +155,7 @@ class CommandTable(Limited):
                 for key in ("k", "new"):
                     words = (*name.split("|"), *(key if word == "k" else word for word in form))
                     reply = in_multi(client, words).raw[:99]
-                    if not re.match(rb"(\*1\r\n)?-(?!OOM)", reply):
+                    if not re.match(rb"(\*1\r\n)?-(?!OOM|EXECABORT .*: OOM)", reply):
                         never_valid.discard(name)
                     self.check_memory(words)
                     client.call("DEL", "new")
@@ -206,21 +211,24 @@ class OneNode(Limited):
     def test_the_commands_of_a_transaction_add_up(self):
         client = self.start("--appendonly", "yes")
         client.call("SET", "k", "x" * 200_000)
-        for command in (lambda n: ("GET", "k"), lambda n: ("COPY", "k", n),
-                        lambda n: ("SETRANGE", -n, 200_000, "x")):
-            replies = in_multi(client, *map(command, range(1, 600))).value
-            self.assertFalse(replies[0].is_error)
-            self.assertRegex(replies[-1].raw[:99], REFUSED)
+        replies = in_multi(client, *[("GET", "k")] * 600).value
+        self.assertFalse(replies[0].is_error)
+        self.assertRegex(replies[-1].raw[:99], REFUSED)
+        self.check_memory()
+        for command in (lambda n: ("COPY", "k", n), lambda n: ("SETRANGE", -n, 200_000, "x"),
+                        lambda n: ("GETEX", "k")):
+            self.assertRegex(in_multi(client, *map(command, range(1, 600))).raw[:99], ABORTED)
+            self.assertEqual(client.call("DBSIZE"), 1)
             self.check_memory(command(0))
 
-    def test_a_transaction_writes_nothing_after_a_refusal(self):
+    def test_a_transaction_without_memory_changes_nothing(self):
         client = self.start()
         fill(client, "list")
         for words in (("LRANGE", "k", 0, -1), ("COPY", "k", "new")):
-            first, length, last = in_multi(client, words, ("LLEN", "k"), ("DEL", "k")).value
-            self.assertRegex(first.raw[:99], REFUSED)
-            self.assertEqual((length.value, client.call("LLEN", "k")), (40, 40))
-            self.assertRegex(last.raw, REFUSED)
+            reply = in_multi(client, ("RPUSH", "k", 1), words, ("DEL", "k"))
+            self.assertRegex(reply.raw[:99], ABORTED)
+            self.assertEqual(client.call("LLEN", "k"), 40)
+        self.check_memory()
 
     def test_a_script_that_ends_with_a_refusal_is_undone(self):
         client = self.start()
@@ -254,7 +262,7 @@ class OneNode(Limited):
         for number in range(220):
             client.call("RESTORE", number, 0, filler, "REPLACE", "IDLETIME", 100)
         self.refused("SETRANGE", "k", 70 * MIB, "x")
-        self.assertRegex(in_multi(client, ("SETRANGE", "k", 30 * MIB, "x")).raw, REFUSED)
+        self.assertRegex(in_multi(client, ("SETRANGE", "k", 30 * MIB, "x")).raw, ABORTED)
         self.assertEqual(client.call("DBSIZE"), 221)
         client.call("RESTORE", "k", 0, client.call("DUMP", "k"), "REPLACE", "IDLETIME", 1000)
         self.assertEqual(client.call("SETRANGE", "k", 30 * MIB, "x"), 30 * MIB + 1)
@@ -272,9 +280,15 @@ class ThreeNodes(ClusterTest):
         self.addCleanup(client.close)
         script = "redis.call('GET', KEYS[1]) return redis.call('SETBIT', KEYS[2], 4e9, 1)"
         setbit = ("SETBIT", far, 4_000_000_000, 1)
+        client.call("SET", near, 1)
         self.assertRegex(client.raw(*setbit), REFUSED)
-        self.assertRegex(in_multi(client, ("SET", near, 1), setbit).raw, REFUSED)
-        self.assertRegex(in_multi(client, setbit, ("DEL", near)).raw, REFUSED)
+        self.assertRegex(in_multi(client, ("SET", near, 2), setbit).raw, ABORTED)
+        self.assertRegex(in_multi(client, setbit, ("DEL", near)).raw, ABORTED)
+        for node in cluster.nodes:  # in place, and forwarded
+            with node.client() as other:
+                self.assertRegex(in_multi(other, ("SET", far, 1), setbit).raw, ABORTED)
+                published = in_multi(other, ("SET", far, 1), ("PUBLISH", "news", 1), setbit)
+                self.assertRegex(published.raw, ABORTED)
         self.assertRegex(client.raw("EVAL", script, 2, near, far), REFUSED)
         self.assertEqual(client.call("MGET", near, far), [b"1", None])
 

@@ -262,6 +262,18 @@ class Settings(unittest.TestCase):
                                       self.folder.name, "--logfile", "", "--pidfile", "")
         self.assertEqual(client.call("CONFIG", "GET", "databases")[1], b"16")
 
+    def test_a_check_names_implausible_values(self):
+        for flags, wanted, said in (
+                ("--announce-host 0.0.0.0", 1, "is a wildcard"),
+                ("--announce-host ::", 1, "is a wildcard"),
+                ("--announce-host 127.0.0.1:6379", 1, "includes a port"),
+                ("--announce-host ::1 --memory-limit 1gb --maxmemory 100%", 0, "^# The settings"),
+                ("--memory-limit 512", 0, "warning: memory-limit is only 512 bytes"),
+                ("--memory-limit 1gb --maxmemory 2gb", 0, "warning: maxmemory .* is above")):
+            status, output = self.run_to_end("check-config", *flags.split())
+            self.assertEqual(status, wanted, output)
+            self.assertRegex(output, said)
+
     def test_a_check_of_the_settings_starts_nothing(self):
         path = self.file("good.conf", "timeout 5\nrequirepass hush\nrdbcompression yes\n")
         status, output = self.run_to_end("check-config", path, "--hz", "20", QUORIS_PORT="7001")
@@ -605,6 +617,12 @@ class Settings(unittest.TestCase):
         _, port = self.start_with_open_files(256)
         with Client(("127.0.0.1", port)) as client:
             self.assertLess(int(client.call("CONFIG", "GET", "maxclients")[1]), 256)
+
+    def test_pending_handshakes_give_way_to_clients_under_a_low_limit(self):
+        _, port = self.start_with_open_files(
+            600, "--http-port", str(free_port()), "--maxclients", "100")
+        with Client(("127.0.0.1", port)) as client:
+            self.assertEqual(client.call("CONFIG", "GET", "maxclients")[1], b"100")
 
     def start_with_open_files(self, limit, *arguments):
         """A server that may open so many files: the process and its port."""

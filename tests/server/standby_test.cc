@@ -71,6 +71,35 @@ struct Standby {
 
 }  // namespace
 
+TEST_CASE("standby: a transaction without memory is retried as a whole", "[replica]") {
+  Standby standby(GENERATE(as<std::string_view>(), "+QUORIS", "-ERR unknown"));
+  standby.fill_memory();
+  standby.say(request({"MULTI"}) + request({"DEL", "n"}) +
+              request({"SETRANGE", "large", "2000000", "x"}) + request({"EXEC"}));
+  CHECK(standby.ask({"KEYS", "*"}) == "*1\r\n$1\r\nn\r\n");
+  standby.free_memory();
+  CHECK(standby.ask({"KEYS", "*"}) == "*1\r\n$5\r\nlarge\r\n");
+}
+
+TEST_CASE("standby: replica-serve-stale-data no refuses reads until the link is up", "[replica]") {
+  Standby standby;
+  REQUIRE(standby.ask({"CONFIG", "SET", "replica-serve-stale-data", "no"}) == "+OK\r\n");
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
+  standby.ask({"REPLICAOF", "source", "6380"});
+  CHECK(standby.ask({"GET", "n"}).starts_with("-MASTERDOWN "));
+  CHECK(standby.ask({"SET", "n", "1"}).starts_with("-READONLY "));
+  CHECK(standby.shows("master_link_status:down"));
+  SECTION("the sync ends") {
+    standby.await_psync();
+    standby.offer_copy(kId, "0");
+  }
+  SECTION("the setting changes") {
+    standby.ask({"CONFIG", "SET", "slave-serve-stale-data", "yes"});
+  }
+  SECTION("the node is promoted") { standby.ask({"REPLICAOF", "NO", "ONE"}); }
+  CHECK(standby.ask({"GET", "n"}) == "$1\r\n0\r\n");
+}
+
 TEST_CASE("standby: the stream is cut only after whole transactions", "[replica]") {
   const std::string plain = request({"SET", "MULTI", "\r\n*1\r\n"});
   const std::string whole =

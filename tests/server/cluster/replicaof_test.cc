@@ -285,6 +285,38 @@ TEST_CASE("cluster replicaof: readers never see half of a transaction", "[replic
   CHECK(count == ":2\r\n");
 }
 
+TEST_CASE("cluster replicaof: a transaction without memory is retried as a whole", "[replica]") {
+  FollowingMembers members;
+  const std::string old = members.key_led_by(0);
+  const std::string added = GENERATE(true, false) ? members.key_led_by(2) : "{" + old + "}new";
+  members.copy(dump({{old, "1"}}));
+  for (size_t i = 0; i < 3; ++i) members.fill_memory(i);
+  members.write({"MULTI"});
+  members.write({"DEL", old});
+  members.write({"INCR", added});
+  members.write({"EXEC"});
+  members.run(500);
+  CHECK(members.ask(0, {"MGET", old, added}) == "*2\r\n$1\r\n1\r\n$-1\r\n");
+  for (size_t i = 0; i < 3; ++i) members.machine(i).set("maxmemory", "0");
+  members.await_stream();
+  CHECK(members.ask(0, {"MGET", old, added}) == "*2\r\n$-1\r\n$1\r\n1\r\n");
+}
+
+TEST_CASE("cluster replicaof: every node follows replica-serve-stale-data", "[replica]") {
+  FollowingMembers members;
+  for (size_t i = 0; i < 3; ++i) members.machine(i).set("replica-serve-stale-data", "no");
+  const auto all_answer = [&](std::string_view reply) {
+    for (size_t i = 0; i < 3; ++i) {
+      CHECK(members.run_until([&] { return members.ask(i, {"GET", "k"}).starts_with(reply); }));
+    }
+  };
+  all_answer("-MASTERDOWN ");
+  members.copy(dump({{"k", "1"}}));
+  all_answer("$1");
+  members.sources[kHome].hang_up();
+  all_answer("-MASTERDOWN ");
+}
+
 TEST_CASE("cluster replicaof: a failed transfer leaves the old data complete", "[replica]") {
   fails_with("server: a full sync flushes before its snapshot has arrived");
   FollowingMembers members;

@@ -53,6 +53,12 @@ TEST_CASE("container values: a percentage refers to the lowest memory limit", "[
   CHECK(maxmemory("75%", files) == "6000");
   files["/sys/fs/cgroup/memory/memory.limit_in_bytes"] = "4000\n";
   CHECK(maxmemory("75%", files) == "3000");
+  files["/sys/fs/cgroup/pod/app/memory.high"] = "2000\n";
+  CHECK(maxmemory("75%", files) == "1500");
+  files["/proc/self/cgroup"] = "4:cpu,memory,pids:/app\n";
+  CHECK(maxmemory("75%", files) == "3000");
+  files["/sys/fs/cgroup/cpu,memory,pids/app/memory.limit_in_bytes"] = "1000\n";
+  CHECK(maxmemory("75%", files) == "750");
   for (const char* bad : {"0%", "101%", "-5%", "%"}) CHECK(maxmemory(bad, files) == "refused");
   CHECK(started("maxmemory-clients", {"QUORIS_MAXMEMORY_CLIENTS=5%"}, files) == "5%");
 }
