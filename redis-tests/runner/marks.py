@@ -65,6 +65,7 @@ MARKS = {
         "test_client_failover.Sharded.test_the_master_*",
         "test_clients_json_bloom.Sharded.*",
         "test_clients_json_bloom.WhileANodeIsKilled.*",
+        "test_declared_settings.*.test_a_standby_*",
         "test_cluster_any.Owing.test_two_nodes_*",
         "test_cluster_bootstrap.SameSeeds.test_wiped_seeds*",
         "test_cluster_bootstrap.SecretRotation.*no_secret*",

@@ -309,6 +309,17 @@ class Nodes(Ends):
             cluster.wait_settled()
         self.end_count(cluster, counters)
 
+    def test_rolling_restarts_alone_turn_it_on(self):
+        cluster = self.cluster(3, *self.certificates.settings("server"))
+        for accepts_plain in ("yes", "no"):
+            for node in cluster.nodes:
+                self.assertEqual(node.terminate(), 0)
+                node.begin("--tls-cluster", "yes", "--tls-cluster-accept-plain", accepts_plain)
+                cluster.wait_agreed(3)
+                cluster.wait_settled()
+        with Client((node.host, node.cluster_port)) as plain:
+            self.assertIn(b"this cluster port speaks TLS", plain.raw("PING"))
+
     def test_a_cluster_without_plain_ports_names_those_with_tls(self):
         cluster = self.cluster()
         ports = {}

@@ -1,0 +1,294 @@
+// The rules by which a cluster adopts its members' declarations, on a map without processes.
+#include "server/admin/declared/adoption.h"
+
+#include <algorithm>
+#include <catch2/catch.hpp>
+#include <map>
+
+#include "access/password.h"
+#include "base/field_codec.h"
+#include "cluster/topology/formation.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
+#include "server/admin/declared/declaration.h"
+#include "server/admin/declared/differences.h"
+#include "server/admin/declared/password_rotation.h"
+#include "server/admin/map/map_config.h"
+#include "server/admin/map/map_settings.h"
+#include "server/admin/map/map_users.h"
+#include "server/admin/rows/rows.h"
+#include "server/admin/start_users.h"
+#include "server/runtime/source_setting.h"
+#include "tests/cluster/topology/test_cluster.h"
+#include "tests/fails_with.h"
+
+namespace quoris::server::adoption_test {
+namespace {
+
+using Flags = std::map<std::string, std::string>;
+using topology::MemberState;
+
+Settings settings_of(const Flags& flags) {
+  Settings settings(command_table());
+  for (const auto& [name, value] : flags) {
+    const Status applied = settings.apply({.name = name, .words = {value}, .where = name});
+    REQUIRE(applied);
+  }
+  REQUIRE(load_users(settings, {}));
+  return settings;
+}
+
+enum class Origin : uint8_t { empty, with_data, older_release };
+
+// Three members with one partition, which can split.
+class DeclaringCluster : public topology::testing::TestCluster {
+ public:
+  explicit DeclaringCluster(const Flags& flags = {}, Origin origin = Origin::empty)
+      : TestCluster(1) {
+    put(topology::growable_settings(16));
+    map.put_setting(topology::kDataSetting, std::string(topology::kSharedData));
+    join();
+    join();
+    settle_with_data(1);
+    if (origin == Origin::older_release) return;
+    const Settings settings = settings_of(flags);
+    put(settings_to_found_with(settings));
+    must(topology::end_forming());
+    put(adoption_at_bootstrap(settings, origin == Origin::with_data));
+    roll(flags);
+  }
+
+  void put(const std::vector<topology::Setting>& settings) {
+    for (const topology::Setting& setting : settings) map.put_setting(setting.name, setting.value);
+  }
+
+  void announce(uint16_t number, const Flags& flags) {
+    flags_[number] = flags;
+    topology::Member& member = *map.find(NodeNumber{number});
+    member.program = "0.5.0";
+    const topology::Declaration declaration = declaration_to_announce(settings_of(flags));
+    if (const auto change = announce_declaration(map, member, declaration)) must(*change);
+  }
+
+  // Member 1 is the leader.
+  void lead() {
+    const Settings own = settings_of(flags_[1]);
+    for (int round = 0; round < 20; ++round) {
+      for (const auto& change : next_adoption(map, own.values().users).changes) must(change);
+    }
+  }
+
+  void start(uint16_t number, const Flags& flags) {
+    announce(number, flags);
+    lead();
+  }
+
+  void roll(const Flags& flags) {
+    for (uint16_t number = 1; number <= 3; ++number) start(number, flags);
+  }
+
+  void config_set(std::string_view name, const std::string& wanted) {
+    for (const auto& change : changes_to_set(map, *find_setting(name), NodeNumber{1}, wanted)) {
+      must(change);
+    }
+    lead();
+  }
+
+  void set_user(const std::string& line) {
+    put(users_to_found_with(settings_of({{"user", line}}).values()));
+    lead();
+  }
+
+  [[nodiscard]] std::string value(std::string_view name) const {
+    return value_in_map(map, *find_setting(name), NodeNumber{1}).value_or("unset");
+  }
+
+  [[nodiscard]] bool accepts(std::string_view password) const {
+    return default_user_in(map).value().may_log_in(password) ||
+           std::ranges::count(pending_passwords(map, ""), access::hash_password(password)) > 0;
+  }
+
+  // Returns member 1's worst condition.
+  [[nodiscard]] std::string condition() const {
+    const Settings own = settings_of(flags_.at(1));
+    const auto found =
+        find_differences(map, map.members.front(), full_declaration(own), own.values().users);
+    if (found.empty()) return "none";
+    return std::ranges::any_of(found, &SettingDifference::is_pending) ? "pending" : "overridden";
+  }
+
+ private:
+  std::map<uint16_t, Flags> flags_;
+};
+
+}  // namespace
+
+TEST_CASE("declared: a change needs a majority, and no running member against it", "[server]") {
+  fails_with("declared: a majority overrules a running member");
+  const std::string name =
+      GENERATE("repair-interval", "rebalance-rate", "heal-after", "forget-after");
+  DeclaringCluster cluster(Flags{{name, "100"}});
+  cluster.start(1, {{name, "200"}});
+  cluster.start(2, {{name, "200"}});
+  CHECK(cluster.value(name) == "100");
+  CHECK(cluster.condition() == "pending");
+  cluster.set_state(NodeNumber{3}, MemberState::down);
+  cluster.lead();
+  CHECK(cluster.value(name) == "200");
+  CHECK(cluster.condition() == "none");
+  cluster.roll({});
+  cluster.start(1, {{name, "300"}});
+  CHECK(cluster.value(name) == "200");
+}
+
+TEST_CASE("declared: a restart with an old declaration undoes no command", "[server]") {
+  fails_with("declared: an old declaration undoes a command");
+  const std::string name = GENERATE("repair-interval", "weight", "rack");
+  DeclaringCluster cluster(Flags{{name, "2"}});
+  cluster.config_set(name, "3");
+  cluster.roll({});
+  cluster.roll({{name, "2"}});
+  CHECK(cluster.value(name) == "3");
+  CHECK(cluster.condition() == "overridden");
+  cluster.roll({{name, "4"}});
+  CHECK(cluster.value(name) == "4");
+  CHECK(next_adoption(cluster.map, {}).changes.empty());
+}
+
+TEST_CASE("declared: a former leader's late adoption is refused", "[server]") {
+  DeclaringCluster cluster;
+  for (uint16_t number = 1; number <= 3; ++number)
+    cluster.announce(number, {{"consistency", "all"}});
+  const Adoption late = next_adoption(cluster.map, {});
+  REQUIRE(late.changes.size() == 2);
+  cluster.must(late.changes.front());
+  cluster.lead();
+  cluster.config_set("consistency", "ONE");
+  for (const auto& change : late.changes) CHECK_FALSE(cluster.propose(change));
+}
+
+TEST_CASE("declared: only a command lowers redundancy", "[server]") {
+  fails_with("declared: a declaration lowers redundancy");
+  DeclaringCluster cluster;
+  cluster.roll({{"replication-factor", "2"}, {"spread-replicas", "no"}});
+  CHECK(cluster.value("replication-factor") == "3");
+  CHECK(cluster.value("spread-replicas") == "yes");
+  CHECK(cluster.condition() == "pending");
+  cluster.config_set("replication-factor", "2");
+  cluster.config_set("spread-replicas", "no");
+  CHECK(cluster.condition() == "none");
+  cluster.roll({{"replication-factor", "3"}});
+  CHECK(cluster.value("replication-factor") == "3");
+}
+
+TEST_CASE("declared: no split begins against a pending declaration", "[server]") {
+  fails_with("declared: a split ignores pending declarations");
+  DeclaringCluster cluster;
+  const NodeNumber fourth = cluster.join();
+  cluster.map.find(fourth)->program = "0.5.0";
+  CHECK(awaits_declaration(cluster.map, *cluster.map.find(fourth)));
+  for (const Flags& flags : {Flags{{"auto-split", "no"}}, Flags{{"replication-factor", "5"}}}) {
+    cluster.start(4, flags);
+    CHECK_FALSE(is_split_imminent(cluster.map));
+    CHECK_THAT(split_status(cluster.map).detail, Catch::Contains("node4 is configured with"));
+  }
+  cluster.start(4, {});
+  CHECK_FALSE(awaits_declaration(cluster.map, *cluster.map.find(fourth)));
+  CHECK(is_split_imminent(cluster.map));
+}
+
+TEST_CASE("declared: both passwords work until all members have the new one", "[server]") {
+  fails_with("declared: one restart revives an old password");
+  DeclaringCluster cluster(Flags{{"requirepass", "old"}});
+  cluster.set_user("default on >old ~* +@all -flushall");
+  cluster.set_state(NodeNumber{3}, MemberState::down);
+  cluster.start(1, {{"requirepass", "new"}});
+  cluster.start(2, {{"requirepass", "new"}});
+  CHECK(cluster.accepts("old"));
+  CHECK(cluster.accepts("new"));
+  CHECK(cluster.condition() == "pending");
+  cluster.start(3, {{"requirepass", "new"}});
+  CHECK(cluster.condition() == "none");
+  CHECK_THAT(default_user_in(cluster.map).value().describe(), Catch::Contains("-flushall"));
+  cluster.start(1, {{"requirepass", "old"}});
+  CHECK_FALSE(cluster.accepts("old"));
+  CHECK(cluster.condition() == "pending");
+  cluster.roll({{"requirepass", ""}});
+  CHECK_FALSE(cluster.accepts("any"));
+  cluster.roll({{"requirepass", "old"}});
+  CHECK(cluster.accepts("old"));
+  CHECK_FALSE(cluster.accepts("new"));
+}
+
+TEST_CASE("declared: a password replaces nopass, and yields to ACL SETUSER", "[server]") {
+  DeclaringCluster cluster;
+  cluster.set_user("default on nopass +@all");
+  cluster.roll({{"requirepass", "declared"}});
+  CHECK_FALSE(cluster.accepts("any"));
+  cluster.set_user("default on >commanded +@all");
+  cluster.roll({{"requirepass", "declared"}});
+  CHECK_FALSE(cluster.accepts("declared"));
+  CHECK(cluster.condition() == "overridden");
+}
+
+TEST_CASE("declared: changed users are pending until a command sets them", "[server]") {
+  DeclaringCluster cluster(Flags{{"user", "app on >a +get"}});
+  CHECK(cluster.condition() == "none");
+  cluster.roll({{"user", "app on >b +get"}});
+  CHECK(cluster.condition() == "pending");
+  cluster.set_user("app reset on >b +get");
+  CHECK(cluster.condition() == "none");
+  cluster.set_user("app off");
+  CHECK(cluster.condition() == "overridden");
+}
+
+TEST_CASE("declared: a change on all members ends an override by CLUSTER CONFIG", "[server]") {
+  DeclaringCluster cluster(Flags{{"timeout", "10"}});
+  const std::vector<ConfigEntry> entries{{.name = "timeout", .value = "20"}};
+  cluster.map.put_setting(kClusterConfigSetting, encode_fields(entries));
+  cluster.roll({{"timeout", "10"}});
+  CHECK(cluster.condition() == "overridden");
+  cluster.roll({{"timeout", "30"}});
+  CHECK(config_entries(cluster.map).empty());
+}
+
+TEST_CASE("declared: an upgrade applies only auto-split no", "[server]") {
+  fails_with("declared: an upgrade applies old declarations");
+  DeclaringCluster cluster({}, Origin::older_release);
+  cluster.config_set("repair-interval", "7");
+  cluster.roll({{"repair-interval", "9"}, {"rack", "east"}, {"auto-split", "no"}});
+  CHECK(cluster.value("repair-interval") == "7");
+  CHECK(cluster.value("rack").empty());
+  CHECK(cluster.value("auto-split") == "no");
+  CHECK(cluster.condition() == "overridden");
+  cluster.roll({{"repair-interval", "11"}});
+  CHECK(cluster.value("repair-interval") == "11");
+}
+
+TEST_CASE("declared: a password that an older release ignored is a warning", "[server]") {
+  DeclaringCluster cluster({}, Origin::older_release);
+  cluster.set_user("default on >old +@all");
+  cluster.roll({{"requirepass", "ignored"}});
+  CHECK_FALSE(cluster.accepts("ignored"));
+  CHECK(cluster.condition() == "pending");
+}
+
+TEST_CASE("declared: replicaof neither erases data nor undoes a promotion", "[server]") {
+  fails_with("declared: replicaof erases the first member's data");
+  const Flags standby{{"replicaof", "east 6379"}};
+  const DeclaringCluster filled(standby, Origin::with_data);
+  CHECK(source_in_force(filled.map) == "no one");
+  CHECK(filled.condition() == "pending");
+
+  DeclaringCluster cluster(standby);
+  cluster.roll({{"replicaof", "no one"}});
+  CHECK(source_in_force(cluster.map) == "east 6379");
+  cluster.map.put_setting(kSourceSetting, format_no_source(1));
+  cluster.roll(standby);
+  CHECK(cluster.condition() == "overridden");
+  cluster.roll({{"replicaof", "west 6379"}});
+  CHECK(source_in_force(cluster.map) == "no one");
+  CHECK(cluster.condition() == "pending");
+}
+
+}  // namespace quoris::server::adoption_test
