@@ -9,7 +9,7 @@ import os
 import subprocess
 import unittest
 
-from support.cluster import DOWN_S, JOIN_S, KNOWN_S, key_at
+from support.cluster import DOWN_S, JOIN_S, KNOWN_S, key_at, values_of
 from support.datasets.contents import contents
 from support.datasets.json_data import change_values, create_values
 from support.datasets.stored_data import fill_with_types
@@ -376,6 +376,17 @@ class UnsplitFrom040(AnyLayout, Ends):
             self.addCleanup(follower.close)
             self.assertEqual(follower.psync(like=previous), "+CONTINUE")
             self.assertEqual(follower.next_write(), [b"SET", b"key", node.name.encode()])
+
+    def test_the_upgrade_applies_no_ignored_flag_but_auto_split(self):
+        cluster = self.older_cluster(3)
+        cluster.nodes[0].call("CONFIG", "SET", "repair-interval", "50")
+        for node in cluster.nodes:
+            node.arguments += ["--auto-split", "no", "--repair-interval", "40"]
+            self.restart_as(cluster, node, QUORIS)
+        cluster.wait(lambda: values_of(cluster.nodes, "auto-split") == ["no"] * 3,
+                     "auto-split is off", KNOWN_S)
+        self.restart_as(cluster, cluster.nodes[0], self.older)
+        self.assertEqual(values_of(cluster.nodes, "repair-interval"), ["50"] * 3)
 
 
 class From030(AnyRelease, MovingTest, Ends):

@@ -167,6 +167,17 @@ TEST_CASE("declared: a former leader's late adoption is refused", "[server]") {
   for (const auto& change : late.changes) CHECK_FALSE(cluster.propose(change));
 }
 
+TEST_CASE("declared: a node that died while joining blocks no change", "[server]") {
+  DeclaringCluster cluster;
+  const NodeNumber fourth = cluster.join();
+  cluster.map.find(fourth)->program = "0.5.0";
+  cluster.roll({{"auto-split", "no"}});
+  CHECK(cluster.value("auto-split") == "yes");
+  cluster.set_state(fourth, MemberState::down);
+  cluster.lead();
+  CHECK(cluster.value("auto-split") == "no");
+}
+
 TEST_CASE("declared: only a command lowers redundancy", "[server]") {
   fails_with("declared: a declaration lowers redundancy");
   DeclaringCluster cluster;

@@ -44,13 +44,14 @@ class Adopter {
       : map_(map), own_users_(own_users) {}
 
   [[nodiscard]] Adoption decide() {
+    std::optional<Adopted> adopted = topology::adopted_in(map_);
     for (const topology::Member& member : map_.members) {
       if (!counts_for_adoption(member)) continue;
       std::optional<Declaration> declaration = topology::declaration_of(map_, member);
-      if (!declaration) return {};
-      declarers_.push_back({.member = &member, .values = *std::move(declaration)});
+      // A node may have died while it joined.
+      if (!declaration && (!adopted || member.state != topology::MemberState::down)) return {};
+      declarers_.push_back({.member = &member, .values = std::move(declaration).value_or(Declaration())});
     }
-    std::optional<Adopted> adopted = topology::adopted_in(map_);
     for (const Declarer& declarer : declarers_) {
       Adoption adoption = adopt_placement(declarer, adopted.has_value());
       if (!adoption.changes.empty()) return adoption;
