@@ -49,7 +49,9 @@ TEST_CASE("CONFIG SET of what the map has: all nodes follow, and a start is told
   static_cast<void>(members.begin_life(2));
   REQUIRE(members.run_until([&] { return members.is_settled(); }, 60'000));
   CHECK(value_at(members, 2, "repair-interval") == "7");
-  CHECK(has_warned(members, 2, "configured repair-interval 99: the cluster-wide value is 7"));
+  CHECK(members.run_until([&] {
+    return has_warned(members, 2, "configured repair-interval 99: the cluster-wide value is 7");
+  }));
 }
 
 TEST_CASE("CONFIG SET of what the map has: one at a time, and nothing of what is refused",

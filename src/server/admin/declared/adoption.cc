@@ -50,7 +50,8 @@ class Adopter {
       std::optional<Declaration> declaration = topology::declaration_of(map_, member);
       // A node may have died while it joined.
       if (!declaration && (!adopted || member.state != topology::MemberState::down)) return {};
-      declarers_.push_back({.member = &member, .values = std::move(declaration).value_or(Declaration())});
+      declarers_.push_back(
+          {.member = &member, .values = std::move(declaration).value_or(Declaration())});
     }
     for (const Declarer& declarer : declarers_) {
       Adoption adoption = adopt_placement(declarer, adopted.has_value());
