@@ -156,6 +156,35 @@ inline void check_locks(const DiskBench& bench) {
   CHECK(bench.disk.lock(bench.path("none")).error().code == Errc::not_found);
 }
 
+inline void check_lost_files(const DiskBench& bench) {
+  const std::string path = bench.path("LOCK");
+  const auto first = bench.disk.lock(bench.directory).value();
+  CHECK(first->is_effective());
+  CHECK_FALSE(bench.disk.is_lost(path, 0));
+  CHECK(bench.disk.is_lost(path, 100));
+  REQUIRE(bench.disk.remove(path));
+  CHECK(bench.disk.is_lost(path, 0));
+  const auto second = bench.disk.lock(bench.directory).value();
+  CHECK_FALSE(first->is_effective());
+  CHECK(second->is_effective());
+}
+
+inline void check_mapped_words(const DiskBench& bench) {
+  const auto words = bench.disk.map_words(bench.path("a")).value();
+  CHECK(words->load(2) == 0);
+  words->store(2, 42);
+  CHECK(bench.disk.map_words(bench.path("a")).value()->origin() == words->origin());
+  const std::string bytes = bench.read("a");
+  REQUIRE(bench.disk.open(bench.path("b"), Disk::Open::create).value()->write_at(0, {{bytes}}));
+  const auto copy = bench.disk.map_words(bench.path("b")).value();
+  CHECK(copy->load(2) == 42);
+  CHECK(copy->origin() != words->origin());
+  // A store into a truncated file must not end the process.
+  REQUIRE(bench.disk.open(bench.path("a"), Disk::Open::write).value()->truncate(0));
+  words->store(2, 43);
+  CHECK(bench.disk.is_lost(bench.path("a"), 1));
+}
+
 inline void check_jobs(const DiskBench& bench) {
   constexpr size_t kJobs = 20;
   size_t done = 0;
@@ -218,6 +247,8 @@ inline void check_disk(const DiskBench& bench) {
   SECTION("opening") { check_opening(bench); }
   SECTION("names") { check_names(bench); }
   SECTION("locks") { check_locks(bench); }
+  SECTION("lost files") { check_lost_files(bench); }
+  SECTION("mapped words") { check_mapped_words(bench); }
   SECTION("jobs") { check_jobs(bench); }
   SECTION("writes beside a sync") { check_writes_beside_a_sync(bench); }
   SECTION("boot id") {

@@ -163,6 +163,27 @@ TEST_CASE("health judge: recovery needs half the threshold, and longer after a r
   check_hold(10);
 }
 
+TEST_CASE("health judge: a distant node recovers from a spike", "[health]") {
+  JudgedCluster test(3);
+  test.delay_node(3, 400);
+  REQUIRE(test.after(5) == "..s");
+  test.delay_node(3, 40);
+  CHECK(test.after(28) == "..s");
+  CHECK(test.after(3) == "...");
+  CHECK(test.after(60) == "...");
+}
+
+TEST_CASE("health judge: a thin link degrades one end, unless that end is busy", "[health]") {
+  JudgedCluster test(5);
+  test.reports[node(1)].links[2].round_trip_us = kBottleneckRoundTripUs;
+  test.reports[node(3)].cpu_permille = 950;
+  CHECK(test.after(10) == ".....");
+  test.reports[node(3)].cpu_permille = 0;
+  CHECK(test.after(3) == ".....");
+  test.reports[node(3)].links[0].round_trip_us = kBottleneckRoundTripUs;
+  CHECK(test.after(10) == "..s..");
+}
+
 TEST_CASE("health judge: three failures in a minute are flapping", "[health]") {
   fails_with("health: a flapping node regains its partitions");
   JudgedCluster test(3);
