@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from support.cluster import RETURN_S, ClusterTest
-from support.harness import quoris_binary, quoris_is_oracle, wait_until
+from support.harness import QUORIS, quoris_is_oracle, wait_until
 from support.power_cut import DurableTest
 
 LIBRARY = "#!lua name=kept\nredis.register_function('seven', function() return 7 end)"
@@ -26,7 +26,7 @@ def empty(directory):
 @unittest.skipIf(quoris_is_oracle(), "Redis has other files")
 class Standalone(DurableTest):
     def test_a_snapshot_restores_an_emptied_directory(self):
-        self.start_server(power_cuts=False)
+        self.start_server("--appendonly", "yes", power_cuts=False)
         client = self.connect()
         client.call("FUNCTION", "LOAD", LIBRARY)
         client.call("INCR", "count")
@@ -45,20 +45,21 @@ class Member(ClusterTest):
     def test_a_stop_restores_an_emptied_directory(self):
         cluster = self.cluster(1)
         node = cluster.nodes[0]
-        cluster.wait(lambda: node.ask("SADD", "set", "a") is not None, "a write", RETURN_S)
+        node.call("SADD", "set", "a")
         empty(node.data)
-        node.terminate()
-        subprocess.run([quoris_binary(), "check", node.data], check=True, capture_output=True)
+        self.assertEqual(node.terminate(), 0)
+        subprocess.run([QUORIS, "check", node.data], check=True, capture_output=True)
         node.begin(bare=True)
-        cluster.wait(lambda: node.ask("SCARD", "set") == 1, "the key is back", RETURN_S)
+        cluster.wait_agreed(1)
+        cluster.wait(lambda: node.reply("SCARD", "set") == ":1\r\n", "the key is back", RETURN_S)
 
     @unittest.skipUnless(os.geteuid() == 0, "changing a file's owner needs root")
     def test_recover_keeps_the_owner_of_the_files(self):
         node = self.cluster(1).nodes[0]
-        node.terminate()
+        self.assertEqual(node.terminate(), 0)
         os.remove(os.path.join(node.data, "LOCK"))
         for path in files_in(node.data):
             os.chown(path, SERVICE_USER, SERVICE_USER)
-        subprocess.run([quoris_binary(), "recover", "--new-cluster", node.data], check=True,
+        subprocess.run([QUORIS, "recover", "--new-cluster", node.data], check=True,
                        capture_output=True)
         self.assertEqual({os.stat(path).st_uid for path in files_in(node.data)}, {SERVICE_USER})

@@ -168,7 +168,11 @@ TEST_CASE("health judge: a distant node recovers from a spike", "[health]") {
   test.delay_node(3, 400);
   REQUIRE(test.after(5) == "..s");
   test.delay_node(3, 40);
-  CHECK(test.after(28) == "..s");
+  test.run(15);
+  test.delay_node(3, 60);  // brief noise does not restart the wait
+  test.run(1);
+  test.delay_node(3, 40);
+  CHECK(test.after(14) == "..s");
   CHECK(test.after(3) == "...");
   CHECK(test.after(60) == "...");
 }
