@@ -27,7 +27,9 @@ class Machine : public DurableMachine {
     push();
   }
 
-  void push() { REQUIRE(ask({"RPUSH", "list", "item"}) == ":" + std::to_string(++items_) + "\r\n"); }
+  void push() {
+    REQUIRE(ask({"RPUSH", "list", "item"}) == ":" + std::to_string(++items_) + "\r\n");
+  }
 
   std::vector<std::string> paths(std::string_view prefix) {
     std::vector<std::string> found;

@@ -182,8 +182,9 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
     const bool is_tolerable =
         comparison.symptom(member.number, limit_us) == Degradation::none &&
         !comparison.has_slow_disk(member.number, floor_us, options_.slow_ratio);
-    record.tolerable_us = is_tolerable ? std::min(record.tolerable_us + step_us, 3 * record.hold_us)
-        : record.tolerable_us - std::min(record.tolerable_us, step_us);
+    record.tolerable_us = is_tolerable
+                              ? std::min(record.tolerable_us + step_us, 3 * record.hold_us)
+                              : record.tolerable_us - std::min(record.tolerable_us, step_us);
     // Only `slow` has hysteresis, and that ends. Otherwise a distant member would stay marked.
     const bool was_slow = mark == Degradation::slow && record.tolerable_us < 2 * record.hold_us;
     record.symptom = comparison.symptom(member.number, was_slow ? limit_us / 2 : limit_us);

@@ -24,22 +24,25 @@ Status FileWatch::check() {
   if (!durability_.is_ready() || !runtime_.knows_copies()) return ok();
   if (QUORIS_PLANTED("files: deleted files go unnoticed")) return ok();
   Status locked = durability_.directory()->keep_locked();
+  const Status rewritten = locked ? check_small_files() : locked;
   if (locked) check_data_files();
-  report(locked ? check_small_files() : locked);
+  report(rewritten);
   return locked;
 }
 
 Status FileWatch::check_small_files() {
+  // These come first, so that after a crash the directory can't pass for a standalone node's.
+  if (runtime_.cluster() != nullptr) {
+    const Result<std::string_view> lost = runtime_.cluster()->rewrite_lost_files();
+    if (!lost) return lost.error();
+    if (!lost->empty()) log_loss(*lost);
+  }
   Status status = ok();
   for (const auto& [name, rewrite] : kept_) {
     if (!is_lost(name, 1)) continue;
     if (!has_failed_) log_loss(name);
     if (const Status written = rewrite(); !written) status = written;
   }
-  if (runtime_.cluster() == nullptr) return status;
-  const Result<std::string_view> lost = runtime_.cluster()->rewrite_lost_files();
-  if (!lost) return lost.error();
-  if (!lost->empty()) log_loss(*lost);
   return status;
 }
 

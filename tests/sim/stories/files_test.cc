@@ -31,7 +31,8 @@ struct Outage {
   }
 
   bool waits_for_the_complete_replica() {
-    return read_after_starting(kReplicas).starts_with("-") && read_after_starting({kPrimaryX}) == "new";
+    return read_after_starting(kReplicas).starts_with("-") &&
+           read_after_starting({kPrimaryX}) == "new";
   }
 
   ScriptedCluster cluster;
@@ -43,7 +44,8 @@ struct Outage {
   std::string old_mark;
 };
 
-TEST_CASE("files: a replica that was killed inside a write counts for a majority", "[sim][stories]") {
+TEST_CASE("files: a replica that was killed inside a write counts for a majority",
+          "[sim][stories]") {
   tell("files: a torn write counts as a loss", [] {
     Outage outage;
     outage.disk.put(outage.log, outage.disk.content(outage.log).value() + "half a frame");
@@ -59,7 +61,8 @@ TEST_CASE("files: a log that is cut between two frames does not count", "[sim][s
   });
 }
 
-TEST_CASE("files: a log that is cut inside a frame does not count, even without a mark", "[sim][stories]") {
+TEST_CASE("files: a log that is cut inside a frame does not count, even without a mark",
+          "[sim][stories]") {
   Outage outage;
   outage.disk.cut_off(outage.log, outage.old_log.size() + 5);
   REQUIRE(outage.disk.remove(outage.mark));
@@ -80,7 +83,8 @@ TEST_CASE("files: a member rewrites its emptied directory, with its vote", "[sim
     ScriptedCluster cluster;
     cluster.connect().expect("SET x 1", "OK");
     Machine& machine = cluster.world().machine(kCoordinator);
-    const raft::HardState before = raft::read_hard_state(machine.disk(), Machine::kDirectory).value();
+    const raft::HardState before =
+        raft::read_hard_state(machine.disk(), Machine::kDirectory).value();
     const Roles emptied = {kCoordinator, kPrimaryX, kReplica1, kReplica2};
     for (const Role node : emptied) {
       SimDisk& disk = cluster.world().machine(node).disk();
@@ -88,6 +92,7 @@ TEST_CASE("files: a member rewrites its emptied directory, with its vote", "[sim
       for (const std::string& name : names) REQUIRE(disk.remove(path_of(name)));
     }
     cluster.run(2'500);
+    if (machine.disk().is_lost(path_of(raft::kLogName), 1)) return false;
     const auto after = raft::read_hard_state(machine.disk(), Machine::kDirectory);
     if (!after || after->term != before.term || after->vote != before.vote) return false;
     for (const Role node : emptied) cluster.world().machine(node).kill();
