@@ -1,148 +1,436 @@
-# Prometheus alert rules for Quoris. docs/monitoring.md explains the conditions.
+# Prometheus alert rules for Quoris. docs/conditions.md explains the conditions.
+# Made by `quoris docs alerts`; change src/server/admin/verdict/condition_pages.cc instead.
 # QuorisDown expects the scrape job to be named "quoris".
 groups:
   - name: quoris-node
     rules:
-      - alert: QuorisDown
-        expr: up{job="quoris"} == 0
-        for: 2m
+      - alert: QuorisDirectoryCopied
+        expr: >-
+          quoris_condition{name="directory-copied"}
+        for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer scrapes."
-      - alert: QuorisMemoryHigh
+          summary: >-
+            {{ $labels.instance }}: the data directory is a copy of another member's. Stop this node. To make a separate cluster from the copy, run `quoris recover --new-cluster`.
+      - alert: QuorisFilesDamaged
         expr: >-
-          (redis_memory_used_bytes - redis_mem_not_counted_for_eviction_bytes)
-          / (redis_memory_max_bytes > 0) > 0.8
-          and on (job, instance) quoris_node_info
-          and on (job, instance) redis_instance_info{maxmemory_policy="noeviction"}
+          quoris_condition{name="files-damaged"}
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} uses over 80% of maxmemory and refuses writes at 100%."
-      - alert: QuorisSystemMemoryHigh
+          summary: >-
+            {{ $labels.instance }}: the node's files are damaged or outdated. The node refills from its peers if they have a majority. If that is gone for good, run `quoris recover --new-cluster` on one node.
+      - alert: QuorisJoining
         expr: >-
-          redis_memory_used_rss_bytes / redis_total_system_memory_bytes > 0.9
-          and on (job, instance) quoris_node_info
+          quoris_condition{name="joining"}
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses over 90% of the machine's memory."
-      - alert: QuorisConnectionsHigh
-        expr: redis_connected_clients / redis_max_clients > 0.9 and on (job, instance) quoris_node_info
+          summary: >-
+            {{ $labels.instance }}: this node has not joined a cluster yet. Check the seeds, the cluster port and the secret. If the cluster has lost its majority for good, run `quoris recover` on a surviving member.
+      - alert: QuorisForming
+        expr: >-
+          quoris_condition{name="forming"}
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses over 90% of maxclients."
+          summary: >-
+            {{ $labels.instance }}: the cluster is forming. Start the nodes missing from `NODES`, or lower `bootstrap-expect`.
+      - alert: QuorisLoading
+        expr: >-
+          quoris_condition{name="loading"}
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: data is being loaded. Wait. `INFO` shows the progress.
+      - alert: QuorisStopping
+        expr: >-
+          quoris_condition{name="stopping"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: the server is stopping. Stop no other node until this one is ready again.
+      - alert: QuorisScriptBusy
+        expr: >-
+          quoris_condition{name="script-busy"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: a script is busy. Wait, or use `SCRIPT KILL`.
       - alert: QuorisLogWriteFailing
-        expr: redis_aof_last_write_status == 0 and on (job, instance) quoris_node_info
+        expr: >-
+          quoris_condition{name="disk-failing"}
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot write its log. Check the disk."
-      - alert: QuorisSnapshotFailing
-        expr: redis_rdb_last_bgsave_status == 0 and on (job, instance) quoris_node_info
+          summary: >-
+            {{ $labels.instance }}: the node can't write its log. Check the disk and its free space.
+      - alert: QuorisFilesMissing
+        expr: >-
+          quoris_condition{name="files-missing"}
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The last snapshot of {{ $labels.instance }} failed. Check the disk."
-      - alert: QuorisCertificateExpiring
-        expr: quoris_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          summary: >-
+            {{ $labels.instance }}: files of a running node were deleted. Keep the node running until it has rewritten them from memory. If the data directory itself is gone, create it again.
+      - alert: QuorisSnapshotFailing
+        expr: >-
+          quoris_condition{name="snapshot-failed"}
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A certificate in {{ $labels.setting }} on {{ $labels.instance }} has less than 14 days left."
-      - alert: QuorisStandbyLagging
-        expr: max by (job) (quoris_standby_lag_seconds) > 10
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: "The standby is {{ $value | humanizeDuration }} behind its source. See INFO replication."
-      - alert: QuorisStandbyStopped
-        expr: max by (job) (quoris_standby_needs_operator) == 1
+          summary: >-
+            {{ $labels.instance }}: the node's last snapshot failed. Check the disk and its free space, then run `BGSAVE`.
+      - alert: QuorisDiskFull
+        expr: >-
+          quoris_condition{name="disk-full"}
+        for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The standby has stopped following its source. `quoris status` names the remedy."
-      - alert: QuorisFollowerLagging
-        expr: max by (job, follower) (quoris_follower_lag_bytes) > 256 * 1024 * 1024
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The follower {{ $labels.follower }} is far behind, and may soon need a full sync."
-      # Compares with the usual number, because a continuous backup briefly has two connections.
-      - alert: QuorisFollowerLost
+          summary: >-
+            {{ $labels.instance }}: the node's disk is full. Enlarge the volume, or delete keys.
+      - alert: QuorisDiskLow
         expr: >-
-          max by (job) (quoris_followers)
-          < max by (job) (quantile_over_time(0.5, quoris_followers[1d]))
+          quoris_condition{name="disk-low"}
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A standby, a replica or a continuous backup has disconnected. See INFO replication."
-      - alert: QuorisSourceLinkDown
-        expr: redis_master_link_up == 0 and on (job, instance) quoris_node_info
+          summary: >-
+            {{ $labels.instance }}: the node's disk is nearly full. Enlarge the volume, or delete keys while a snapshot still fits.
+      - alert: QuorisNodeIsolated
+        expr: >-
+          quoris_condition{name="no-majority"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: this node cannot reach a majority of the cluster. Start the missing nodes, or repair the network. If they are lost for good, keep this node's disk, and run `quoris recover` on one survivor.
+      - alert: QuorisNoLease
+        expr: >-
+          quoris_condition{name="no-lease"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: this node has no lease from a leader. If this lasts, check the nodes' clocks and disks.
+      - alert: QuorisAllKeysUnavailable
+        expr: >-
+          quoris_condition{name="all-keys-unavailable"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: no key has a majority of its replicas up. Start the missing nodes, and keep the disks of the others.
+      - alert: QuorisReplicasNotInSync
+        expr: >-
+          quoris_condition{name="replicas-not-in-sync"}
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: the replicas of this node are not in sync yet. Wait. `CLUSTER PLAN` shows the progress.
+      - alert: QuorisNewcomerWaiting
+        expr: >-
+          quoris_condition{name="newcomer-waiting"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: this node is new, and the cluster is not whole yet. Wait, and stop no other node. The other conditions say what is missing.
+      - alert: QuorisMinReplicasUnmet
+        expr: >-
+          quoris_condition{name="min-replicas-unmet"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: too few replicas follow, so writes get -NOREPLICAS. Bring the replicas back, or lower `min-replicas-to-write`.
+      - alert: QuorisMemoryFull
+        expr: >-
+          quoris_condition{name="memory-full"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: maxmemory is reached, so writes get -OOM. Delete keys, raise `maxmemory`, or change `maxmemory-policy`.
+      - alert: QuorisMemoryHigh
+        expr: >-
+          quoris_condition{name="memory-high"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: over 80% of maxmemory is used, and writes get -OOM at 100%. Delete keys, or add memory.
+      - alert: QuorisConnectionsHigh
+        expr: >-
+          quoris_condition{name="connections-high"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: over 90% of maxclients is used. Check `CLIENT LIST` for an unbounded pool, or raise `maxclients`.
+      - alert: QuorisStandbyNeverSynced
+        expr: >-
+          quoris_condition{name="standby-never-synced"}
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The REPLICAOF link of {{ $labels.instance }} to {{ $labels.master_host }} is not up."
+          summary: >-
+            {{ $labels.instance }}: this standby is empty, and has not synced with its source yet. Check the source's address and `masterauth`.
+      - alert: QuorisStandbyStale
+        expr: >-
+          quoris_condition{name="standby-stale"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: reads get -MASTERDOWN until the link to the source is up. Repair the link, or set `replica-serve-stale-data yes`.
+      - alert: QuorisCertificateExpired
+        expr: >-
+          quoris_condition{name="certificate-expired"}
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: a TLS certificate has expired. Renew it, or remove it from the file.
+      - alert: QuorisCertificateExpiring
+        expr: >-
+          quoris_condition{name="certificate-expiring"}
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: a TLS certificate has less than 14 days left. Renew it.
 
   - name: quoris-cluster
     rules:
+      - alert: QuorisDisksFull
+        expr: >-
+          max by (job) (quoris_condition{name="disks-full"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            A majority of the replicas lacks disk space, so writes get -MISCONF. Enlarge the volumes, or delete keys.
       - alert: QuorisSlotsUnavailable
-        expr: max by (job) (redis_cluster_slots_fail and on (job, instance) quoris_node_info) > 0
+        expr: >-
+          max by (job) (quoris_condition{name="keys-unavailable"})
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} slots lack a primary or a majority of their replicas."
-      - alert: QuorisNodeIsolated
-        expr: quoris_cluster_in_touch == 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} cannot reach a majority of the cluster."
-      - alert: QuorisMemberDown
-        expr: max by (job) (quoris_cluster_nodes{state=~"down|stale"}) > 0
+          summary: >-
+            There is no leader, or some keys lack a primary or a majority. Start the missing nodes. If they are lost for good, use `CLUSTER REMOVE`, or `quoris recover` if there is no leader.
+      - alert: QuorisHealBlocked
+        expr: >-
+          max by (job) (quoris_condition{name="heal-blocked"})
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Members are down or stale. NODES names them."
-      - alert: QuorisNoFailureTolerated
-        expr: min by (job) (quoris_cluster_failures_tolerated and redis_cluster_known_nodes >= 3) == 0
+          summary: >-
+            The replicas of a dead member can't be moved. Start the member again, or add a node.
+      - alert: QuorisMemberDown
+        expr: >-
+          max by (job) (quoris_condition{name="member-down"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A member is down, stale or suspect. Start or replace the node. If it is stale, check its clock and its disk.
+      - alert: QuorisMemberDegraded
+        expr: >-
+          max by (job) (quoris_condition{name="member-degraded"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A member is slow, unreachable or flapping. Check that node's load, disk and network.
+      - alert: QuorisMemberSilent
+        expr: >-
+          max by (job) (quoris_condition{name="member-silent"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A member has not reported its conditions. Check the network between the two nodes.
+      - alert: QuorisTooFewReplicas
+        expr: >-
+          max by (job) (quoris_condition{name="too-few-replicas"})
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One more node failure would make keys unavailable."
+          summary: >-
+            Keys have fewer replicas than `replication-factor`. Add a node, or lower `replication-factor`.
+      - alert: QuorisSplitting
+        expr: >-
+          max by (job) (quoris_condition{name="splitting"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A split is due or under way. Wait. `CLUSTER PLAN` says what it waits for.
+      - alert: QuorisNotSettled
+        expr: >-
+          max by (job) (quoris_condition{name="not-settled"})
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Replicas are down, behind or moving. Follow the `warnings` of `CLUSTER PLAN`. If rebalancing is paused, run `CLUSTER REBALANCE RESUME`.
+      - alert: QuorisNoFailureTolerated
+        expr: >-
+          max by (job) (quoris_condition{name="no-failure-tolerated"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            One more node failure can make keys unavailable. Keep three replicas up and in sync.
       - alert: QuorisDomainLossNotTolerated
         expr: >-
-          min by (job, domain) (quoris_cluster_survives_domain_loss and quoris_cluster_failure_domains > 1
-          and on (job, instance) quoris_cluster_failures_tolerated > 0) == 0
+          max by (job) (quoris_condition{name="placement-risk"})
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The loss of one {{ $labels.domain }} can make keys unavailable. See CLUSTER PLAN."
-      - alert: QuorisNotSettled
-        expr: min by (job) (quoris_cluster_settled) == 0
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "Rebalancing or a resync has lasted for an hour. See CLUSTER PLAN."
+          summary: >-
+            The loss of one rack or host can make keys unavailable. Follow the `warnings` of `CLUSTER PLAN`.
       - alert: QuorisReplicaLagging
-        expr: max by (job, node) (quoris_replica_lag_seconds) > 1
+        expr: >-
+          max by (job) (quoris_condition{name="replica-lagging"})
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The replicas on {{ $labels.node }} lag by more than a second."
-      - alert: QuorisRequestsFailing
-        expr: sum by (job) (rate(quoris_requests_total{end=~"refused|uncertain"}[2m])) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Requests keep being refused or ending uncertain. See INFO consistency."
+          summary: >-
+            Replicas lag by more than a second. Check their node, its disk and its network.
       - alert: QuorisClockSkew
-        expr: max by (job) (abs(quoris_clock_offset_seconds)) > 0.1
+        expr: >-
+          max by (job) (quoris_condition{name="clock-skew"})
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The clocks of the nodes differ by more than 0.1 s. Check NTP."
-      # increase() misses what a node counts before its first scrape, so the next four rules also
-      # fire for a new series, or a recently started node, whose count is above zero.
+          summary: >-
+            The clocks of two nodes differ by more than 0.1 s. Check NTP.
+      - alert: QuorisTransactionStuck
+        expr: >-
+          max by (job) (quoris_condition{name="transaction-stuck"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            An undecided transaction has kept keys locked for more than 10 s. Make the primary of partition 0 reachable.
+      - alert: QuorisClientsPaused
+        expr: >-
+          max by (job) (quoris_condition{name="clients-paused"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Clients are paused by CLIENT PAUSE. Wait for the pause's timeout.
+      - alert: QuorisWritesPaused
+        expr: >-
+          max by (job) (quoris_condition{name="writes-paused"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Writes are paused by CLIENT PAUSE. Wait, or run `CLIENT UNPAUSE`.
+      - alert: QuorisSwitchoverWaiting
+        expr: >-
+          max by (job) (quoris_condition{name="switchover-waiting"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Writes wait for the switchover that FAILOVER began. Check the target, or run `FAILOVER ABORT`.
+      - alert: QuorisStandbyStopped
+        expr: >-
+          max by (job) (quoris_condition{name="standby-stopped"})
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The standby has stopped following its source. Follow `master_link_problem` in `INFO replication`.
+      - alert: QuorisStandbySyncing
+        expr: >-
+          max by (job) (quoris_condition{name="standby-syncing"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A full sync from the REPLICAOF source is running. Wait. `INFO replication` shows the progress.
+      - alert: QuorisSourceLinkDown
+        expr: >-
+          max by (job) (quoris_condition{name="source-link-down"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The link to the REPLICAOF source is down. Check the source, the network and `masterauth`.
+      - alert: QuorisStandbyLagging
+        expr: >-
+          max by (job) (quoris_condition{name="standby-lagging"})
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The standby is more than 10 s behind. Check the link, the standby's memory, and both clocks.
+      - alert: QuorisSourceDataSkipped
+        expr: >-
+          max by (job) (quoris_condition{name="source-data-skipped"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Data of the source was skipped. Search the logs for `NOT TAKEN`, and move that data another way before you switch over.
+      - alert: QuorisFollowerLagging
+        expr: >-
+          max by (job) (quoris_condition{name="follower-lagging"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A follower is more than 256 MiB behind. Let it catch up within `repl_backlog_disk_seconds`, or it needs a full sync.
+      - alert: QuorisSettingPending
+        expr: >-
+          max by (job) (quoris_condition{name="setting-pending"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A declared setting is not in effect yet. Declare the same value on all nodes, or set it by command.
+
+  - name: quoris-metrics
+    rules:
+      - alert: QuorisDown
+        expr: >-
+          up{job="quoris"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} does not answer scrapes.
+      - alert: QuorisSystemMemoryHigh
+        expr: >-
+          redis_memory_used_rss_bytes / (quoris_memory_limit_bytes > 0) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} uses over 90% of its machine's or container's memory.
+      - alert: QuorisFollowerLost
+        expr: >-
+          max by (job) (quoris_followers) < max by (job) (quantile_over_time(0.5, quoris_followers[1d]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A standby, a replica or a continuous backup has disconnected. See INFO replication.
+      - alert: QuorisRequestsFailing
+        expr: >-
+          sum by (job) (rate(quoris_requests_total{end=~"refused|uncertain"}[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Requests keep being refused or ending uncertain. See INFO consistency.
       - alert: QuorisReplicasDiffered
         expr: >-
           increase(quoris_replicas_differed_total[1h]) > 0
@@ -150,7 +438,8 @@ groups:
           or (quoris_replicas_differed_total > 0 and on (job, instance) redis_uptime_in_seconds < 3600)
         labels: {severity: warning}
         annotations:
-          summary: "Anti-entropy found differing replicas on {{ $labels.instance }}. Check disks and memory."
+          summary: >-
+            Anti-entropy found differing replicas on {{ $labels.instance }}. Check disks and memory.
       - alert: QuorisWriteConflicts
         expr: >-
           increase(quoris_conflicts_total[1h]) > 0
@@ -158,7 +447,8 @@ groups:
           or (quoris_conflicts_total > 0 and on (job, instance) redis_uptime_in_seconds < 3600)
         labels: {severity: warning}
         annotations:
-          summary: "Writes lost against newer ones on {{ $labels.instance }}. See CONFLICTS GET."
+          summary: >-
+            Writes lost against newer ones on {{ $labels.instance }}. See CONFLICTS GET.
       - alert: QuorisPossibleDataLoss
         expr: >-
           increase(quoris_possible_losses_total[1h]) > 0
@@ -166,7 +456,8 @@ groups:
           or (quoris_possible_losses_total > 0 and on (job, instance) redis_uptime_in_seconds < 3600)
         labels: {severity: critical}
         annotations:
-          summary: "A failover on {{ $labels.instance }} may have lost acknowledged writes."
+          summary: >-
+            A failover on {{ $labels.instance }} may have lost acknowledged writes.
       - alert: QuorisTransactionLost
         expr: >-
           increase(quoris_transaction_losses_total[1h]) > 0
@@ -174,10 +465,5 @@ groups:
           or (quoris_transaction_losses_total > 0 and on (job, instance) redis_uptime_in_seconds < 3600)
         labels: {severity: critical}
         annotations:
-          summary: "A partition lost its part of a committed transaction. See the log of {{ $labels.instance }}."
-      - alert: QuorisTransactionStuck
-        expr: quoris_transaction_prepare_age_seconds > 10
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "An undecided transaction keeps keys locked on {{ $labels.instance }}. Check partition 0."
+          summary: >-
+            A partition lost its part of a committed transaction. See the log of {{ $labels.instance }}.
