@@ -37,9 +37,10 @@ class Certificates:
     def expire(self, name, by):
         """Signs NAME.crt again, so that it ends now."""
         file = self.path(name + ".crt")
-        subprocess.run(["openssl", "x509", "-in", file, "-out", file, "-days", "0",
+        subprocess.run(["openssl", "x509", "-in", file, "-out", file + ".new", "-days", "0",
                         "-CA", self.path(by + ".crt"), "-CAkey", self.path(by + ".key")],
                        check=True, capture_output=True)
+        os.replace(file + ".new", file)
 
     def settings(self, name):
         return ["--tls-cert-file", self.path(name + ".crt"), "--tls-key-file",
