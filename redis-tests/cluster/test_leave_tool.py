@@ -35,4 +35,4 @@ class Leave(clusters.ClusterTest):
         done = leave(node, node.name)
         self.assertEqual(done.returncode, 1)
         self.assertIn("CLUSTER", done.stderr)
-        self.assertEqual(node.state_of(node.name), "alive")
+        self.assertEqual(node.state_of(node.name), "ALIVE")

@@ -15,7 +15,10 @@ OLDER_COMMIT = "5f05dd53"
 IMAGES = {Example().container["image"]: QUORIS,
           "quoris:0.4.0": os.path.join(ROOT, "build/older/quoris-0.4.0")}
 KEYS = [f"key:{number}" for number in range(200)]
-PATIENCE_S = 120
+
+
+def eventually(holds, what):
+    wait_until(holds, what, 120, between_s=0.5)
 
 
 @unittest.skipIf(quoris_is_oracle(), "the chart is about Quoris")
@@ -63,8 +66,8 @@ class Installed(unittest.TestCase):
         self.wait_rolled_out(release)
         for number in range(nodes):
             self.assertEqual(self.cli("MGET", *KEYS, pod=f"{release}-{number}").split(), KEYS)
-        wait_until(lambda: len(self.cli("NODES", pod=f"{release}-0").splitlines()) == nodes + 1,
-                   "no other member is listed", PATIENCE_S)
+        eventually(lambda: len(self.cli("NODES", pod=f"{release}-0").splitlines()) == nodes + 1,
+                   "no other member is listed")
 
     def destroy_volumes(self, *pods):
         with self.kubelet.lock:
@@ -86,12 +89,12 @@ class Installed(unittest.TestCase):
         self.assertIn("NOAUTH", self.cli("PING", login=old_login))
 
         self.destroy_volumes("quoris-0", "quoris-2")
-        wait_until(lambda: not self.kubelet.pod("quoris-1").is_ready, "the majority is lost", 60)
+        eventually(lambda: not self.kubelet.pod("quoris-1").is_ready, "the majority is lost")
         lost = self.info("cluster_id", "quoris-1")
         self.upgrade("recovery.pod=quoris-2", f"recovery.clusterId={lost}")
         self.restart_all_pods()
-        wait_until(lambda: "Waiting for quoris-2" in self.kubelet.log("quoris-1").read_text(),
-                   "naming an empty pod does no harm", PATIENCE_S)
+        eventually(lambda: "Waiting for quoris-2" in self.kubelet.log("quoris-1").read_text(),
+                   "naming an empty pod does no harm")
         self.upgrade("recovery.pod=quoris-1")
         self.restart_all_pods()
         self.assert_whole()
@@ -116,11 +119,11 @@ class Installed(unittest.TestCase):
         self.assertEqual(self.info("cluster_split_state"), "unsplit")
         self.upgrade("sharding.enabled=true")
         self.wait_rolled_out()
-        wait_until(lambda: self.info("cluster_split_state") == "split"
-                   and "settled" in self.cli("CLUSTER", "PLAN").split(), "the split", PATIENCE_S)
+        eventually(lambda: self.info("cluster_split_state") == "split"
+                   and "settled" in self.cli("CLUSTER", "PLAN").split(), "the split")
         self.upgrade("nodes=3")
         self.assert_whole()
-        wait_until(lambda: len(self.kubelet.pods) == 3, "the surplus pods end", PATIENCE_S)
+        eventually(lambda: len(self.kubelet.pods) == 3, "the surplus pods end")
         self.upgrade("nodes=4")
         self.assert_whole(4)
 
@@ -141,8 +144,8 @@ class Installed(unittest.TestCase):
         verify = [QUORIS, "verify", self.kubelet.volume("quoris-backups") / "current",
                   self.kubelet.pod("quoris-0").address, "--password=first", "--no-verify-name",
                   *tls]
-        wait_until(lambda: subprocess.run(verify, capture_output=True).returncode == 0,
-                   "the backup is current", PATIENCE_S)
+        eventually(lambda: subprocess.run(verify, capture_output=True).returncode == 0,
+                   "the backup is current")
 
         self.upgrade("tls.existingSecret=tls", "tls.requireClientCertificates=true",
                      "auth.existingSecret=quoris", "backup.mode=none", "standby.host=quoris",
@@ -159,8 +162,8 @@ class Installed(unittest.TestCase):
         applied = self.plane.kubectl("apply", "-f", os.path.join(ROOT, "docs/kubernetes.yaml"))
         self.assertNotIn("created", applied)
         self.assert_whole()
-        wait_until(lambda: self.cli("CONFIG", "GET", "auto-split").split() == ["auto-split", "no"],
-                   "the new declaration takes effect", PATIENCE_S)
+        eventually(lambda: self.cli("CONFIG", "GET", "auto-split").split() == ["auto-split", "no"],
+                   "the new declaration takes effect")
         self.plane.kubectl("create", "job", "now", "--from=cronjob/quoris-backup")
         self.plane.kubectl("wait", "--for=condition=complete", "job/now", "--timeout=2m")
         self.assertEqual(len(list(self.kubelet.volume("quoris-backups").glob("backup-*"))), 1)

@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import secrets
 import shutil
 import ssl
@@ -49,18 +50,19 @@ class ControlPlane:
                 stdout=log, stderr=log))
 
     def start(self):
-        etcd, key = f"http://127.0.0.1:{steady_port()}", self.certificates.path("api.key")
+        etcd = f"http://127.0.0.1:{steady_port()}"
+        certificate, key = map(self.certificates.path, ("api.crt", "api.key"))
         self.launch("etcd", listen_client_urls=etcd, advertise_client_urls=etcd,
                     listen_peer_urls=f"http://127.0.0.1:{steady_port()}")
         self.launch(
             "kube-apiserver", etcd_servers=etcd, bind_address="127.0.0.1", secure_port=self.port,
             advertise_address="127.0.0.1", endpoint_reconciler_type="none",
-            tls_cert_file=self.certificates.path("api.crt"), tls_private_key_file=key,
+            tls_cert_file=certificate, tls_private_key_file=key,
             token_auth_file=self.write("tokens", f"{self.token},test,test,system:masters\n"),
-            service_account_issuer=self.url, service_account_key_file=key,
+            service_account_issuer=self.url, service_account_key_file=certificate,
             service_account_signing_key_file=key, service_cluster_ip_range="10.96.0.0/24",
             disable_admission_plugins="ServiceAccount,StorageObjectInUseProtection")
-        wait_until(self.is_ready, "the API server starts", 180)
+        wait_until(self.is_ready, "the API server starts", 180, between_s=0.5)
         self.launch("kube-controller-manager", kubeconfig=self.environment["KUBECONFIG"],
                     controllers="statefulset,job,deployment,replicaset,garbagecollector",
                     leader_elect="false", secure_port=0)
@@ -69,6 +71,10 @@ class ControlPlane:
                      "pod-security.kubernetes.io/enforce=restricted")
 
     def is_ready(self):
+        for process in self.processes:
+            if process.poll() is not None:
+                log = pathlib.Path(self.folder, os.path.basename(process.args[0]) + ".log")
+                raise AssertionError(f"{log.name}: {log.read_text()[-2000:]}")
         try:
             return self.request("GET", "/readyz") == b"ok"
         except OSError:

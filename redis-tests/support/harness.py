@@ -48,7 +48,7 @@ def running_pids():
     return [server.pid for server in list(_running)]
 
 
-def wait_until(holds, what, deadline_s=10.0):
+def wait_until(holds, what, deadline_s=10.0, between_s=BETWEEN_LOOKS_S):
     """Polls until `holds()` is true; its value. Fails with `what` after the deadline, not counting
     what the machine has taken from this process and its servers."""
     deadline = Deadline(deadline_s, running_pids)
@@ -58,7 +58,7 @@ def wait_until(holds, what, deadline_s=10.0):
             return value
         if deadline.has_passed():
             raise AssertionError(f"{what}: {deadline}")
-        time.sleep(BETWEEN_LOOKS_S)
+        time.sleep(between_s)
 
 
 class Server:
