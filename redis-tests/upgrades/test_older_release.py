@@ -348,6 +348,21 @@ class UnsplitFrom040(AnyLayout, Ends):
 
     VERSION = "0.4.0"
 
+    def test_a_newcomer_waits_until_a_dead_older_member_is_removed(self):
+        cluster = self.older_cluster(3)
+        first, _, dead = cluster.nodes
+        dead.kill()
+        cluster.wait(lambda: cluster.all_say(dead.name, "DOWN"), "it is down", DOWN_S)
+        new, = cluster.begin(1)
+        cluster.wait(lambda: "use CLUSTER REMOVE" in (new.ask("INFO", "conditions") or ""),
+                     "it advises the removal", JOIN_S)
+        self.assertIn("healing-off", new.ask("INFO", "conditions"))
+        self.assertEqual(new.ask("CONFIG", "GET", "heal-after"), {"heal-after": "0"})
+        first.call("CLUSTER", "REMOVE", dead.name)
+        cluster.wait_agreed(3, JOIN_S)
+        cluster.wait(lambda: "newcomer-waiting" not in new.ask("INFO", "conditions"),
+                     "it is ready", JOIN_S)
+
     def test_a_mixed_cluster_splits(self):
         cluster = self.older_cluster(3)
         older, _, newer = cluster.nodes

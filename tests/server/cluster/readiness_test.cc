@@ -36,10 +36,17 @@ void slow_moves_down(ThreeMembers& members) {
 TEST_CASE("readiness: a node with an empty disk is ready when all replicas have come", "[server]") {
   fails_with("member: a node is ready before its replicas arrive");
   ThreeMembers members;
+  const std::string name = members.world.node(2).member().name();
+  members.kill(2);
+  // While the dead member is listed, the newcomer also waits for that member's replacement.
+  if (GENERATE(true, false)) {
+    REQUIRE(members.run_until([&] { return has(members.ask(0, {"NODES"}), "DOWN"); }));
+    REQUIRE(members.ask(0, {"CLUSTER", "REMOVE", name}) == "+OK\r\n");
+    REQUIRE(members.run_until([&] { return members.is_settled("2"); }));
+  }
   slow_moves_down(members);
   const bool is_paused = GENERATE(false, true);
   if (is_paused) REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "PAUSE"}) == "+OK\r\n");
-  members.kill(2);
   members.world.node(2).wipe();
   members.machine(2).disk().wipe();
   static_cast<void>(members.begin_life(2));
