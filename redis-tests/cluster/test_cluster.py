@@ -602,7 +602,7 @@ class Refusals(ClusterTest):
         node = cluster.nodes[1]
         node.kill()
         kept = os.path.join(node.data, "kept")
-        for name, words in (("quoris.raft", "quoris.raft is missing"),
+        for name, words in (("quoris.raft", "quoris.raft: the file is missing"),
                             ("quoris.identity", "belongs to another node, or was lost"),
                             ("quoris.cluster", "quoris.cluster is missing")):
             os.rename(os.path.join(node.data, name), kept)

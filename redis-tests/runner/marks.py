@@ -58,6 +58,7 @@ MARKS = {
     ),
     "slow": (
         "test_all_writes.OnePartition.*beyond_the_memory*",
+        "test_rejoin.*forgotten*",
         "test_all_writes.Sharded.*",
         "test_chart_installed.*",
         "test_command_memory.CommandTable.*",

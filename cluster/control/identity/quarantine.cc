@@ -38,8 +38,15 @@ Status Quarantine::load(const StartConfig& config) {
   self_ = std::move(decision->self);
   // The member's own name would be refused while it is in use.
   self_.file.name += "#quarantined";
-  const auto peers = stored_peers(disk, self_.directory, stored_.number);
-  for (const HostPort& peer : peers.value_or(std::vector<HostPort>())) add_contact(peer);
+  if (const auto map = readable_map(disk, self_.directory, stored_.number)) {
+    for (const topology::Member& member : map->members) {
+      if (member.number == stored_.number) continue;
+      add_contact({.host = member.addresses.host, .port = member.addresses.cluster_port});
+    }
+    const topology::Addresses& own = map->find(stored_.number)->addresses;
+    has_moved_ = own.cluster_port != self_.file.cluster_port ||
+                 (!self_.host.empty() && own.host != self_.host);
+  }
   cause_ = config.mode.kind;
   query_ = {.number = stored_.number, .name = stored_.name, .boot = stored_.boot};
   context_.log.write(
@@ -127,7 +134,8 @@ void Quarantine::on_refused(const bus::RefusalReport& report) {
   if (report.began_here || !report.by_peer) return;
   const std::string_view expected = bus::expected_identity(report.notice);
   if (expected.empty()) return;
-  query_.expected_identity = expected;
+  // A copy may have announced its own address before it turned out to be unusable.
+  if (!has_moved_) query_.expected_identity = expected;
   const bus::Address& caller = report.node.cluster_address;
   add_contact(
       {.host = caller.host.empty() ? host_of(report.address) : caller.host, .port = caller.port});

@@ -41,6 +41,7 @@ class Quarantine {
   PeerDirectory& peers_;
   StartMode::Kind cause_ = StartMode::Kind::damaged;
   NodeFile stored_;
+  bool has_moved_ = false;  // from the address in its stored map
   RejoinQuery query_;
   std::map<NodeNumber, RejoinAnswer> answers_;  // of this round
   LogLimiter logged_;

@@ -26,7 +26,7 @@ std::string_view membership_obstacle(const topology::ClusterMap& map, const Rejo
   // A copy elsewhere would take the member's place at that member's next restart.
   if (member->identity != query.expected_identity &&
       !QUORIS_PLANTED("identity: a node rejoins from another address")) {
-    return "no member has called it at its address in the cluster map";
+    return "no member has reached it at its previous address";
   }
   return member->state == topology::MemberState::down ? "" : "it is not marked DOWN yet";
 }

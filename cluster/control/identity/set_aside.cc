@@ -89,23 +89,21 @@ bool is_curable_by_rejoin(Disk& disk, const std::string& directory, const Error&
     if (has_departure_marker(disk, directory, marker)) return false;
   }
   if (!check_backup_marker(disk, directory, true)) return false;
-  const auto peers = stored_peers(disk, directory, (*file)->number);
-  return !peers || !peers->empty();
+  const NodeNumber self = (*file)->number;
+  const auto map = readable_map(disk, directory, self);
+  return !map || std::ranges::any_of(map->members, [self](const topology::Member& member) {
+    return member.number != self && !member.departs;
+  });
 }
 
-std::optional<std::vector<HostPort>> stored_peers(Disk& disk, const std::string& directory,
-                                                  NodeNumber self) {
+std::optional<topology::ClusterMap> readable_map(Disk& disk, const std::string& directory,
+                                                 NodeNumber self) {
   uint64_t torn_bytes = 0;
   const auto state = raft::read_state(disk, directory, torn_bytes, raft::ShortLog::accepted);
   if (!state || !*state) return std::nullopt;
-  const Result<topology::ClusterMap> map = newest_map(**state);
+  Result<topology::ClusterMap> map = newest_map(**state);
   if (!map || map->find(self) == nullptr) return std::nullopt;
-  std::vector<HostPort> peers;
-  for (const topology::Member& member : map->members) {
-    if (member.number == self || member.departs) continue;
-    peers.push_back({.host = member.addresses.host, .port = member.addresses.cluster_port});
-  }
-  return peers;
+  return std::move(map).value();
 }
 
 Status check_room_to_set_aside(Disk& disk, const std::string& directory) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "cluster/control/bootstrap/node_file.h"
+#include "cluster/topology/cluster_map.h"
 #include "persistence/data_directory.h"
 
 namespace quoris::control {
@@ -20,10 +21,10 @@ inline constexpr std::string_view kSetAsideName = "set-aside";
 [[nodiscard]] bool is_curable_by_rejoin(Disk& disk, const std::string& directory,
                                         const Error& failure);
 
-// The other members' addresses in the stored map, or nothing if the map is unreadable.
-[[nodiscard]] std::optional<std::vector<HostPort>> stored_peers(Disk& disk,
-                                                                const std::string& directory,
-                                                                NodeNumber self);
+// The newest map in Raft's files. Returns nothing if they are unreadable or it lacks `self`.
+[[nodiscard]] std::optional<topology::ClusterMap> readable_map(Disk& disk,
+                                                               const std::string& directory,
+                                                               NodeNumber self);
 
 // Fails unless the disk can hold the data a second time, in place of an earlier rejoin's files.
 [[nodiscard]] Status check_room_to_set_aside(Disk& disk, const std::string& directory);

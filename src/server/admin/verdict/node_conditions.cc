@@ -31,6 +31,7 @@ void find_gate_reasons(const WriteGate& gate, RaisedConditions& found) {
     if (row.condition && !found.has(*row.condition)) found.raise(*row.condition);
   }
   if (found.has(Condition::joining)) found.clear(Condition::forming);
+  if (found.has(Condition::files_damaged)) found.clear(Condition::joining);
 }
 
 void find_phase(Modules& node, RaisedConditions& found) {

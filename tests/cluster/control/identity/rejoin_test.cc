@@ -1,4 +1,4 @@
-// Quarantine and rejoin. The tests restart the node as the process does, and report as the data path.
+// Quarantine and rejoin. The tests stand in for the process and for the data path.
 #include <catch2/catch.hpp>
 
 #include "base/conditions/table.h"
@@ -15,6 +15,7 @@ struct DamagedCluster {
   ControlWorld world{3};
   TestNode& node = world.node(0);  // the founder, which has no seeds
   sim::SimRng rng{1, 1};
+  std::string lost_file;
   bool is_in_sync = true;  // at the node that is not the leader
 
   DamagedCluster() {
@@ -29,6 +30,7 @@ struct DamagedCluster {
     propose(topology::SetSetting{.name = std::string(topology::kDataSetting),
                                  .value = std::string(topology::kSharedData)});
     node.kill();
+    lost_file = node.disk().content("data/quoris.raft").value();
     REQUIRE(node.disk().remove("data/quoris.raft"));
     const Status started = node.start();
     REQUIRE_FALSE(started);
@@ -128,7 +130,21 @@ TEST_CASE("rejoin: a damaged copy elsewhere does not take the member's place", "
   DamagedCluster cluster;
   cluster.node.move_to("10.0.1.1");
   cluster.node.config.seeds = {{.host = cluster.world.node(1).address(), .port = kClusterPort}};
-  cluster.check_waits("at its address");
+  cluster.check_waits("at its previous address");
+}
+
+TEST_CASE("rejoin: a copy gains nothing from having announced its address", "[control]") {
+  DamagedCluster cluster;
+  cluster.node.disk().put("data/quoris.raft", cluster.lost_file);
+  topology::Addresses addresses = cluster.old().addresses;
+  addresses.host = cluster.node.config.bind_host = "10.0.1.1";
+  cluster.node.move_to(addresses.host);
+  cluster.propose(topology::UpdateAddresses{.member = {.number = NodeNumber{1},
+                                                       .boot = cluster.old().boot,
+                                                       .version = cluster.map().version},
+                                            .addresses = addresses});
+  REQUIRE(cluster.old().addresses == addresses);
+  cluster.check_waits("at its previous address");
 }
 
 TEST_CASE("rejoin: a second one waits for an hour", "[control]") {
