@@ -67,7 +67,8 @@ class Matrix(ToolTest):
         node = self.cluster().add(seeds=[f"127.0.0.1:{free_port()}"])
         node.begin()
         wait_until(lambda: node.info("persistence").get("loading") == "1", "it waits", DEADLINE_S)
-        self.check(node.port, failures("(?i)loading"), timeout_s=2)
+        self.check(node.port, {**failures("(?i)loading"), "status": (2, "warning joining: ")},
+                   timeout_s=2)
 
     def test_syncing(self):
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))

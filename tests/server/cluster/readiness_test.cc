@@ -34,7 +34,6 @@ void slow_moves_down(ThreeMembers& members) {
 }  // namespace
 
 TEST_CASE("readiness: a node with an empty disk is ready when all replicas have come", "[server]") {
-  fails_with("member: a node is ready before its replicas arrive");
   ThreeMembers members;
   const std::string name = members.world.node(2).member().name();
   members.kill(2);
@@ -56,6 +55,20 @@ TEST_CASE("readiness: a node with an empty disk is ready when all replicas have 
     REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "RESUME"}) == "+OK\r\n");
   }
   REQUIRE(members.run_until([&] { return is_node_ready(members, 2); }, 30'000));
+  CHECK(intact_replicas(members, 2) == ThreeMembers::kPartitions);
+}
+
+TEST_CASE("readiness: a restarted member waits for the replicas that are due to it", "[server]") {
+  fails_with("member: a node is ready before its replicas arrive");
+  ThreeMembers members;
+  members.set_factor("2");
+  REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "PAUSE"}) == "+OK\r\n");
+  REQUIRE(members.ask(0, {"CONFIG", "SET", "replication-factor", "3"}) == "+OK\r\n");
+  members.kill(2);
+  REQUIRE(members.begin_life(2));
+  REQUIRE_FALSE(members.run_until([&] { return is_node_ready(members, 2); }, 3'000));
+  REQUIRE(members.ask(0, {"CLUSTER", "MOVES", "RESUME"}) == "+OK\r\n");
+  REQUIRE(members.run_until([&] { return is_node_ready(members, 2); }));
   CHECK(intact_replicas(members, 2) == ThreeMembers::kPartitions);
 }
 
