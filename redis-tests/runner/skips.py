@@ -9,7 +9,7 @@ ALLOWED_SKIPS = {
         "test_cluster.Network.*", "test_history.*", "test_outages.*", "test_package.*"),
     "no netem here: *": ("test_cluster.Network.*",),
     "no IPv6 here: *": ("test_cluster.*",),
-    "mount namespaces are not allowed here": ("test_settings.*.test_syslog",),
+    "mount namespaces are not allowed here": ("test_settings.*.test_syslog", "test_small_volume.*"),
     "this kernel doesn't tell * huge pages": ("test_settings.*.test_huge_pages_*",),
     "this machine has no address but the loopback": ("test_settings.*",),
     "needs * open files, *": ("test_hostile.*",),
