@@ -422,7 +422,7 @@ void Replication::note_disk(bool is_well) {
   has_disk_failed_ = true;
   has_events_ = true;
   parts_.log.write(LogLevel::warning,
-                   "writes to the disk are failing: making healthy replicas the primaries of this "
+                   "the disk is failing or full: making healthy replicas the primaries of this "
                    "node's partitions. Check the disk and its free space");
 }
 

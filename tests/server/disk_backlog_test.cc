@@ -94,7 +94,7 @@ TEST_CASE_METHOD(Source, "disk backlog: the files go before those kept for a res
     write(500, 0);
     REQUIRE(ask({"SAVE"}) == "+OK\r\n");
   }
-  wait(2'000);
+  wait(10'000);  // until the journal has left memory, so that no large snapshot needs the space
   const uint64_t retained = retained_bytes();
   REQUIRE(retained > 0);
   disk().set_capacity(disk().bytes_used() + (uint64_t{16} << 20) - 100'000);

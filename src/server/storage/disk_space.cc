@@ -76,8 +76,11 @@ void DiskSpace::measure() {
 
   const uint64_t usable = bytes_left(available_, bytes_left(promised_, running_.bytes));
   const DiskLevel next = next_level(usable);
-  // Files that are only kept in case they are useful must not cause a refusal.
-  const bool is_freeing = is_short() && durability_.retention().give_way();
+  // Files that are only kept in case they are useful must not stop a write or a snapshot.
+  Retention& retention = durability_.retention();
+  const bool needs_space =
+      next != DiskLevel::has_room || (!fits_snapshot() && !durability_.saving().is_running());
+  const bool is_freeing = needs_space && retention.give_way();
   if (!is_freeing || next < level_) {
     may_follow_ = next != DiskLevel::exhausted || usable >= reserve_ / 4;
     set_level(next);
@@ -221,7 +224,11 @@ uint64_t DiskSpace::estimate_snapshot() const {
   return static_cast<uint64_t>(share * static_cast<double>(sample_->bytes));
 }
 
-bool DiskSpace::fits_snapshot() const { return available_ >= snapshot_bytes_ + reserve_ / 8; }
+// Deletes should go on during the snapshot, unless so little is left that none could ever begin.
+bool DiskSpace::fits_snapshot() const {
+  const uint64_t margin = available_ >= reserve_ ? reserve_ / 4 * 3 : reserve_ / 8;
+  return available_ >= snapshot_bytes_ + margin;
+}
 
 // Without a sample the estimate may be far too high, so one attempt is made.
 bool DiskSpace::may_fit_snapshot() const {
@@ -231,6 +238,9 @@ bool DiskSpace::may_fit_snapshot() const {
 bool DiskSpace::wants_compaction() const {
   const persistence::AppendLog* const log = durability_.log();
   if (log == nullptr || !is_short() || !fits_snapshot()) return false;
+  const Retention& retention = durability_.retention();
+  if (retention.is_removing() || available_ + retention.files().bytes() >= wanted_bytes())
+    return false;
   const Saving& saving = durability_.saving();
   const uint64_t closed_log = distance(log->first(), log->last_segment());
   const uint64_t gain = bytes_left(saving.kept_bytes() + closed_log, snapshot_bytes_);

@@ -7,7 +7,7 @@
 // counted as available:
 //
 //   available below   effect
-//   1.5 S + 4 R       short: retained files go, and each snapshot replaces all older files
+//   1.5 S + 4 R       short: the log is compacted early, and a start needs only one snapshot
 //   2 R               DiskLevel::full, until 2.5 R are available
 //   R / 2             DiskLevel::exhausted
 //   R / 4             replicas stop following; the rest is for Raft, state records and a start

@@ -6,8 +6,8 @@
 
 #include "base/units.h"
 #include "persistence/log_files.h"
+#include "persistence/reserve.h"
 #include "server/runtime/runtime.h"
-#include "server/storage/disk_space.h"
 #include "server/storage/durability.h"
 
 namespace quoris::server {
@@ -81,9 +81,7 @@ void Retention::tick(uint64_t snapshot_bytes) {
   if (files_.bytes() > 0) check_free_space(wanted_free_bytes());
 }
 
-uint64_t Retention::wanted_free_bytes() const {
-  return std::max(snapshot_bytes_ + kFreeBytesMin, durability_.space().wanted_bytes());
-}
+uint64_t Retention::wanted_free_bytes() const { return snapshot_bytes_ + kFreeBytesMin; }
 
 void Retention::check_free_space(uint64_t wanted) {
   if (is_checking_space_ || is_removing()) return;
@@ -92,10 +90,11 @@ void Retention::check_free_space(uint64_t wanted) {
   // Shared with the job, which may outlive this object.
   const auto free_bytes = std::make_shared<uint64_t>(0);
   disk.submit(
-      [&disk, directory = durability_.directory()->path(), free_bytes]() -> Status {
+      [&disk, directory = durability_.directory()->path(), free_bytes, wanted]() -> Status {
         const Result<uint64_t> found = disk.free_bytes(directory);
         if (!found) return found.error();
         *free_bytes = *found;
+        if (*found < wanted) *free_bytes += persistence::reserved_bytes(disk, directory);
         return ok();
       },
       [self = self_.ref(), free_bytes, wanted](const Status& status) {
