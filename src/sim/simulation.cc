@@ -231,6 +231,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       checkers_({&fault_points_}) {
   if (scenario_owns_machines(options)) {
     data::Watcher::installed = nullptr;  // the replication checker has installed itself
+    world_.remove_observers();           // the fault driver would restart every dead node
   } else {
     add_checkers();
   }
@@ -360,7 +361,7 @@ void Run::start() {
   for (const auto& client : clients_) client->start();
   for (const auto& scenario : scenarios_) scenario->start();
   if (journal_) journal_->start(options_.quiet_at_us() / 3);
-  faults_.start();
+  if (!scenario_owns_machines(options_)) faults_.start();
   for (const Act& act : options_.acts) faults_.add_act(act);
   if (options_.is_cluster() && !scenario_owns_machines(options_)) operator_.start();
   if (director_ != nullptr) {

@@ -164,6 +164,7 @@ void Platform::destroy_and(const std::function<void()>& end_fault) {
   const std::vector<Machine*> running = fleet_.running();
   Machine& victim = *running[rng_.below(running.size())];
   fleet_.note(victim, "destroys it, because every verdict is green");
+  victim.keep_down();
   victim.cut_power();
   steps_.sleep(kUsPerSecond);
   await_service(FleetClients::Access::write);

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "cluster/raft/raft_files.h"
+#include "persistence/identity.h"
 #include "persistence/manifest.h"
 #include "persistence/paths.h"
 
@@ -13,14 +14,15 @@ namespace quoris::sim {
 
 namespace {
 
-// Returns the path of a file that holds data or Raft's state.
+// Returns the path of a file that holds data, Raft's state or the node's identity.
 std::string draw_volume_file(SimDisk& disk, SimRng& rng) {
   const std::vector<std::string> names = disk.list(Machine::kDirectory).value();
   std::vector<std::string> paths;
   for (const std::string& name : names) {
     const bool holds_state = name.starts_with("log-") || name.starts_with("snapshot-") ||
                              name.starts_with("raft-") || name == raft::kStateName ||
-                             name == persistence::kManifestName;
+                             name == persistence::kManifestName ||
+                             name == persistence::kIdentityName;
     const std::string path = persistence::join(Machine::kDirectory, name);
     if (holds_state && !disk.content(path).value_or("").empty()) paths.push_back(path);
   }
