@@ -185,7 +185,7 @@ class Clients(TlsTest):
             self.assertEqual(days_left(), {"tls-cert-file": 7, "tls-ca-cert-file": 30})
             self.assertRegex(control.call("INFO", "conditions"),
                              rb"(?s)health:healthy.*certificate-expiring")
-            self.certificates.expire("server", "ca")
+            self.certificates.expire("server")
             control.call("CONFIG", "SET", "tls-cert-file", self.certificates.path("server.crt"))
             wait_until(lambda: b"tls-cert-file has expired" in control.call("INFO", "conditions"),
                        "the verdict names the expiry")

@@ -34,12 +34,11 @@ class Certificates:
              f"basicConstraints=critical,CA:{'FALSE' if by else 'TRUE'}", *signer, *added],
             check=True, capture_output=True)
 
-    def expire(self, name, by):
-        """Signs NAME.crt again, so that it ends now."""
+    def expire(self, name):
+        """Signs NAME.crt again with its own key, so that it ends now."""
         file = self.path(name + ".crt")
         subprocess.run(["openssl", "x509", "-in", file, "-out", file + ".new", "-days", "0",
-                        "-CA", self.path(by + ".crt"), "-CAkey", self.path(by + ".key")],
-                       check=True, capture_output=True)
+                        "-key", self.path(name + ".key")], check=True, capture_output=True)
         os.replace(file + ".new", file)
 
     def settings(self, name):

@@ -363,6 +363,23 @@ class UnsplitFrom040(AnyLayout, Ends):
         cluster.wait(lambda: "newcomer-waiting" not in new.ask("INFO", "conditions"),
                      "it is ready", JOIN_S)
 
+    def test_status_judges_a_mixed_cluster_through_either_release(self):
+        def wait_for(node, verdict):
+            words = [QUORIS, "status", node.address]
+            cluster.wait(lambda: subprocess.run(words, capture_output=True, text=True,
+                                                check=False).stdout.startswith(verdict),
+                         verdict, DOWN_S + JOIN_S, between_s=0.2)
+
+        cluster = self.older_cluster(3)
+        older, newer, lost = cluster.nodes
+        self.restart_as(cluster, newer, QUORIS)
+        for node in older, newer:
+            wait_for(node, "healthy\n")
+        self.assertIn(b"name=mixed-versions", newer.call("INFO", "conditions"))
+        lost.kill()
+        for node in older, newer:
+            wait_for(node, f"degraded: {lost.name} is DOWN")
+
     def test_a_mixed_cluster_splits(self):
         cluster = self.older_cluster(3)
         older, _, newer = cluster.nodes

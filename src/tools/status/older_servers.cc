@@ -11,6 +11,8 @@ namespace quoris::tools {
 
 namespace {
 
+constexpr uint64_t kOlderLagMaxMs = 10'000;
+
 struct InfoSymptom {
   std::string_view text;
   Condition condition{};
@@ -33,7 +35,7 @@ void add_older_condition(Condition condition, StatusFindings& report) {
 
 }  // namespace
 
-void judge_older_node(const resp::Value& info, StatusFindings& report) {
+void judge_older_node(Client& server, const resp::Value& info, StatusFindings& report) {
   const auto says = [&info](std::string_view text) {
     return info.text.find(text) != std::string::npos;
   };
@@ -47,6 +49,11 @@ void judge_older_node(const resp::Value& info, StatusFindings& report) {
       (says(",full=1") || info_number(info, "current_eviction_exceeded_time") > 0)) {
     add_older_condition(Condition::memory_full, report);
   }
+  if (info_number(info, "master_lag_ms") > kOlderLagMaxMs)
+    add_older_condition(Condition::standby_lagging, report);
+  // INFO doesn't show whether a full sync makes reads fail.
+  if (says("\nrole:slave") && report.health != Health::unavailable && !server.call({"DBSIZE"}))
+    add_older_condition(Condition::loading, report);
 }
 
 void judge_older_cluster(const resp::Value& nodes, const resp::Value& plan,

@@ -5,7 +5,7 @@
 
 namespace quoris::tools {
 
-void judge_older_node(const resp::Value& info, StatusFindings& report);
+void judge_older_node(Client& server, const resp::Value& info, StatusFindings& report);
 // Takes the replies of NODES FULL and CLUSTER PLAN.
 void judge_older_cluster(const resp::Value& nodes, const resp::Value& plan, StatusFindings& report);
 

@@ -77,7 +77,7 @@ Status gather_status(Client& server, StatusFindings& report) {
   const Result<resp::Value> conditions = server.query({"INFO", "conditions"});
   if (!conditions) return conditions.error();
   const bool has_verdict = take_verdict(*conditions, report);
-  if (!has_verdict) judge_older_node(*info, report);
+  if (!has_verdict) judge_older_node(server, *info, report);
   describe_following(server, *info, report);
   if (!info_field(*info, "cluster_state").empty())
     return describe_cluster(server, has_verdict, report);
