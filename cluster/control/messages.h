@@ -106,7 +106,7 @@ struct SeedAnswer {
       kFields{};
 };
 
-// A node in quarantine asks whether it may give up its files (identity/quarantine.h). Since version 13.
+// A node in quarantine asks whether it may give up its files. Since version 13.
 struct RejoinQuery {
   uint64_t round = 0;
   NodeNumber number{0};

@@ -14,7 +14,7 @@
 
 namespace quoris::control {
 
-// How a node starts. It restarts within its process to enter and leave quarantine (identity/README.md).
+// How a node starts. It restarts within its process to enter and leave quarantine.
 struct StartMode {
   enum class Kind : uint8_t { normal, damaged, outdated, forgotten };
 

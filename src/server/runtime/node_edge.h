@@ -22,7 +22,7 @@ class NodeEdge : public Breather {
   // Ends the process in an orderly way after this turn; exit status as given.
   virtual void stop(int exit_status) = 0;
 
-  // The data could not be loaded, and stop() follows. The edge may then start the node in quarantine.
+  // The data could not be loaded, and stop() follows. The edge may then restart in quarantine.
   virtual void on_load_failed(const Error& /*error*/) {}
 
   // The node is about to end: clients that come now are to find another one.
