@@ -269,6 +269,9 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   NodeFile file = kept->file;
   file.cluster_id = map->id;
   file.contacts.clear();
+  // The map may have a start of another copy, which would put the only member in quarantine.
+  file.boot = std::max(file.boot, map->find(self)->boot);
+  file.tokens.clear();
   tell_losses(before, *kept, holdings, print);
   if (Status cleared = clear_departure_markers(disk, directory); !cleared) return cleared;
   if (Status written = write_all(disk, directory, file, snapshot); !written) return written;

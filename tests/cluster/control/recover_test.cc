@@ -11,6 +11,7 @@
 #include "cluster/raft/raft_files.h"
 #include "cluster/raft/raft_storage.h"
 #include "cluster/topology/map_codec.h"
+#include "cluster/topology/starts.h"
 #include "persistence/data_directory.h"
 #include "sim/env/sim_env.h"
 #include "tests/cluster/topology/test_cluster.h"
@@ -185,6 +186,21 @@ class Owner final : public raft::StorageOwner {
 };
 
 }  // namespace
+
+TEST_CASE("recover: an outdated copy becomes the member's directory", "[control]") {
+  Survivor survivor;
+  survivor.cluster.map.find(kSelf)->boot = BootNumber{5};
+  survivor.snapshot.data = topology::encode_map(survivor.cluster.map);
+  survivor.file.tokens = {11};
+  survivor.write();
+  REQUIRE(survivor.problem() == "none");
+  NodeFile file = survivor.stored_file();
+  CHECK(file.tokens.empty());
+  file.tokens.push_back(12);
+  const ClusterMap map = survivor.stored_map();
+  CHECK_FALSE(topology::lacks_committed_start(
+      map, *map.find(kSelf), {.boot = BootNumber{raw(file.boot) + 1}, .tokens = file.tokens}));
+}
 
 TEST_CASE("recover: a log that lost what was committed is the last resort's, not a voter's",
           "[control]") {
