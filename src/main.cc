@@ -125,6 +125,18 @@ int print(const std::string& text) {
   return whole && std::fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+// Nobody has asked for this restart, so it must not undo a CONFIG SET, least of all a password.
+void keep_changed_settings(const server::Settings& running, server::Settings& next) {
+  for (const server::SettingRow& row : server::setting_rows()) {
+    if (row.has(server::in_map) || !running.is_given(row.name)) continue;
+    const std::string value = format_setting(row, running.values());
+    if (value == format_setting(row, next.values())) continue;
+    const server::Settings::Change change{.name = row.name, .value = value};
+    // It refuses only immutable settings, which the next start derives again.
+    static_cast<void>(next.change({&change, 1}, [](const server::SettingRow&) { return ok(); }));
+  }
+}
+
 int run(const CommandLine& line) {
   server::Settings loaded{server::command_table()};
   if (const Status status = load_settings(line, loaded); !status) return fail(status.error());
@@ -137,6 +149,7 @@ int run(const CommandLine& line) {
     const std::optional<control::StartMode>& next = (*server)->next_start();
     if (!next) return exit_status;
     mode = *next;
+    keep_changed_settings(settings, loaded);
   }
 }
 

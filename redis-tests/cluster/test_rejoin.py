@@ -7,6 +7,7 @@ import unittest
 
 from support.cluster import DOWN_S, JOIN_S, ClusterTest
 from support.harness import quoris_is_oracle
+from support.resp import Client
 
 REJOIN_S = 20.0
 
@@ -33,9 +34,16 @@ class Rejoin(ClusterTest):
         self.assertEqual(node.call("DBSIZE"), 20)
         self.assertEqual(node.info("cluster")["cluster_split_state"], "unsplit")
 
+    def assert_needs_login(self, node):
+        with Client((node.host, node.port)) as stranger:
+            self.assertIn(b"NOAUTH", stranger.ask("CONFIG", "GET", "cluster-secret").raw)
+
     def test_a_damaged_member_keeps_its_files_until_the_others_have_a_majority(self):
         cluster = self.filled_cluster()
         node, other, _ = cluster.nodes
+        node.call("ACL", "SETUSER", "default", ">password")
+        for each in cluster.nodes:
+            each.login = ("default", "password")
         node.terminate()
         other.kill()
         log = max(glob.glob(os.path.join(node.data, "log-*.qlog")), key=os.path.getsize)
@@ -47,6 +55,7 @@ class Rejoin(ClusterTest):
                      REJOIN_S)
         aside = os.path.join(node.data, "set-aside")
         self.assertFalse(os.path.exists(aside))
+        self.assert_needs_login(node)
         other.begin()
         self.wait_rejoined(cluster, node)
         with open(os.path.join(aside, os.path.basename(log)), "rb") as file:
@@ -78,3 +87,17 @@ class Rejoin(ClusterTest):
         cluster.wait_agreed(3, REJOIN_S, among=cluster.others(node))
         node.begin()
         self.wait_rejoined(cluster, node)
+
+    def test_a_member_that_was_forgotten_while_it_ran_keeps_its_settings(self):
+        cluster = self.filled_cluster("--auto-split", "no", "--heal-after", "1",
+                                      "--forget-after", "1")
+        node = cluster.nodes[2]
+        cluster.add().begin()
+        cluster.wait_agreed(4, JOIN_S)
+        node.call("CONFIG", "SET", "requirepass", "password")
+        node.login = ("default", "password")
+        node.hold()
+        cluster.wait_agreed(3, REJOIN_S, among=cluster.others(node))
+        node.release()
+        self.wait_rejoined(cluster, node)
+        self.assert_needs_login(node)

@@ -16,6 +16,7 @@
 #include "net/files.h"
 #include "persistence/manifest.h"
 #include "server/admin/failover/failover.h"
+#include "server/admin/map/map_watch.h"
 #include "server/admin/start_users.h"
 #include "server/settings/client_port.h"
 #include "server/settings/plausibility.h"
@@ -277,6 +278,11 @@ void Server::make_node() {
                           .directory = directory_.get(),
                           .cluster = cluster_ ? &cluster_->member() : nullptr});
   loop_->set_turn_handler(*node_);
+  if (!cluster_ || cluster_->member().is_member()) return;
+  // Otherwise a node that rejoins would let anybody log in, and read the cluster secret.
+  if (const auto map = control::map_before_rejoin(*disk_, values().data_dir)) {
+    node_->modules().map_watch->users.load(*map, LogIndex{0});
+  }
 }
 
 Status Server::watch_signals() {

@@ -45,6 +45,15 @@ uint64_t member_state_bytes(Disk& disk, const std::string& directory) {
   return bytes;
 }
 
+std::optional<topology::ClusterMap> map_in_raft_files(Disk& disk, const std::string& directory) {
+  uint64_t torn_bytes = 0;
+  const auto state = raft::read_state(disk, directory, torn_bytes, raft::ShortLog::accepted);
+  if (!state || !*state) return std::nullopt;
+  Result<topology::ClusterMap> map = newest_map(**state);
+  if (!map) return std::nullopt;
+  return std::move(map).value();
+}
+
 // An unreadable node file is reported later in the start.
 std::optional<NodeFile> pending_set_aside(Disk& disk, const std::string& directory) {
   auto stored = read_node_file(disk, directory);
@@ -98,12 +107,17 @@ bool is_curable_by_rejoin(Disk& disk, const std::string& directory, const Error&
 
 std::optional<topology::ClusterMap> readable_map(Disk& disk, const std::string& directory,
                                                  NodeNumber self) {
-  uint64_t torn_bytes = 0;
-  const auto state = raft::read_state(disk, directory, torn_bytes, raft::ShortLog::accepted);
-  if (!state || !*state) return std::nullopt;
-  Result<topology::ClusterMap> map = newest_map(**state);
-  if (!map || map->find(self) == nullptr) return std::nullopt;
-  return std::move(map).value();
+  std::optional<topology::ClusterMap> map = map_in_raft_files(disk, directory);
+  if (map && map->find(self) == nullptr) map.reset();
+  return map;
+}
+
+std::optional<topology::ClusterMap> map_before_rejoin(Disk& disk, const std::string& directory) {
+  const auto file = read_node_file(disk, directory);
+  if (!file || !*file) return std::nullopt;
+  if ((*file)->is_member()) return map_in_raft_files(disk, directory);
+  if ((*file)->rejoined_at_s == 0) return std::nullopt;
+  return map_in_raft_files(disk, persistence::join(directory, kSetAsideName));
 }
 
 Status check_room_to_set_aside(Disk& disk, const std::string& directory) {

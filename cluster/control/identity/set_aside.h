@@ -26,6 +26,10 @@ inline constexpr std::string_view kSetAsideName = "set-aside";
                                                                const std::string& directory,
                                                                NodeNumber self);
 
+// The last map of a node that is in quarantine, or has left it and has yet to be admitted.
+[[nodiscard]] std::optional<topology::ClusterMap> map_before_rejoin(Disk& disk,
+                                                                    const std::string& directory);
+
 // Fails unless the disk can hold the data a second time, in place of an earlier rejoin's files.
 [[nodiscard]] Status check_room_to_set_aside(Disk& disk, const std::string& directory);
 

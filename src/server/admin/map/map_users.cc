@@ -99,7 +99,10 @@ void MapUsers::refresh() {
   // Permissions must not change under a running command or script.
   const bool is_busy = node_.exec.scripts().is_running() || node_.storage.outbox().is_open();
   if (map.version == seen_ || is_busy) return;
-  const LogIndex before = std::exchange(seen_, map.version);
+  load(map, std::exchange(seen_, map.version));
+}
+
+void MapUsers::load(const ClusterMap& map, LogIndex before) {
   if (!has_users(map)) return;
   std::string lines = "\n";
   for (const Setting& setting : map.settings) {

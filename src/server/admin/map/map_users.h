@@ -39,6 +39,8 @@ class MapUsers {
 
   // Applies the users of a newer map. Does nothing while a command or a script runs.
   void refresh();
+  // Applies the users of `map`. `before` is the version of the map that was applied last.
+  void load(const topology::ClusterMap& map, LogIndex before);
 
   // Applies ACL SETUSER rules to a user. They apply to the user's latest entry in the map, so
   // concurrent clients do not overwrite each other's changes.
