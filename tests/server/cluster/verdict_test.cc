@@ -68,6 +68,13 @@ TEST_CASE("verdict: every node shows a member's condition until it ends", "[serv
   members.await_green();
 }
 
+TEST_CASE("verdict: a new user leaves the cluster green", "[server]") {
+  JudgedMembers members;
+  members.run(3'500);
+  REQUIRE(members.ask(0, {"ACL", "SETUSER", "ann"}) == "+OK\r\n");
+  CHECK_FALSE(members.run_until([&] { return !members.verdict(1).is_green(); }, 1'500));
+}
+
 TEST_CASE("verdict: two remaining nodes of three are not green", "[server]") {
   fails_with("verdict: a cluster with too few replicas is green");
   JudgedMembers members;

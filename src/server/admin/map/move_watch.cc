@@ -1,6 +1,7 @@
 #include "server/admin/map/move_watch.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -18,13 +19,28 @@ bool may_be_moving(const topology::ClusterMap& map) {
          std::ranges::any_of(map.partitions, &topology::Partition::is_moving);
 }
 
+uint64_t layout_stamp_of(const topology::ClusterMap& map) {
+  uint64_t stamp = 0;
+  for (const topology::Member& member : map.members) stamp += raw(member.changed);
+  for (const topology::Partition& partition : map.partitions) stamp += raw(partition.epoch);
+  return stamp;
+}
+
 }  // namespace
 
 void MoveWatch::refresh() {
   const topology::ClusterMap& map = cluster_.map();
   if (map.version == seen_) return;
   seen_ = map.version;
-  progress_.on_map(map, node_.runtime.env().clock.monotonic_ns() / kNsPerUs, keys_per_replica());
+  const uint64_t now_us = node_.runtime.env().clock.monotonic_ns() / kNsPerUs;
+  progress_.on_map(map, now_us, keys_per_replica());
+  const uint64_t stamp = layout_stamp_of(map);
+  if (std::exchange(layout_stamp_, stamp) != stamp) changed_us_ = now_us;
+}
+
+uint64_t MoveWatch::unchanged_us() const {
+  if (layout_stamp_of(cluster_.map()) != layout_stamp_) return 0;
+  return node_.runtime.env().clock.monotonic_ns() / kNsPerUs - changed_us_;
 }
 
 const topology::Plan& MoveWatch::plan() {

@@ -21,6 +21,9 @@ class MoveWatch {
   // Updates the progress from a newer map.
   void refresh();
 
+  // Returns the time since a member or a partition last changed in the map.
+  [[nodiscard]] uint64_t unchanged_us() const;
+
   // Returns the complete plan for the current map.
   [[nodiscard]] const topology::Plan& plan();
   [[nodiscard]] topology::MoveStats stats();
@@ -36,7 +39,9 @@ class MoveWatch {
   const member::Member& cluster_;
   topology::MoveProgress progress_;
   LogIndex seen_{0};
-  topology::Plan plan_;  // cached for map version `planned_`
+  uint64_t layout_stamp_ = 0;
+  uint64_t changed_us_ = 0;  // when `layout_stamp_` last changed
+  topology::Plan plan_;      // cached for map version `planned_`
   LogIndex planned_{0};
 };
 

@@ -14,6 +14,7 @@
 #include "cluster/topology/split.h"
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/cluster/failures.h"
+#include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
 #include "server/routing/shared_data.h"
@@ -21,6 +22,7 @@
 namespace quoris::server {
 namespace {
 
+constexpr uint64_t kGossipDelayMaxUs = 3'000'000;
 constexpr int64_t kClockSkewMaxUs = 100'000;
 constexpr uint64_t kReplicaLagMaxUs = 1'000'000;
 constexpr uint64_t kUndecidedTransactionMaxS = 10;
@@ -101,6 +103,18 @@ void add_redundancy(const topology::ClusterMap& map, const PlanStatus& shown, Ve
   add_domain(shown.losses.host, "host");
 }
 
+// Any change of the map, even of a user, voids the primaries' counts of partitions that are behind.
+// Their counts of spare replicas last, and a full one also says that all replicas are in sync.
+void infer_replicas_in_sync(const topology::ClusterMap& map, PlanStatus& shown) {
+  if (map.replication_in_force <= 2) return;
+  const auto all_spare = static_cast<uint32_t>((map.replication_in_force - 1) / 2);
+  for (member::MemberDetails& details : shown.details) {
+    if (details.spare_replicas != all_spare) continue;
+    details.behind = details.behind.value_or(0);
+    details.map_version = raw(map.version);
+  }
+}
+
 void add_plan(const topology::ClusterMap& map, const PlanStatus& shown, Verdict& verdict) {
   const topology::SplitStatus split = topology::split_status(map);
   if (!split.detail.empty() && split.state != "unsplit") {
@@ -170,7 +184,8 @@ void add_cluster_conditions(Modules& node, Verdict& verdict) {
   const ClusterView view = node.runtime.cluster()->view();
   const topology::ClusterMap& map = view.map();
   if (!map.is_founded()) return;
-  const PlanStatus shown = present_plan(node, view);
+  PlanStatus shown = present_plan(node, view);
+  if (node.map_watch->moves.unchanged_us() > kGossipDelayMaxUs) infer_replicas_in_sync(map, shown);
   add_members(node, view, shown, verdict);
   add_availability(view, shown, verdict);
   add_redundancy(map, shown, verdict);
