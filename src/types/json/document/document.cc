@@ -18,6 +18,19 @@ bool fits(const Edit& edit, Value target) {
   return target.kind() == target_kind(edit.operation) && edit.index + edit.removed <= target.size();
 }
 
+// Returns a lower bound for the size of the edit's inverse.
+size_t removed_bytes(const Edit& edit, Value target) {
+  if (edit.operation == Operation::replace) return target.packed_size();
+  if (edit.operation == Operation::splice_string || edit.removed == 0) return edit.removed;
+  size_t bytes = 0;
+  Items items = target.items(edit.index);
+  Item item;
+  for (size_t i = 0; i < edit.removed && items.next(item); ++i) {
+    bytes += item.name.size() + item.value.packed_size();
+  }
+  return bytes;
+}
+
 // Returns the record that reverts an edit.
 std::string inverse_of(const Edit& edit, Value target) {
   Edit inverse = edit;
@@ -120,10 +133,17 @@ bool Document::apply(std::string_view records, const store::ApplyContext& contex
     if (!target || !fits(edit, *target)) return false;
     if (top_->packed_size() + edit.bytes.size() > kAppliedBytesMax) return false;
     if (context.undo != nullptr && undo_bytes <= context.undo_bytes_max) {
-      undo_bytes += inverses.emplace_back(inverse_of(edit, *target)).size();
+      const size_t removed = removed_bytes(edit, *target);
+      const bool has_room = removed <= context.undo_bytes_max - undo_bytes;
+      undo_bytes += has_room ? inverses.emplace_back(inverse_of(edit, *target)).size() : removed;
     }
     Container::own(top_).edit(0, edit.position, edit, context.breath);
     context.breath.work(kUnitsPerLevel * (1 + edit.position.size()));
+  }
+  if (context.undo != nullptr && undo_bytes > context.undo_bytes_max) {
+    // The caller discards a run that is too long, so only its length matters.
+    inverses.clear();
+    context.undo->resize(context.undo_bytes_max + 1);
   }
   for (; context.undo != nullptr && !inverses.empty(); inverses.pop_back()) {
     context.undo->append(inverses.back());
