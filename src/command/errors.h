@@ -1,6 +1,5 @@
 // Every error text that a client sees, once. Clients match on some of them, so the words are
 // Redis 7.0.15's where Redis has that error.
-//
 // Constants begin with their code; functions make a text with parts.
 #pragma once
 
@@ -398,7 +397,6 @@ inline constexpr std::string_view kGroupWithoutKey =
 inline constexpr std::string_view kClaimCountNotPositive = "ERR COUNT must be > 0";
 
 // Clients, monitoring, the node.
-// CLIENT TRACKING and CACHING.
 inline constexpr std::string_view kSecondRedirect =
     "ERR A client can only redirect to a single other client";
 inline constexpr std::string_view kNoRedirectTarget =

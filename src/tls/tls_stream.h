@@ -36,8 +36,8 @@ inline constexpr uint64_t kGreetingUs = 10'000'000;
 // is done behind the next turn.
 inline constexpr size_t kSealPerTurnBytes = 1024UL * 1024;
 
-// Pending handshakes of one port. Each costs a descriptor beside those that clients may have. Less: clients that all come at once
-// over slow links are in each other's way.
+// Pending handshakes of one port. Each costs a descriptor beside those that clients may have.
+// Less: clients that all come at once over slow links are in each other's way.
 inline constexpr size_t kGreetingsMax = 512;
 
 // What a connection needs of the world. All of it outlives the stream.

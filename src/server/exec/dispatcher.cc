@@ -18,6 +18,7 @@
 #include "server/exec/demotion_fence.h"
 #include "server/exec/disk_refusal.h"
 #include "server/exec/exec.h"
+#include "server/exec/expired_keys.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/flush_log.h"
 #include "server/exec/key_use.h"
@@ -111,18 +112,6 @@ bool has_write(Session& session, const command::Command& command) {
   const bool runs_queue = session.in_multi() && is_exec(command);
   const uint32_t flags = runs_queue ? session.transaction()->flags_of_all : command.spec->flags;
   return (flags & command::write) != 0;
-}
-
-// Where expiry is refused, the key's removal is up to the source, whose writes must still find it.
-store::ExpiredKeys expired_keys_for(const WriteGate& gate, const Caller& caller,
-                                    const command::CommandSpec& spec) {
-  const bool is_write = spec.has(command::write);
-  const bool may_remove =
-      is_write ? gate.allows(GateAction::expire_on_write) : gate.allows(GateAction::expire_on_read);
-  if (may_remove && !caller.keeps_expired) [[likely]]
-    return store::ExpiredKeys::remove;
-  return is_write && gate.refuses(GateAction::expire_on_write) ? store::ExpiredKeys::keep
-                                                               : store::ExpiredKeys::hide;
 }
 
 // CLIENT REPLY SKIP mutes its own reply and the next one.
