@@ -2,9 +2,9 @@
 // and can't be logged.
 //
 // The node measures its free space once a second, and counts it down in between. With ample space
-// nothing else happens. Otherwise it holds a reserve R (persistence/reserve.h): a tenth of the space
-// that it has or uses, and at most 64 MiB. With S as the size of the next snapshot, and the reserve
-// counted as available:
+// nothing else happens. Otherwise it holds a reserve R (persistence/reserve.h): a tenth of the
+// space that it has or uses, and at most 64 MiB. With S as the size of the next snapshot, and the
+// reserve counted as available:
 //
 //   available below   effect
 //   1.5 S + 4 R       short: the log is compacted early, and a start needs only one snapshot
@@ -57,7 +57,7 @@ class DiskSpace {
 
   void receive(const member::Notification& notification);
 
-  // --- snapshots ----------------------------------------------------------------------------------
+  // --- snapshots ---------------------------------------------------------------------------------
   // Returns true if a snapshot fits, and would free enough of the scarce space to be worth it.
   [[nodiscard]] bool wants_compaction() const;
   // Returns false if a snapshot would only fill the disk and fail.
@@ -69,8 +69,8 @@ class DiskSpace {
   enum class SnapshotEnd : uint8_t { saved, lacked_space, failed };
   void note_snapshot_end(SnapshotEnd end);
 
-  // --- queries ------------------------------------------------------------------------------------
-  // Returns the error for writes to the keyspace, by this node's level and its replicas', or nothing.
+  // --- queries -----------------------------------------------------------------------------------
+  // Returns any error for writes to the keyspace, by this node's level and its replicas'.
   [[nodiscard]] std::string_view refusal(DbIndex db) const;
 
   // Returns false if logging a request of this size would use up the space for deletes.

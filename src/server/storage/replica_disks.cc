@@ -10,7 +10,6 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
