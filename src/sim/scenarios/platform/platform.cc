@@ -121,7 +121,7 @@ void Platform::fill_disks() {
 
 void Platform::damage_files() {
   Machine* const machine = draw_member_to_rejoin();
-  if (machine == nullptr) return;
+  if (machine == nullptr) return destroy();  // the successor can rejoin
   machine->expect_rejoin();
   if (rng_.chance(250)) {
     fleet_.note(*machine, delete_from_volume(*machine, rng_));
@@ -136,7 +136,7 @@ void Platform::damage_files() {
 
 void Platform::cause_outage() {
   Machine* const machine = draw_member_to_rejoin();
-  if (machine == nullptr) return;
+  if (machine == nullptr) return destroy();  // the successor can rejoin
   const bool isolates = rng_.chance(333);
   if (isolates) {
     fleet_.note(*machine, "isolates it");
