@@ -132,6 +132,34 @@ TEST_CASE_METHOD(SmallDisk, "disk space: a start uses the reserve", "[server]") 
   CHECK(ask({"GET", "old"}) == "$1\r\n1\r\n");
 }
 
+TEST_CASE_METHOD(SmallDisk, "disk space: a small shortage spares the files that undo a flush",
+                 "[server]") {
+  constexpr uint64_t kLarger = 60'000'000;
+  disk().set_capacity(kLarger);
+  set("restore-retention-size", "1gb");
+  advance_ms(1'100);
+  for (int i = 0; i < 1'000; ++i) REQUIRE(write(0) == "+OK\r\n");
+  for (const std::string_view command : {"SAVE", "FLUSHALL", "SAVE"}) {
+    REQUIRE(ask({command}) == "+OK\r\n");
+  }
+  const DiskSpace& space = durability().space();
+  const persistence::RetainedFiles& retained = durability().retention().files();
+  REQUIRE(retained.bytes() > 8'000'000);
+  disk().set_capacity(kLarger - space.available_bytes() + space.wanted_bytes() - 100'000);
+  advance_ms(3'000);
+  CHECK_FALSE(space.is_short());
+  CHECK(retained.points().size() == 2);
+}
+
+TEST_CASE("disk space: a standalone node without persistence reserves nothing", "[server]") {
+  DurableMachine machine;
+  machine.set("appendonly", "no");
+  machine.set("save", "");
+  machine.disk().set_capacity(kCapacity);
+  REQUIRE(machine.start());
+  CHECK(machine.disk().bytes_used() < 100'000);
+}
+
 TEST_CASE("disk space: with gigabytes free nothing is reserved", "[server]") {
   DurableMachine machine;
   machine.disk().set_capacity(2'000'000'000);

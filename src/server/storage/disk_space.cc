@@ -124,6 +124,9 @@ void DiskSpace::adjust_reserve(uint64_t free_bytes, uint64_t held) {
     if (held > 0) persistence::release_reserve(disk, directory);
     return;
   }
+  // A standalone cache writes nothing that needs a reserve, and its directory may be in memory.
+  const SettingValues& values = runtime_.values();
+  if (runtime_.cluster() == nullptr && !values.appendonly && values.save.empty()) return;
   // The tolerance keeps small changes of the volume from causing writes.
   const bool is_whole = held >= reserve_ - reserve_ / kMeasurementsPerReserve;
   if (is_whole || available_ < 2 * reserve_ || durability_.saving().is_running()) return;
