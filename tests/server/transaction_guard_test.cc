@@ -127,6 +127,11 @@ TEST_CASE("transaction guard: copies in the undo log count against memory-limit"
   SECTION("a deleted value is not copied") {
     CHECK(small.exec({"DEL list", "APPEND k v"}) == "*2\r\n:1\r\n:1\r\n");
   }
+  SECTION("a dry run refuses only a command that may copy a large value") {
+    CHECK(small.exec({"CLIENT ID", "LTRIM list 6 -1", "APPEND k v"}) == kAborted);
+    CHECK(small.exec({"CLIENT ID", "LPUSH list a", "LPOP list"}).starts_with("*3\r\n"));
+    CHECK(small.exec({"CLIENT ID", "DEL list", "APPEND k v"}).starts_with("*3\r\n"));
+  }
   SECTION("a command that overflows the log commits") {
     CHECK(small.exec({"LTRIM list 6 -1", "APPEND k v"}) == "*2\r\n+OK\r\n:1\r\n");
   }

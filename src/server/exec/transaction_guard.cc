@@ -33,6 +33,15 @@ bool is_data_write(const command::Command& command) {
   return command.spec->handler != nullptr && command.may_change_data();
 }
 
+// Returns what the undo log may copy of the entry, beyond the size of the request and the reply.
+size_t undo_copy_bound(const command::Command& command, const store::Entry& entry) {
+  const store::Type type = entry.type();
+  const bool has_plain_members =
+      type == store::Type::list || type == store::Type::set || type == store::Type::zset;
+  if (has_plain_members && command.has(command::fast)) return 0;
+  return command.full_name == "del" || command.full_name == "unlink" ? 0 : entry.memory();
+}
+
 }  // namespace
 
 TransactionGuard::TransactionGuard(const Parts& parts)
@@ -150,11 +159,12 @@ bool TransactionGuard::try_command(const command::Command& command, Arguments ar
   // A script may have effects outside the data, so it must not run twice.
   if (spec.handler == nullptr || spec.group == command::CommandGroup::scripting) return true;
   if (command.may_change_data()) {
-    // At worst, the undo log copies all values that the command names.
     store::Keyspace& keyspace = parts_.storage.store().db(parts_.caller.db);
     size_t bytes = parts_.exec.undo().memory();
     for (const std::string_view key : keys_named_by(command, arguments)) {
-      if (const store::Entry* entry = keyspace.find(keyspace.hashed(key))) bytes += entry->memory();
+      if (const store::Entry* entry = keyspace.find(keyspace.hashed(key))) {
+        bytes += undo_copy_bound(command, *entry);
+      }
     }
     if (bytes > undo_max_) return false;
   }
