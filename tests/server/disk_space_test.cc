@@ -134,20 +134,21 @@ TEST_CASE_METHOD(SmallDisk, "disk space: a start uses the reserve", "[server]") 
 
 TEST_CASE_METHOD(SmallDisk, "disk space: a small shortage spares the files that undo a flush",
                  "[server]") {
-  constexpr uint64_t kLarger = 60'000'000;
+  constexpr uint64_t kLarger = 200'000'000;
   disk().set_capacity(kLarger);
   set("restore-retention-size", "1gb");
   advance_ms(1'100);
-  for (int i = 0; i < 1'000; ++i) REQUIRE(write(0) == "+OK\r\n");
+  for (int i = 0; i < 1'200; ++i) REQUIRE(write(0) == "+OK\r\n");
   for (const std::string_view command : {"SAVE", "FLUSHALL", "SAVE"}) {
     REQUIRE(ask({command}) == "+OK\r\n");
   }
   const DiskSpace& space = durability().space();
   const persistence::RetainedFiles& retained = durability().retention().files();
   REQUIRE(retained.bytes() > 8'000'000);
-  disk().set_capacity(kLarger - space.available_bytes() + space.wanted_bytes() - 100'000);
+  // The reserve is 20 MB. At 40 MB, all retained files would go at once.
+  disk().set_capacity(kLarger - space.available_bytes() + 55'000'000);
   advance_ms(3'000);
-  CHECK_FALSE(space.is_short());
+  CHECK(space.available_bytes() >= 60'000'000);
   CHECK(retained.points().size() == 2);
 }
 

@@ -85,6 +85,8 @@ class DiskSpace {
 
   [[nodiscard]] uint64_t available_bytes() const { return available_; }
 
+  [[nodiscard]] uint64_t reserve_bytes() const { return reserve_; }
+
   // After a failed write the log writes all unsynced bytes again, so they must fit in the reserve.
   [[nodiscard]] uint64_t unsynced_bytes_max() const {
     return is_scarce() ? reserve_ / 2 : UINT64_MAX;

@@ -8,6 +8,7 @@
 #include "persistence/log_files.h"
 #include "persistence/reserve.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
 #include "server/storage/durability.h"
 
 namespace quoris::server {
@@ -81,7 +82,11 @@ void Retention::tick(uint64_t snapshot_bytes) {
   if (files_.bytes() > 0) check_free_space(wanted_free_bytes());
 }
 
-uint64_t Retention::wanted_free_bytes() const { return snapshot_bytes_ + kFreeBytesMin; }
+// At two reserves DiskSpace removes all files at once, so the least useful ones go at three.
+uint64_t Retention::wanted_free_bytes() const {
+  const DiskSpace& space = durability_.space();
+  return snapshot_bytes_ + std::max(kFreeBytesMin, 3 * space.reserve_bytes());
+}
 
 void Retention::check_free_space(uint64_t wanted) {
   if (is_checking_space_ || is_removing()) return;
