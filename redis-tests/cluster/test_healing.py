@@ -48,3 +48,7 @@ class Healing(ClusterTest):
         cluster.wait_agreed(3, DOWN_S + LEAVE_S)
         self.assertCountEqual(holders(new, "key"), [first.name, dead.name, new.name])
         self.assertEqual(dead.ask("GET", "key"), "kept")
+
+        second.begin()
+        cluster.wait_agreed(4, RETURN_S + JOIN_S)
+        self.assertEqual(first.info("cluster")["cluster_split_state"], "unsplit")

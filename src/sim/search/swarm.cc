@@ -154,6 +154,10 @@ void Swarm::draw_healing() {
   if (!is_open("scenario") || std::ranges::any_of(options_.scenarios, is_exclusive)) return;
   SimRng draws = rng("healing");
   if (options_.machines() <= options_.replication_factor || !draws.chance(300)) return;
+  if (!is_open("faults") || options_.fault_kinds.empty()) return;
+  // A member is vacated only if it stays away while enough others are healthy.
+  add_fault(options_, FaultKind::long_cut);
+  options_.fault_gap_us = std::max<uint64_t>(options_.fault_gap_us, 2 * kUsPerSecond);
   options_.settings.emplace_back("heal-after", "1");
   if (draws.chance(400)) options_.settings.emplace_back("forget-after", "1");
 }
