@@ -77,6 +77,15 @@ bool counts_again(const ClusterMap& map, const Member& member) {
   return counted < map.replication_wanted;
 }
 
+// The member and another one count as one, but only while both are listed.
+bool shares_its_place(const ClusterMap& map, NodeNumber node) {
+  return std::ranges::any_of(split_state(map).replacements, [&](const Replacement& pair) {
+    if (pair.replaced != node && pair.newcomer != node) return false;
+    const Member& other = *map.find(pair.replaced == node ? pair.newcomer : pair.replaced);
+    return !other.departs && !is_surplus(map, other.number);
+  });
+}
+
 }  // namespace
 
 uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting) {
@@ -99,7 +108,7 @@ std::vector<MapChange> mark_joiner(const ClusterMap& map, const Member& joiner) 
     if (successor_of(map, member) == &joiner) predecessor = member.number;
   }
   const bool returns =
-      is_surplus(map, predecessor) ||
+      is_surplus(map, predecessor) || shares_its_place(map, predecessor) ||
       std::ranges::count(forgotten_members(map), joiner.name, &ForgottenMember::name) > 0;
   if (returns && is_unsplit(map)) marks.emplace_back(mark_surplus(joiner.number));
   if (has_first_members(map)) marks.push_back(mark_replacing(joiner.number, predecessor));

@@ -323,6 +323,29 @@ TEST_CASE("healer: a replaced member's return causes no split, but growth does",
   CHECK(is_split_due(cluster.map));
 }
 
+TEST_CASE("healer: a rejoin causes no split after an unneeded replacement", "[control]") {
+  Healing cluster("aaa");
+  for (const auto& [name, value] : topology::growable_settings(16))
+    cluster.map.put_setting(name, value);
+  cluster.kill(3);
+  cluster.run(2);
+  cluster.add();
+  cluster.run(2);
+  cluster.start(3);
+  cluster.run(5);
+  REQUIRE_FALSE(is_split_due(cluster.map));
+  const uint16_t damaged = GENERATE(as<uint16_t>(), 3, 4);
+  cluster.kill(damaged);
+  cluster.run(2);
+  cluster.add('a', cluster.member(damaged).name);
+  cluster.run(5);
+  REQUIRE_FALSE(cluster.lists(damaged));
+  REQUIRE_FALSE(is_split_due(cluster.map));
+  cluster.add();
+  cluster.run(1);
+  CHECK(is_split_due(cluster.map));
+}
+
 TEST_CASE("healer: the record of forgotten members has a limit, and fits", "[control]") {
   Healing cluster("aaa");
   for (uint16_t number = 4; number <= 4 + topology::kForgottenMax; ++number) {

@@ -190,6 +190,9 @@ class Owner final : public raft::StorageOwner {
 TEST_CASE("recover: an outdated copy becomes the member's directory", "[control]") {
   Survivor survivor;
   survivor.cluster.map.find(kSelf)->boot = BootNumber{5};
+  for (topology::Partition& partition : survivor.cluster.map.partitions) {
+    if (partition.primary.node == kSelf) partition.primary.boot = BootNumber{5};
+  }
   survivor.snapshot.data = topology::encode_map(survivor.cluster.map);
   survivor.file.tokens = {11};
   survivor.write();
