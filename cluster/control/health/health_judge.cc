@@ -38,6 +38,25 @@ uint64_t lower_median(std::vector<uint64_t> values) {
   return values[(values.size() - 1) / 2];
 }
 
+// Noise on a busy machine must not restart the wait, but a frequent symptom must outweigh it.
+uint64_t count_tolerable(uint64_t total_us, uint64_t step_us, bool is_tolerable) {
+  return is_tolerable ? total_us + step_us : total_us - std::min(total_us, 2 * step_us);
+}
+
+// Adds one round to the evidence in a member's record.
+void weigh_symptom(auto& record, uint64_t step_us, uint64_t confirm_us) {
+  if (record.symptom == Degradation::none) {
+    record.evidence_us -= std::min(record.evidence_us, step_us);
+    record.well_us += step_us;
+    if (record.evidence_us == 0) record.slowness.reset();
+  } else {
+    record.evidence_us = std::min(record.evidence_us + step_us, confirm_us);
+    record.well_us = 0;
+  }
+  const bool is_confirmed = record.confirmed_us > 0 || record.evidence_us == confirm_us;
+  record.confirmed_us = is_confirmed && record.evidence_us > 0 ? record.confirmed_us + step_us : 0;
+}
+
 // Compares the members that are in service with each other, as of one probe round.
 class Comparison {
  public:
@@ -117,6 +136,13 @@ class Comparison {
     return std::ranges::any_of(reports_, complains) && !is_slowed_by_work(member);
   }
 
+  // Returns true if the member would have no symptom without a mark.
+  [[nodiscard]] bool is_within(const ClusterMap& map, NodeNumber member, uint64_t limit_us,
+                               uint64_t ratio) const {
+    return symptom(member, limit_us) == Degradation::none && !is_bottleneck(map, member) &&
+           !has_slow_disk(member, topology::degraded_latency_us(map), ratio);
+  }
+
  private:
   [[nodiscard]] std::vector<uint64_t> round_trips_to(NodeNumber member) const {
     std::vector<uint64_t> seen;
@@ -180,13 +206,11 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
       continue;
     }
     const bool is_tolerable =
-        comparison.symptom(member.number, limit_us) == Degradation::none &&
-        !comparison.has_slow_disk(member.number, floor_us, options_.slow_ratio);
-    record.tolerable_us = is_tolerable
-                              ? std::min(record.tolerable_us + step_us, 3 * record.hold_us)
-                              : record.tolerable_us - std::min(record.tolerable_us, step_us);
+        !without_map.contains(member.number) &&
+        comparison.is_within(map, member.number, limit_us, options_.slow_ratio);
+    record.tolerable_us = count_tolerable(record.tolerable_us, step_us, is_tolerable);
     // Only `slow` has hysteresis, and that ends. Otherwise a distant member would stay marked.
-    const bool was_slow = mark == Degradation::slow && record.tolerable_us < 2 * record.hold_us;
+    const bool was_slow = mark == Degradation::slow;
     record.symptom = comparison.symptom(member.number, was_slow ? limit_us / 2 : limit_us);
     if (record.symptom == Degradation::slow) {
       record.slowness = Slowness{.latency_us = comparison.round_trip_us(member.number),
@@ -212,19 +236,12 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
       record.slowness = Slowness{.is_bottleneck = true};
     }
     if (without_map.contains(member.number)) record.symptom = Degradation::unreachable;
-    if (record.symptom == Degradation::none) {
-      record.evidence_us -= std::min(record.evidence_us, step_us);
-      record.well_us += step_us;
-      if (record.evidence_us == 0) record.slowness.reset();
-    } else {
-      record.evidence_us =
-          std::min(record.evidence_us + step_us, options_.confirm_rounds * round_us);
-      record.well_us = 0;
+    if (was_slow && is_tolerable && 2 * record.tolerable_us >= 5 * record.hold_us) {
+      record.symptom = Degradation::none;
+      record.evidence_us = 0;
+      record.well_us = record.hold_us;
     }
-    const bool is_confirmed =
-        record.confirmed_us > 0 || record.evidence_us == options_.confirm_rounds * round_us;
-    record.confirmed_us =
-        is_confirmed && record.evidence_us > 0 ? record.confirmed_us + step_us : 0;
+    weigh_symptom(record, step_us, options_.confirm_rounds * round_us);
   }
 }
 

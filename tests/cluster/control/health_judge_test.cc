@@ -172,7 +172,7 @@ TEST_CASE("health judge: a distant node recovers from a spike", "[health]") {
   test.delay_node(3, 60);  // brief noise does not restart the wait
   test.run(1);
   test.delay_node(3, 40);
-  CHECK(test.after(14) == "..s");
+  CHECK(test.after(10) == "..s");
   CHECK(test.after(3) == "...");
   CHECK(test.after(60) == "...");
 }
@@ -186,6 +186,7 @@ TEST_CASE("health judge: a thin link degrades one end, unless that end is busy",
   CHECK(test.after(3) == ".....");
   test.reports[node(3)].links[0].round_trip_us = kBottleneckRoundTripUs;
   CHECK(test.after(10) == "..s..");
+  for (int i = 0; i < 40; ++i) REQUIRE(test.after(1) == "..s..");
 }
 
 TEST_CASE("health judge: three failures in a minute are flapping", "[health]") {
