@@ -146,7 +146,7 @@ void Swarm::draw_follower() {
   }
 }
 
-// With the default delays, no run is long enough. Named and exclusive scenarios script their members.
+// No run outlasts the default delays. Named and exclusive scenarios script their members.
 void Swarm::draw_healing() {
   const auto is_exclusive = [](const std::string& name) {
     return find_scenario(name)->is_exclusive;
