@@ -4,7 +4,7 @@
 // has lost its end. The mark can, because it is set before a write is acknowledged. It is never
 // fsynced, so it says nothing after a reboot.
 //
-// The file holds three native 64-bit numbers: its own origin, the log's end at the start of the run,
+// The file holds three 64-bit numbers: its own origin, the log's end at the start of the run,
 // and the written end. The second one exposes a later run of a release that keeps no mark.
 #pragma once
 

@@ -58,8 +58,8 @@ class RaftStorage {
 
   [[nodiscard]] bool has_failed() const { return has_failed_; }
 
-  // Returns the name of a file that was deleted or truncated, unless a batch is about to replace the
-  // log. Raft::persist_all() is the remedy.
+  // Returns the name of a file that was deleted or truncated, unless a batch is about to replace
+  // the log. Raft::persist_all() is the remedy.
   [[nodiscard]] std::string_view find_lost_file() const;
 
   // Nothing is in flight or waits.

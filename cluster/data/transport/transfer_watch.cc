@@ -22,8 +22,8 @@ constexpr uint64_t kPausedSlowdown = 1'000;
 // A replica is reported after holding back an idle majority for this long. The health judge then
 // takes its own four seconds.
 constexpr uint64_t kBottleneckUs = 500'000;
-// Any other time counts this many times against that, so the majority must be idle three quarters of the
-// time. With less, heavy load would degrade whichever replica is the slowest.
+// Any other time counts this many times against that, so the majority must be idle three quarters
+// of the time. With less, heavy load would degrade whichever replica is the slowest.
 constexpr uint64_t kBottleneckDecay = 3;
 
 }  // namespace
