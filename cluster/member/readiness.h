@@ -3,7 +3,8 @@
 // Rolling updates stop the next node when this one is ready, and load balancers drop a node that is
 // not. So a starting node is ready only once it has all its replicas. A ready node stays ready
 // through short gaps (an epoch change, an election) and while rebalancing brings it more replicas,
-// because these affect all nodes at once. It is not ready while no partition has a majority. Time comes in as an argument.
+// because these affect all nodes at once. It is not ready while no partition has a majority.
+// Time comes in as an argument.
 #pragma once
 
 #include <cstdint>
