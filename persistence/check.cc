@@ -150,10 +150,11 @@ Result<bool> say_state(Disk& disk, const std::string& directory, const LineSink&
 
 Result<bool> check_directory(Disk& disk, const std::string& directory, const LineSink& out,
                              const CheckOthers& others) {
-  return say_state(
-      disk, directory, out, others,
-      fmt::format("`quoris check {} --repair` keeps the original files and drops the damaged parts",
-                  directory));
+  return say_state(disk, directory, out, others,
+                   fmt::format("`quoris check {} --repair` keeps the original files and drops the "
+                               "damaged parts. A cluster member needs no repair while its peers "
+                               "have a majority: start it, and it refills from them",
+                               directory));
 }
 
 Result<bool> dump_directory(Disk& disk, const std::string& directory, const LineSink& out) {

@@ -1,6 +1,6 @@
 // Announcer: brings the map up to date after restarts. Proposes this node's new boot number,
-// addresses, ports, host and declaration, and the addresses of members that it has found elsewhere. Also saves a
-// new cluster secret once a member has accepted it.
+// addresses, ports, host and declaration, and the addresses of members that it has found elsewhere.
+// Also saves a new cluster secret once a member has accepted it.
 #pragma once
 
 #include "cluster/control/peer_directory.h"

@@ -1,7 +1,7 @@
 // TransactionGuard: makes one EXEC take effect completely or not at all when memory runs out.
 //
-// The transaction aborts if a write is refused for memory. It also aborts if a read is refused and a
-// later write names the same key, so that `LRANGE; DEL` can't delete what nobody has read.
+// The transaction aborts if a write is refused for memory. It also aborts if a read is refused and
+// a later write names the same key, so that `LRANGE; DEL` can't delete what nobody has read.
 //
 // The commands up to the last one that can abort run in an UndoScope; most transactions need none.
 // If one of them can't be undone, such as CONFIG SET, a dry run of the data commands decides first.
