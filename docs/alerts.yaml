@@ -236,7 +236,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            A member is down, stale or suspect. Start or replace the node. If it is stale, check its clock and its disk.
+            A member is down, stale or suspect. Start or replace the node, or let a spare take over after `heal-after`. If it is stale, check its clock and its disk.
       - alert: QuorisMemberDegraded
         expr: >-
           max by (job) (quoris_condition{name="member-degraded"})
