@@ -61,6 +61,7 @@ TEST_CASE("search: seeds cover every cluster size, partition count, policy and f
 TEST_CASE("search: a third of the seeds draw an exclusive scenario, and each is drawn", "[sim]") {
   SimOptions asked = options_of({});
   asked.given.erase("follower");
+  asked.given.erase("split");
   std::set<std::string> names;
   size_t exclusive = 0;
   for (uint64_t seed = 1; seed <= 6'000; ++seed) {
