@@ -36,6 +36,16 @@ TEST_CASE("platform: it fails only with a planted bug", "[sim]") {
   check_fails_only_with({{.name = bug}}, one_round(action, "1", nodes), {.checker = "platform"});
 }
 
+TEST_CASE("platform: it notices a failed write while every verdict is green", "[sim]") {
+  check_fails_only_with({{.name = "verdict: it is always green"}}, one_round("disks", "1"),
+                        {.checker = "platform", .words = "green, but a write"});
+}
+
+TEST_CASE("platform: it notices a lost write", "[sim]") {
+  check_fails_only_with({{.name = "data: a reply does not wait for a quorum"}},
+                        one_round("outage", "4"), {.checker = "platform", .words = " 0 times"});
+}
+
 TEST_CASE("platform: it refuses further faults", "[sim]") {
   const Result<SimOptions> options = parse_sim_options(
       std::vector<std::string>{"--search", "--scenario", "platform", "--faults", "kill"});

@@ -5,6 +5,7 @@
 
 #include "base/append_format.h"
 #include "base/log_line.h"
+#include "base/planted.h"
 #include "cluster/member/member.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/following_report.h"
@@ -69,6 +70,7 @@ std::string Verdict::describe() const {
 
 Verdict verdict_of(Modules& node) {
   Verdict verdict;
+  if (QUORIS_PLANTED("verdict: it is always green")) return verdict;
   const RaisedConditions own = node_conditions(node);
   for (const auto& [condition, detail] : own.all()) verdict.add(condition, detail);
   node.runtime.edge().run_unmetered([&node, &verdict] {
