@@ -437,6 +437,8 @@ class From030(AnyRelease, MovingTest, Ends):
             self.restart_as(cluster, node, QUORIS)
         wait_for("yes")
         del last.environment["QUORIS_HOST_ID"]
+        # At the address of the others it would be known to share a host with one of them.
+        last.host = last.environment["QUORIS_ANNOUNCE_HOST"] = "127.0.0.3"
         self.restart_as(cluster, last, self.older)
         wait_for("unknown")
 
