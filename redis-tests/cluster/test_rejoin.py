@@ -77,23 +77,24 @@ class Rejoin(ClusterTest):
         node.begin()
         self.wait_rejoined(cluster, node)
 
-    def test_a_forgotten_member_returns_as_a_spare(self):
+    def quickly_healing_cluster(self):
         cluster = self.filled_cluster("--auto-split", "no", "--heal-after", "1",
                                       "--forget-after", "1")
-        node = cluster.nodes[2]
         cluster.add().begin()
         cluster.wait_agreed(4, JOIN_S)
+        return cluster
+
+    def test_a_forgotten_member_returns_as_a_spare(self):
+        cluster = self.quickly_healing_cluster()
+        node = cluster.nodes[2]
         node.kill()
         cluster.wait_agreed(3, REJOIN_S, among=cluster.others(node))
         node.begin()
         self.wait_rejoined(cluster, node)
 
     def test_a_member_that_was_forgotten_while_it_ran_keeps_its_settings(self):
-        cluster = self.filled_cluster("--auto-split", "no", "--heal-after", "1",
-                                      "--forget-after", "1")
+        cluster = self.quickly_healing_cluster()
         node = cluster.nodes[2]
-        cluster.add().begin()
-        cluster.wait_agreed(4, JOIN_S)
         node.call("CONFIG", "SET", "requirepass", "password")
         node.login = ("default", "password")
         node.hold()
