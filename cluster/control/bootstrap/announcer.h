@@ -24,6 +24,8 @@ class Announcer {
 
   void set_slots_ports(const topology::SlotsPorts& ports) { slots_ports_ = ports; }
 
+  void set_sentinel_port(uint16_t port) { sentinel_port_ = port; }
+
   void set_slots_mode(bool has_mode) { has_slots_mode_ = has_mode; }
 
   void set_host_identity(const std::optional<topology::HostIdentity>& host) { host_ = host; }
@@ -48,6 +50,7 @@ class Announcer {
   ProposeChange propose_;
   uint16_t tls_port_ = 0;
   topology::SlotsPorts slots_ports_;
+  uint16_t sentinel_port_ = 0;
   bool has_slots_mode_ = false;
   std::optional<topology::HostIdentity> host_;
   std::optional<std::vector<topology::Setting>> declaration_;

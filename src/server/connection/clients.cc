@@ -47,22 +47,28 @@ StreamHandler* Clients::accept(std::unique_ptr<Stream> stream) {
   return accept_at(ClientPort::usual, std::move(stream));
 }
 
-StreamHandler* Clients::accept_at(ClientPort port, std::unique_ptr<Stream> stream) {
-  const auto refuse = [&](std::string_view why) -> StreamHandler* {
+bool Clients::admit(Stream& stream) {
+  const auto refuse = [&](std::string_view why) {
     ++runtime_.stats().connections_rejected;
     ByteChain bytes;
     bytes.append(why);
-    stream->write(std::move(bytes));  // what fits into the socket's buffer; nobody waits for more
-    return nullptr;
+    stream.write(std::move(bytes));  // what fits into the socket's buffer; nobody waits for more
+    return false;
   };
   if (runtime_.is_leaving() || runtime_.env().clock.monotonic_ns() < refuses_until_ns_)
-    return nullptr;
+    return false;
   connections_.owner().before_accept();
   const SettingValues& values = runtime_.values();
-  if (count() >= static_cast<size_t>(values.maxclients)) return refuse(kTooManyClients);
-  if (values.protected_mode && connections_.owner().needs_no_password() && !stream->is_local()) {
+  if (count_on_all_ports() >= static_cast<size_t>(values.maxclients))
+    return refuse(kTooManyClients);
+  if (values.protected_mode && connections_.owner().needs_no_password() && !stream.is_local()) {
     return refuse(kProtected);
   }
+  return true;
+}
+
+StreamHandler* Clients::accept_at(ClientPort port, std::unique_ptr<Stream> stream) {
+  if (!admit(*stream)) return nullptr;
   ++runtime_.stats().connections_received;
   Session& session = open(std::move(stream));
   session.port = port;

@@ -54,6 +54,14 @@ class Clients final : public StreamAcceptor {
 
   [[nodiscard]] size_t count() const { return sessions_.size(); }
 
+  // Connections to `sentinel-port` have no session, but count against `maxclients`.
+  void set_sentinel_clients(size_t clients) { sentinel_clients_ = clients; }
+
+  [[nodiscard]] size_t count_on_all_ports() const { return count() + sentinel_clients_; }
+
+  // Returns false if a new connection must be dropped. It has then been told why.
+  [[nodiscard]] bool admit(Stream& stream);
+
   // All sessions, in the order of their ids.
   [[nodiscard]] std::vector<Session*> all();
 
@@ -159,6 +167,7 @@ class Clients final : public StreamAcceptor {
   std::vector<SessionId> closed_;
   std::vector<Session*> monitors_;
   RemoteMonitors remote_monitors_;
+  size_t sentinel_clients_ = 0;
   size_t blocked_ = 0;
   size_t blocked_with_timeout_ = 0;
   uint64_t next_id_ = 1;

@@ -234,6 +234,11 @@ struct SettingValues {
   int64_t cluster_announce_slots_replica_port = 0;
   int64_t cluster_announce_tls_slots_port = 0;
   int64_t cluster_announce_tls_slots_replica_port = 0;
+  int64_t sentinel_port = 0;
+  int64_t cluster_announce_sentinel_port = 0;
+  bool tls_sentinel = false;
+  std::string sentinel_master_name;
+  std::string sentinel_password;
   std::string announce_host;
   std::string host_id;
   std::string rack;
