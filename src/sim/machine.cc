@@ -107,6 +107,11 @@ void Machine::let_start() {
   if (state_ == State::idle) start_soon();
 }
 
+void Machine::set_flag(const std::string& name, const std::string& value) {
+  std::erase_if(options_.settings, [&name](const auto& flag) { return flag.first == name; });
+  options_.settings.emplace_back(name, value);
+}
+
 void Machine::start() {
   QUORIS_ASSERT(state_ == State::idle && is_deployed_);
   world_.queue().cancel(start_event_);

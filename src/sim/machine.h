@@ -120,6 +120,15 @@ class Machine final : private server::NodeEdge,
   // The hook may change the cluster flags of each later process.
   void set_start_hook(StartHook hook) { start_hook_ = std::move(hook); }
 
+  // Gives each later process this flag.
+  void set_flag(const std::string& name, const std::string& value);
+
+  // The hook is called before each iteration of the process's loop, and before each of its timers.
+  void set_entry_hook(const std::function<void()>& hook) {
+    loop_.set_before_iteration(hook);
+    timers_.set_before_firing(hook);
+  }
+
   // Its node is to leave the cluster: when the process ends because it was removed the machine is
   // retired.
   void expect_removal() { is_leaving_ = true; }

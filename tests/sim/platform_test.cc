@@ -20,6 +20,7 @@ TEST_CASE("platform: updates and accidents end green and without loss", "[sim]")
       {"clone", "1"},
       {"damage", "4"},
       {"outage", "1"},
+      {"standby", "1"},
   }));
   const SimOptions options = one_round(action, partitions);
   const SimReport report = run_simulation(options, 1);
@@ -31,6 +32,7 @@ TEST_CASE("platform: it fails only with a planted bug", "[sim]") {
   const auto [action, nodes, bug] = GENERATE(table<std::string, std::string, const char*>({
       {"outage", "4", "healing: a vacated member is dropped at once"},
       {"replace", "3", "healing: a newcomer is ready at once"},
+      {"reconfigure", "3", "declared: a majority overrules a running member"},
       {"disks", "3", "disk space: there is no reserve"},
   }));
   check_fails_only_with({{.name = bug}}, one_round(action, "1", nodes), {.checker = "platform"});

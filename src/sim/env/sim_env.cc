@@ -118,6 +118,7 @@ void SimTimers::fire(uint64_t id) {
   }
   const std::function<void()> callback = std::move(found->second.callback);
   timers_.erase(found);
+  if (before_firing_) before_firing_();
   callback();
   if (after_fired_) after_fired_();
 }

@@ -135,6 +135,8 @@ class SimTimers final : public Timers {
 
   void resume();
 
+  void set_before_firing(std::function<void()> before) { before_firing_ = std::move(before); }
+
   // Called behind each callback: its loop has a turn then.
   void set_after_fired(std::function<void()> after) { after_fired_ = std::move(after); }
 
@@ -155,6 +157,7 @@ class SimTimers final : public Timers {
   SimClock& clock_;
   std::unordered_map<uint64_t, Timer> timers_;
   std::vector<uint64_t> overdue_;  // while it is paused
+  std::function<void()> before_firing_;
   std::function<void()> after_fired_;
   uint64_t next_id_ = 1;
   bool paused_ = false;

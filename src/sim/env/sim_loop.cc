@@ -38,6 +38,7 @@ void SimLoop::iterate() {
   if (paused_) return;
   if (clock_.now_us() > queue_.now_us()) return wake();  // it is still at work
   if (std::exchange(yields_, false)) return wake();
+  if (before_iteration_) before_iteration_();
   clock_.spend_us(kIterationUs);
   if (!ready_.empty()) {
     for (const auto& source : std::exchange(ready_, {})) {

@@ -58,6 +58,8 @@ class SimLoop {
   // Null: nobody has turns.
   void set_turn_handler(TurnHandler* handler) { handler_ = handler; }
 
+  void set_before_iteration(std::function<void()> before) { before_iteration_ = std::move(before); }
+
   // Called behind each turn.
   void set_after_turn(std::function<void()> after) { after_turn_ = std::move(after); }
 
@@ -83,6 +85,7 @@ class SimLoop {
   EventQueue& queue_;
   SimClock& clock_;
   TurnHandler* handler_ = nullptr;
+  std::function<void()> before_iteration_;
   std::function<void()> after_turn_;
   std::vector<std::shared_ptr<LoopSource>> ready_;
   std::vector<std::function<void()>> deferred_;

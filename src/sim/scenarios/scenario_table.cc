@@ -48,8 +48,10 @@ extern const ScenarioRow kPlatformDamageScenario;
 extern const ScenarioRow kPlatformDestroyScenario;
 extern const ScenarioRow kPlatformDisksScenario;
 extern const ScenarioRow kPlatformOutageScenario;
+extern const ScenarioRow kPlatformReconfigureScenario;
 extern const ScenarioRow kPlatformReplaceScenario;
 extern const ScenarioRow kPlatformRestartScenario;
+extern const ScenarioRow kPlatformStandbyScenario;
 extern const ScenarioRow kPlatformSurgeScenario;
 extern const ScenarioRow kQueuesScenario;
 extern const ScenarioRow kQuickRestartsScenario;
@@ -133,8 +135,10 @@ constexpr std::array kScenarioRows = {
     &kPlatformDestroyScenario,       //
     &kPlatformDisksScenario,         //
     &kPlatformOutageScenario,        //
+    &kPlatformReconfigureScenario,   //
     &kPlatformReplaceScenario,       //
     &kPlatformRestartScenario,       //
+    &kPlatformStandbyScenario,       //
     &kPlatformSurgeScenario,         //
     &kQueuesScenario,                //
     &kQuickRestartsScenario,         //

@@ -262,7 +262,7 @@ bool Swarm::draw_platform() {
   }
   const ScenarioRow& row = *find_scenario("platform");
   if (options_.upgrade_from != nullptr || !rng(row.name).chance(row.permille)) return false;
-  options_.scenarios.emplace_back(row.name);
+  options_.scenarios.emplace_back(rng("two sites").chance(300) ? "platform-standby" : row.name);
   return true;
 }
 

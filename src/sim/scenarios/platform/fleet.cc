@@ -59,6 +59,10 @@ std::vector<Machine*> Fleet::running() const {
   return found;
 }
 
+void Fleet::declare(const std::string& name, const std::string& value) {
+  for (size_t i = 0; i < world_.nodes(); ++i) world_.machine(i).set_flag(name, value);
+}
+
 Machine& Fleet::allocate(const Machine& model) {
   QUORIS_ASSERT(!unused_.empty());
   Machine& machine = *unused_.front();

@@ -32,6 +32,9 @@ class Fleet {
 
   [[nodiscard]] Flags& flags(const Machine& machine) { return flags_[machine.index()]; }
 
+  // Changes a flag of the template. Running processes keep theirs.
+  void declare(const std::string& name, const std::string& value);
+
   // Returns an empty machine with the flags of `model`. Its address has been unused the longest.
   [[nodiscard]] Machine& allocate(const Machine& model);
   void give_new_name(const Machine& machine);

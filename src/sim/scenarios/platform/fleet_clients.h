@@ -1,4 +1,6 @@
 // FleetClients: clients that push unique values at QUORUM, and the check that none is lost.
+//
+// The clients of a standby write at its source, and wait until each of its members has the value.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +22,14 @@ class FleetClients {
   enum class Access : uint8_t { read, write };
 
   // `complain` is called for each read that lacks an acknowledged value, or has a wrong one.
-  FleetClients(World& world, Fleet& fleet, Report complain);
+  // `source` is null unless the fleet is a standby.
+  FleetClients(World& world, Fleet& fleet, Report complain, FleetClients* source);
 
   // Keeps writing through random ready members, as behind a load balancer.
   void start();
+
+  // Keeps writing new keys with a TTL, which the cluster has to evict.
+  void fill_cache();
 
   // Reads or writes a key of each partition through every running member. `done` gets one of the
   // errors, or an empty string. REQUIRES: a member runs.
@@ -39,13 +45,19 @@ class FleetClients {
   };
 
   [[nodiscard]] ScriptedClient& client_of(const Machine& machine);
+  using Request = std::function<void(const Machine&, size_t list, const Report&)>;
+
+  void ask_all(const Request& request, const Report& done);
   void push(const Machine& machine, size_t list, const ScriptedClient::Done& done);
   void read(const Machine& machine, size_t list, const ScriptedClient::Done& done);
-  void check(size_t list, const Reply& reply);
+  void await_arrival(const Machine& machine, size_t list, uint64_t due_us, const Report& done);
+  // Returns what is wrong with a list. It must have the values acknowledged before `due_us`.
+  [[nodiscard]] std::string fault_in(size_t list, const Reply& reply, uint64_t due_us) const;
 
   World& world_;
   Fleet& fleet_;
   Report complain_;
+  FleetClients* source_;
   SimRng rng_;
   std::vector<std::string> keys_;       // one list in each partition
   std::deque<ScriptedClient> clients_;  // by machine

@@ -17,7 +17,7 @@ void GreenChecker::start() {
   is_probing_ = true;
   clients_.probe(FleetClients::Access::write, [this, now_us](const std::string& error) {
     is_probing_ = false;
-    if (fleet_.last_event_us() >= now_us) return;
+    if (last_event_us() >= now_us) return;
     if (!error.empty()) return complain_("every verdict is green, but " + error);
     passed_us_ = now_us;
   });
@@ -28,7 +28,12 @@ std::string GreenChecker::why_not_safe() const {
 }
 
 uint64_t GreenChecker::steady_from_us() const {
-  return std::max(last_objection_us_, fleet_.last_event_us()) + kSteadyUs;
+  return std::max(last_objection_us_, last_event_us()) + kSteadyUs;
+}
+
+uint64_t GreenChecker::last_event_us() const {
+  if (source_ == nullptr) return fleet_.last_event_us();
+  return std::max(fleet_.last_event_us(), source_->steady_from_us() - kSteadyUs);
 }
 
 std::string GreenChecker::why_not_green() const {

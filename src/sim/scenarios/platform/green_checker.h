@@ -2,6 +2,7 @@
 //
 // Once the verdicts of all running members have been green for five seconds without a new fault, a
 // write to each partition must succeed through each of them. An older fault may still be on.
+// A standby must receive its source's writes while both are green.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +18,14 @@ class GreenChecker {
  public:
   static constexpr uint64_t kSteadyUs = 5 * kUsPerSecond;
 
-  GreenChecker(World& world, Fleet& fleet, FleetClients& clients, FleetClients::Report complain)
-      : world_(world), fleet_(fleet), clients_(clients), complain_(std::move(complain)) {}
+  // `source` is null unless the fleet is a standby.
+  GreenChecker(World& world, Fleet& fleet, FleetClients& clients, FleetClients::Report complain,
+               const GreenChecker* source)
+      : world_(world),
+        fleet_(fleet),
+        clients_(clients),
+        complain_(std::move(complain)),
+        source_(source) {}
 
   // Keeps polling the verdicts.
   void start();
@@ -30,11 +37,13 @@ class GreenChecker {
  private:
   [[nodiscard]] std::string why_not_green() const;
   [[nodiscard]] uint64_t steady_from_us() const;
+  [[nodiscard]] uint64_t last_event_us() const;
 
   World& world_;
   Fleet& fleet_;
   FleetClients& clients_;
   FleetClients::Report complain_;
+  const GreenChecker* source_;
   std::string last_objection_;
   uint64_t last_objection_us_ = 0;
   uint64_t passed_us_ = 0;  // when the last successful probe began

@@ -46,6 +46,21 @@ void Platform::restart() {
   }
 }
 
+void Platform::reconfigure() {
+  const std::vector<Machine*> machines = shuffled_members();
+  const int64_t before = machines.front()->node()->runtime().values().heal_after_s;
+  fleet_.declare("heal-after", std::to_string(before + 1));
+  for (Machine* machine : machines) {
+    if (machine == machines.back()) {
+      steps_.sleep(kHeldFaultUs);
+      await_heal_after(before);
+    }
+    stop(*machine);
+    start_again(*machine);
+  }
+  await_heal_after(before + 1);
+}
+
 void Platform::replace() {
   const bool keeps_names = rng_.chance(250);
   for (Machine* machine : shuffled_members()) {
@@ -237,6 +252,17 @@ void Platform::launch_successor(Machine& old, bool keeps_name) {
     if (!keeps_name) fleet_.give_new_name(successor);
     fleet_.launch(successor);
     await_ready(successor);
+  });
+}
+
+void Platform::await_heal_after(int64_t seconds) {
+  steps_.await([this, seconds] {
+    for (Machine* machine : fleet_.running()) {
+      const int64_t value = machine->node()->runtime().values().heal_after_s;
+      if (value == seconds) continue;
+      return fmt::format("{} has heal-after {} instead of {}", machine->name(), value, seconds);
+    }
+    return std::string();
   });
 }
 

@@ -20,6 +20,8 @@ class Platform {
 
   // Restarts each member in turn. Some volumes move to another machine.
   void restart();
+  // Rolls out a new value of a cluster-wide setting, which must apply at the end, and not before.
+  void reconfigure();
   // Deletes each member in turn, and then launches an empty one.
   void replace();
   // Launches each empty member first, and deletes an old one when the new one is ready.
@@ -49,6 +51,7 @@ class Platform {
   void start_again(Machine& machine);
   void release(Machine& machine);
   void launch_successor(Machine& old, bool keeps_name);
+  void await_heal_after(int64_t seconds);
   void await_ready(Machine& machine);
   void destroy_and(const std::function<void()>& end_fault);
   void hold_fault(uint64_t duration_us, const std::function<void()>& end_fault);

@@ -2,11 +2,13 @@
 //
 // Each round is one action of the platform. The action must finish, every member must become ready,
 // green must return, and every acknowledged write must be there. The last round destroys a node.
+// With a standby, each round acts on one of the two sites.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <memory>
 
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/platform/platform.h"
@@ -27,20 +29,46 @@ constexpr auto kPlatformActions = std::to_array<PlatformAction>({
     {"platform-destroy", &Platform::destroy},
     {"platform-disks", &Platform::fill_disks},
     {"platform-outage", &Platform::cause_outage},
+    {"platform-reconfigure", &Platform::reconfigure},
     {"platform-replace", &Platform::replace},
     {"platform-restart", &Platform::restart},
     {"platform-surge", &Platform::surge},
 });
 
+constexpr std::string_view kTwoSitesScenario = "platform-standby";
+
+// One cluster, with its platform and its checks.
+struct PlatformSite {
+  PlatformSite(World& machines, StepQueue& steps, const FleetClients::Report& fail,
+               PlatformSite* source)
+      : world(machines),
+        fleet(world),
+        clients(world, fleet, fail, source != nullptr ? &source->clients : nullptr),
+        green(world, fleet, clients, fail, source != nullptr ? &source->green : nullptr),
+        platform(world, fleet, clients, green, steps) {}
+
+  World& world;
+  Fleet fleet;
+  FleetClients clients;
+  GreenChecker green;
+  Platform platform;
+};
+
 class PlatformScenario final : public Scenario {
  public:
-  explicit PlatformScenario(const Context& context) : Scenario(context) {}
+  explicit PlatformScenario(const Context& context) : Scenario(context) {
+    sites_.emplace_back(
+        world(), steps_, [this](const std::string& text) { fail(text); }, nullptr);
+    if (context.options.scenarios.front() == kTwoSitesScenario) add_standby();
+  }
 
   [[nodiscard]] std::string_view name() const override { return "platform"; }
 
   void start() override {
-    clients_.start();
-    green_.start();
+    if (standby_world_) standby_world_->start();
+    sites_.front().clients.start();
+    if (is_cache_) sites_.front().clients.fill_cache();
+    for (PlatformSite& site : sites_) site.green.start();
     check_recovery();
     steps_.then([this] { begin_round(); });
     poll();
@@ -49,13 +77,37 @@ class PlatformScenario final : public Scenario {
   [[nodiscard]] bool is_idle() const override { return steps_.is_empty() || !complaints().empty(); }
 
   [[nodiscard]] std::vector<std::string> measurements() const override {
-    return {fmt::format("{} acknowledged writes through {}", clients_.acknowledged(),
+    return {fmt::format("{} acknowledged writes through {}", sites_.front().clients.acknowledged(),
                         fmt::join(rounds_, ", "))};
   }
 
  private:
   static constexpr uint64_t kPollUs = 50'000;
   static constexpr size_t kQuotedLinesMax = 60;
+
+  // The standby's flags name only the source's first machine, which the platform may delete.
+  void add_standby() {
+    World::Options options = world().options();
+    options.seed = rng_.below(UINT64_MAX);
+    options.is_growable = rng_.chance(500);
+    options.partitions = options.is_growable ? 2 : 4;
+    standby_world_ = std::make_unique<World>(options, world());
+    standby_world_->add_observer(*this);
+    const auto report = [this](const std::string& text) { fail("at the standby, " + text); };
+    Fleet& fleet = sites_.emplace_back(*standby_world_, steps_, report, &sites_.front()).fleet;
+    fleet.declare("replicaof",
+                  fmt::format("{} {}", address_of(world().machine(0)), Machine::kClientPort));
+    is_cache_ = rng_.chance(400);
+    if (!is_cache_) return;
+    for (PlatformSite& site : sites_) {
+      site.fleet.declare("maxmemory", "2mb");
+      site.fleet.declare("maxmemory-policy", "volatile-lru");
+    }
+  }
+
+  [[nodiscard]] std::string address_of(const Machine& machine) {
+    return world().network().address(machine.host());
+  }
 
   void poll() {
     if (const std::string obstacle = steps_.advance(); !obstacle.empty()) fail(obstacle);
@@ -75,38 +127,46 @@ class PlatformScenario final : public Scenario {
 
   void begin_round() {
     log_.clear();
+    const bool is_at_standby = standby_world_ && rng_.chance(500);
+    Platform& platform = sites_[is_at_standby ? 1 : 0].platform;
     if (!rounds_.empty() && world().now_us() >= context().options.time_us) {
-      platform_.destroy();
+      platform.destroy();
       return check_recovery();
     }
     const PlatformAction& action = draw_action();
-    rounds_.push_back(action.scenario);
-    std::invoke(action.queue, platform_);
+    rounds_.push_back(fmt::format("{}{}", action.scenario, is_at_standby ? " (standby)" : ""));
+    std::invoke(action.queue, platform);
     check_recovery();
     steps_.then([this] { begin_round(); });
   }
 
   void check_recovery() {
-    steps_.then([this] { platform_.await_all_ready(); });
-    steps_.await([this] { return green_.why_not_safe(); });
-    platform_.await_service(FleetClients::Access::read);
-    steps_.then([this] {
-      const bool has_split =
-          world().options().is_growable && newest_map(world())->partitions.size() > 1;
-      if (has_split) fail("the cluster has split");
-    });
+    for (PlatformSite& site : sites_) {
+      steps_.then([&site] { site.platform.await_all_ready(); });
+      steps_.await([&site] { return site.green.why_not_safe(); });
+      site.platform.await_service(FleetClients::Access::read);
+      steps_.then([this, &site] {
+        const bool has_split =
+            site.world.options().is_growable && newest_map(site.world)->partitions.size() > 1;
+        if (has_split) fail("the cluster has split");
+      });
+    }
   }
 
   void on_process(Machine& machine, ProcessEvent event) override {
     using enum ProcessEvent;
     const bool has_exited = event == gave_up || event == start_failed || event == stopped;
-    if (has_exited && !platform_.may_exit(machine)) fail(machine.name() + " exits by itself");
+    const auto allows = [&machine](const PlatformSite& site) {
+      return &site.world.machine(machine.index()) == &machine && site.platform.may_exit(machine);
+    };
+    if (has_exited && std::ranges::none_of(sites_, allows))
+      fail(machine.name() + " exits by itself");
   }
 
   void on_node_log(Machine& machine, LogLevel level, std::string_view line) override {
     if (level < LogLevel::notice) return;
     if (log_.size() == kQuotedLinesMax) log_.pop_front();
-    log_.push_back(fmt::format("\n    {} us, {}: {}", world().now_us(), machine.name(), line));
+    log_.push_back(fmt::format("\n    {} us, {}: {}", world().now_us(), address_of(machine), line));
   }
 
   void fail(std::string_view text) {
@@ -115,13 +175,11 @@ class PlatformScenario final : public Scenario {
   }
 
   SimRng rng_ = world().rng_for("rounds of the platform");
-  FleetClients::Report fail_ = [this](const std::string& text) { fail(text); };
   StepQueue steps_{world().queue()};
-  Fleet fleet_{world()};
-  FleetClients clients_{world(), fleet_, fail_};
-  GreenChecker green_{world(), fleet_, clients_, fail_};
-  Platform platform_{world(), fleet_, clients_, green_, steps_};
-  std::vector<std::string_view> rounds_;
+  std::unique_ptr<World> standby_world_;  // null without a standby
+  std::deque<PlatformSite> sites_;        // the source comes first
+  bool is_cache_ = false;
+  std::vector<std::string> rounds_;
   std::deque<std::string> log_;  // the end of this round's logs
 };
 
@@ -184,10 +242,14 @@ extern constexpr ScenarioRow kPlatformDisksScenario =
     platform_row("platform-disks", "the platform fills disks, and enlarges them");
 extern constexpr ScenarioRow kPlatformOutageScenario =
     platform_row("platform-outage", "the platform leaves a node dead, frozen or isolated");
+extern constexpr ScenarioRow kPlatformReconfigureScenario =
+    platform_row("platform-reconfigure", "the platform rolls out a new value of a setting");
 extern constexpr ScenarioRow kPlatformReplaceScenario =
     platform_row("platform-replace", "the platform deletes each machine, then adds an empty one");
 extern constexpr ScenarioRow kPlatformRestartScenario =
     platform_row("platform-restart", "the platform restarts each node, or moves its volume");
+extern constexpr ScenarioRow kPlatformStandbyScenario = platform_row(
+    kTwoSitesScenario, "the platform runs a source and its standby, often as full caches");
 extern constexpr ScenarioRow kPlatformSurgeScenario =
     platform_row("platform-surge", "the platform adds an empty machine, then deletes an old one");
 

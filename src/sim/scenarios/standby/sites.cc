@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "cluster/data/watcher.h"
 #include "cluster/raft/raft_files.h"
 #include "persistence/paths.h"
 #include "server/admin/failover/diverged_tail.h"
@@ -30,8 +29,6 @@ World::Options second_site_options(const World& first) {
 
 Sites::Sites(const Scenario::Context& context)
     : first_(context.world), faults_(context.faults), second_(second_site_options(first_), first_) {
-  // The hook is global, so its checkers would take both sites for one cluster.
-  if (second_.is_cluster()) data::Watcher::installed = nullptr;
   for_each_link([this](HostId from, HostId to) {
     first_.network().set_quality(from, to, {.latency_us = kRoundTripUs / 2});
   });

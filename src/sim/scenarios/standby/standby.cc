@@ -6,12 +6,14 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/units.h"
 #include "server/interop/journal/journal_client.h"
 #include "sim/scenarios/fault_free_scenario.h"
+#include "sim/scenarios/standby/site_checkers.h"
 #include "sim/scenarios/standby/site_writers.h"
 
 namespace quoris::sim {
@@ -24,6 +26,7 @@ class StandbyScenario : public Scenario {
   explicit StandbyScenario(const Context& context, size_t failovers = 0)
       : Scenario(context), failovers_wanted_(failovers) {
     sites_[1].add_observer(*this);
+    if (sites_[1].is_cluster()) site_checkers_.emplace(context, sites_[1]);
     for (ScriptedClient& client : operators_) client.allow_long_waits(true);
   }
 
@@ -258,6 +261,9 @@ class StandbyScenario : public Scenario {
   }
 
   void end() {
+    if (site_checkers_) {
+      for (const std::string& text : site_checkers_->complaints()) complain(text);
+    }
     is_over_ = true;
     writers_.stop();
     for (ScriptedClient& client : operators_) client.reconnect();
@@ -267,6 +273,7 @@ class StandbyScenario : public Scenario {
   size_t failovers_wanted_;
   SimRng rng_ = world().rng_for("rounds of the standby");
   Sites sites_{context()};
+  std::optional<SiteCheckers> site_checkers_;
   SiteWriters writers_{sites_};
   std::array<ScriptedClient, 2> operators_{ScriptedClient(sites_[0]), ScriptedClient(sites_[1])};
   Round round_;

@@ -1,0 +1,48 @@
+// SiteCheckers: the checkers of consensus and replication, for a second site that is a cluster.
+//
+// The run's own checkers watch the first site.
+#pragma once
+
+#include <array>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sim/check/commit_checker.h"
+#include "sim/check/copies_checker.h"
+#include "sim/check/lease_checker.h"
+#include "sim/check/map_change_checker.h"
+#include "sim/check/map_checker.h"
+#include "sim/check/raft_checker.h"
+#include "sim/check/replication_checker.h"
+#include "sim/check/tombstones_checker.h"
+#include "sim/scenarios/scenario.h"
+
+namespace quoris::sim {
+
+class SiteCheckers final : private Observer {
+ public:
+  // REQUIRES: no process has started.
+  SiteCheckers(const Scenario::Context& context, World& site);
+
+  [[nodiscard]] std::vector<std::string> complaints() const;
+
+ private:
+  void on_delivered(HostId from, HostId to, std::string_view bytes) override;
+
+  World& site_;
+  data::Watcher* first_watcher_ = data::Watcher::installed;  // until the checkers below replace it
+  Losses losses_;
+  RaftChecker raft_{site_};
+  MapChecker maps_{site_};
+  MapChangeChecker map_changes_{site_};
+  LeaseChecker leases_{site_, maps_};
+  ReplicationChecker replication_{site_, losses_};
+  CommitChecker commits_{site_, losses_, replication_};
+  CopiesChecker copies_{site_};
+  TombstonesChecker tombstones_{site_};
+  std::array<Checker*, 9> all_ = {&losses_,      &raft_,   &maps_,       &map_changes_, &leases_,
+                                  &replication_, &copies_, &tombstones_, &commits_};
+};
+
+}  // namespace quoris::sim
