@@ -52,12 +52,6 @@ bool Session::fills_its_share(size_t bytes) const {
          (bytes * connections_.clients().count() >= of_all && !reader_.commands().empty());
 }
 
-void Session::drop_read_barriers() {
-  if (read_barriers_ == nullptr || QUORIS_PLANTED("reads: a barrier outlives a transaction"))
-    return;
-  read_barriers_->clear(input_end());
-}
-
 std::span<char> Session::read_buffer() {
   if (closing_ || has_backlog() || fills_its_share(read_this_turn_)) {
     reading_stopped_ = true;

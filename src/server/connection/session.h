@@ -195,7 +195,6 @@ class Session final : public StreamHandler, public Caller {
 
   // The session's command begins to wait. REQUIRES: it is not blocked.
   Blocked& begin_wait() {
-    drop_read_barriers();
     blocked_ = std::make_unique<Blocked>();
     return *blocked_;
   }
@@ -282,18 +281,8 @@ class Session final : public StreamHandler, public Caller {
 
   [[nodiscard]] uint64_t input_end() const { return reader_.dropped() + reader_.commands().size(); }
 
-  [[nodiscard]] ReadBarriers& read_barriers() {
-    if (read_barriers_ == nullptr) read_barriers_ = std::make_unique<ReadBarriers>();
-    return *read_barriers_;
-  }
-
-  // Returns true if a barrier covers the command that runs next.
-  [[nodiscard]] bool has_read_barrier() {
-    return read_barriers_ != nullptr && read_barriers_->find(next_command()) != nullptr;
-  }
-
-  // Call it when the session starts work whose effects its later reads must see in any partition.
-  void drop_read_barriers();
+  // Only ReplicaReader uses these. Null until the first read that may need a barrier.
+  std::unique_ptr<ReadBarriers> read_barriers;
 
   // The buffered commands that server/routing/interleaved_reads.h has examined.
   struct {
@@ -405,7 +394,6 @@ class Session final : public StreamHandler, public Caller {
   std::unique_ptr<Blocked> blocked_;
   std::unique_ptr<Subscriptions> subscriptions_;
   std::unique_ptr<ClientTracking> tracking_;
-  std::unique_ptr<ReadBarriers> read_barriers_;
   size_t read_this_turn_ = 0;
   // The stream's, when has_progressed() was last asked.
   size_t last_unsent_ = 0;

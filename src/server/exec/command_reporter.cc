@@ -63,6 +63,19 @@ void CommandReporter::report_error(std::string_view code) {
   held_->add([this, copy = std::string(code)] { runtime_.count_error(copy); }, code.size());
 }
 
+void CommandReporter::report_keys(const command::Command& command,
+                                  std::span<const std::string_view> arguments, uint64_t now_ms) {
+  runtime_.hot_keys().draw();
+  // What a script does with its keys counts, not that they were given to it.
+  if (command.spec->group == command::CommandGroup::scripting) return;
+  const auto keys = command::find_keys(command, arguments);
+  if (!keys) return;
+  for (const command::FoundKey& key :
+       std::span(*keys).first(std::min(keys->size(), HotKeys::kKeysOfRequest))) {
+    report_key(arguments[key.position], command.may_change_data(), now_ms);
+  }
+}
+
 void CommandReporter::report_key(std::string_view key, bool is_write, uint64_t now_ms) {
   if (held_ == nullptr) return runtime_.hot_keys().note(key, is_write, now_ms);
   // HotKeys needs a time that never goes back, so a held key counts when it is released.

@@ -66,11 +66,15 @@ class CommandReporter {
   void report_effect(std::function<void()> effect, size_t bytes);
   void report_rejected(uint32_t command);
   void report_error(std::string_view code);
-  void report_key(std::string_view key, bool is_write, uint64_t now_ms);
+  // Samples the command's keys for HOTKEYS. REQUIRES: a sample is due.
+  void report_keys(const command::Command& command, std::span<const std::string_view> arguments,
+                   uint64_t now_ms);
   void report_to_logs(const FinishedCommand& command, const CommandLogs::Origin& origin);
   void report_to_monitors(const Caller& caller, std::span<const std::string_view> arguments);
 
  private:
+  void report_key(std::string_view key, bool is_write, uint64_t now_ms);
+
   Runtime& runtime_;
   Connections& connections_;
   HeldStats* held_ = nullptr;

@@ -19,6 +19,7 @@ class Session;
 // What became of a command.
 enum class Routed : uint8_t {
   here,   // it is not about shared data: this node runs it
+  wraps,  // the same, but outside a batch, so that the command inside it can take any route
   away,   // its reply comes by itself, or an error was written
   later,  // nothing was done: the session waits for a read barrier, and the command comes again
 };

@@ -238,6 +238,8 @@ bool Dispatcher::run(const Planned& planned) {
           if (session.policy.is_replayed && is_flush(command)) [[unlikely]]
             mark_node_as_loading(runtime_, storage_);
         });
+      } else if (routed == Routed::wraps) [[unlikely]] {
+        call(session, command, planned.arguments, planned.key, reply);
       }
       if (Backpressure* const backpressure = connections_.backpressure()) {
         backpressure->after_command(session, planned.arguments);
@@ -310,10 +312,12 @@ void Dispatcher::execute_while_busy(const Planned& planned) {
 
 void Dispatcher::execute_within(const Planned& planned, resp::ReplyWriter& reply) {
   if (refused(planned, reply)) return;
-  const Routed routed =
-      route(*planned.session, *planned.command, planned.arguments, planned.key, reply);
+  Session& session = *planned.session;
+  const Routed routed = route(session, *planned.command, planned.arguments, planned.key, reply);
   if (routed == Routed::away) return;
-  call(*planned.session, *planned.command, planned.arguments, planned.key, reply);
+  QUORIS_ASSERT(routed == Routed::here);
+  run_batch(session,
+            [&] { call(session, *planned.command, planned.arguments, planned.key, reply); });
 }
 
 void Dispatcher::run_for(Caller& caller, const command::Command& command,
@@ -351,7 +355,10 @@ void Dispatcher::run_for(Caller& caller, const Transaction& transaction, const W
       [[unlikely]]
     return refuse(&exec, reply, errors::kReadOnlyReplica);
   run_at_primary(caller, [&] {
+    const uint64_t started = clock_ns_;
     run_transaction(runtime_, storage_, exec_, caller, transaction, watched, reply, ends);
+    reporter_.report_call({.command = exec.index, .nanoseconds = clock_ns_ - started});
+    reporter_.report_latency(exec.index, clock_ns_ - started);
   });
   if (exec_.waiting().has_ready() && !caller.is_in_partition) exec_.waiting().serve();
 }
@@ -621,7 +628,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   redacted_.clear();
   if (spec.handler != nullptr) {
     if (runtime_.hot_keys().is_due()) [[unlikely]]
-      note_use(command, arguments);
+      reporter_.report_keys(command, arguments, clock_ns_ / kNsPerMs);
     if (spec.has(command::blocking) && session != nullptr && !caller.in_exec()) {
       KeepingBlocker blocker(exec_, *session, command, arguments);
       run_data(caller, command, arguments, key, reply, &blocker);
@@ -654,6 +661,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   }
   constexpr uint32_t kNotShown = command::skip_monitor | command::admin;
   if (was_monitored && connections_.clients().has_monitors() && !spec.has(kNotShown) &&
+      !caller.retries_blocked_command &&
       (exec_.sequenced() != nullptr || !is_repeated_part(runtime_, caller, spec))) {
     reporter_.report_to_monitors(caller, redacted(arguments));
   }
@@ -772,19 +780,6 @@ std::span<const std::string_view> Dispatcher::redacted(
                                       .shown_arguments = redacted(arguments),
                                       .time_us = runtime_.now_us(),
                                       .is_from_script = exec_.scripts().is_running()});
-}
-
-void Dispatcher::note_use(const command::Command& command,
-                          std::span<const std::string_view> arguments) {
-  runtime_.hot_keys().draw();
-  // What a script does with its keys counts, not that they were given to it.
-  if (command.spec->group == command::CommandGroup::scripting) return;
-  const auto keys = command::find_keys(command, arguments);
-  if (!keys) return;
-  for (const command::FoundKey& key :
-       std::span(*keys).first(std::min(keys->size(), HotKeys::kKeysOfRequest))) {
-    reporter_.report_key(arguments[key.position], command.may_change_data(), clock_ns_ / kNsPerMs);
-  }
 }
 
 void Dispatcher::note_latency(const command::CommandSpec& spec, std::string_view event,

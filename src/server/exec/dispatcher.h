@@ -180,8 +180,6 @@ class Dispatcher {
   void note_duration(const Caller& caller, const command::Command& command,
                      std::span<const std::string_view> arguments, uint64_t nanoseconds,
                      size_t reply_bytes);
-  // Tells HotKeys of a request's keys.
-  void note_use(const command::Command& command, std::span<const std::string_view> arguments);
   // A latency spike, if it is one.
   void note_latency(const command::CommandSpec& spec, std::string_view event, uint64_t nanoseconds);
 

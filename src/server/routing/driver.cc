@@ -230,6 +230,8 @@ void Driver::settle(Session& session, Request&& request, const member::LocalRun&
   request.command.connection = raw(session.id());
   member::Ended ended = track(session, request, began_ns, release);
   if (request.command.runs_script) prepare_script(session, request.command, ended);
+  if (shared_.tracer().is_between()) [[unlikely]]
+    ended = shared_.tracer().hold_until(std::move(ended));
   requests().settle_later(std::move(request.command), run, std::move(ended));
 }
 
@@ -294,7 +296,6 @@ struct Driver::Run {
 
 void Driver::run(Session& session, std::unique_ptr<Plan> plan, std::optional<int64_t> timeout_ms,
                  WriteRank rank) {
-  session.drop_read_barriers();
   const auto run = std::make_shared<Run>(Run{.plan = std::move(plan),
                                              .slot = connections_.replies().open_slot(session),
                                              .levels = session.consistency,

@@ -69,7 +69,13 @@ struct Removing {
 
 }  // namespace
 
-bool HintedHandoff::run(Session& session, const command::Command& command, Arguments arguments,
+bool HintedHandoff::prepare(const Session& session, const command::Command& command,
+                            Arguments arguments) {
+  return command.may_change_data() ? prepare_write(session, command, arguments)
+                                   : prepare_read(session, command, arguments);
+}
+
+void HintedHandoff::run(Session& session, const command::Command& command, Arguments arguments,
                         resp::ReplyWriter& reply) {
   return command.may_change_data() ? write(session, command, arguments, reply)
                                    : read(session, command, arguments, reply);
@@ -112,11 +118,10 @@ void HintedHandoff::run_in(DbIndex db, Session& session, const command::Command&
 
 // --- writes -------------------------------------------------------------------------------------
 
-bool HintedHandoff::write(Session& session, const command::Command& command, Arguments arguments,
-                          resp::ReplyWriter& reply) {
+bool HintedHandoff::prepare_write(const Session& session, const command::Command& command,
+                                  Arguments arguments) {
   const BlindWrite kind = command.spec->blind_write;
-  const bool is_put = is_blind_put(kind, arguments);
-  if (!is_put && kind != BlindWrite::remove) return false;
+  if (!is_blind_put(kind, arguments) && kind != BlindWrite::remove) return false;
   // Store no hint if min-replicas-to-write is set, because only the primary can check it.
   if (!replication_.requests().may_store_hints() || requires_replicas(runtime_.values()))
     return false;
@@ -127,15 +132,20 @@ bool HintedHandoff::write(Session& session, const command::Command& command, Arg
     // every write made while this node was down. So use the primary unless this node is isolated.
     if (sets_expiry(kind, arguments) || !replication_.is_cut_off()) return false;
   }
-  const std::vector<std::string_view> keys = keys_in(command, arguments);
+  std::vector<std::string_view> keys = keys_in(command, arguments);
   if (would_overtake(session, keys)) return false;
   const bool waits_for_primary = session.consistency.write == Level::one;
   if (waits_for_primary && !is_any_away(keys)) return false;
+  keys_ = std::move(keys);
+  return true;
+}
+
+void HintedHandoff::write(Session& session, const command::Command& command, Arguments arguments,
+                          resp::ReplyWriter& reply) {
+  const std::vector<std::string_view> keys = std::exchange(keys_, {});
+  const bool is_put = command.spec->blind_write != BlindWrite::remove;
   // A primary never refuses a hint, so memory is checked here.
-  if (is_put && is_any_full(keys)) {
-    reply.error(command::errors::kOutOfMemory);
-    return true;
-  }
+  if (is_put && is_any_full(keys)) return reply.error(command::errors::kOutOfMemory);
   for (const std::string_view key : keys) {
     replication_.requests().note_hint(partition_of(key), raw(session.id()));
   }
@@ -144,7 +154,6 @@ bool HintedHandoff::write(Session& session, const command::Command& command, Arg
   } else {
     remove(session, command, arguments, reply);
   }
-  return true;
 }
 
 void HintedHandoff::put(Session& session, const command::Command& command, Arguments arguments,
@@ -221,9 +230,9 @@ bool HintedHandoff::is_seen(const Session& session, std::string_view key) const 
   return entry != nullptr && !entry->is_expired(runtime_.data_time_ms());
 }
 
-bool HintedHandoff::read(Session& session, const command::Command& command, Arguments arguments,
-                         resp::ReplyWriter& reply) {
-  const std::vector<std::string_view> keys = keys_in(command, arguments);
+bool HintedHandoff::prepare_read(const Session& session, const command::Command& command,
+                                 Arguments arguments) {
+  std::vector<std::string_view> keys = keys_in(command, arguments);
   const bool is_of_many = keys.size() > 1 && command.spec->split == command::Split::by_key;
   if (keys.empty() || (keys.size() > 1 && !is_of_many) || !is_any_away(keys)) return false;
   // Don't answer locally if the command may read keys of other partitions (SORT_RO patterns).
@@ -240,10 +249,16 @@ bool HintedHandoff::read(Session& session, const command::Command& command, Argu
     }
     databases.push_back(*db);
   }
-  if (!is_of_many) {
-    run_in(databases.front(), session, command, arguments, reply);
-    return true;
-  }
+  keys_ = std::move(keys);
+  databases_ = std::move(databases);
+  return true;
+}
+
+void HintedHandoff::read(Session& session, const command::Command& command, Arguments arguments,
+                         resp::ReplyWriter& reply) {
+  const std::vector<std::string_view> keys = std::exchange(keys_, {});
+  const std::vector<DbIndex> databases = std::exchange(databases_, {});
+  if (keys.size() == 1) return run_in(databases.front(), session, command, arguments, reply);
   std::vector<Response> parts(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) {
     ByteChain bytes;
@@ -252,7 +267,6 @@ bool HintedHandoff::read(Session& session, const command::Command& command, Argu
     bytes.copy_to(parts[i].reply);
   }
   reply.raw(merge_replies(command.spec->merge, parts, false));
-  return true;
 }
 
 }  // namespace quoris::server

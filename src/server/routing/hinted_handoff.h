@@ -41,20 +41,26 @@ class HintedHandoff {
         exec_(exec),
         replication_(replication) {}
 
-  // Serves a data command without its primary, replying now or later. Returns false, having done
-  // nothing, if the command needs the primary. REQUIRES: its route is Route::hint.
-  [[nodiscard]] bool run(Session& session, const command::Command& command, Arguments arguments,
-                         resp::ReplyWriter& reply);
+  // Returns true if the command can be served without its primary.
+  [[nodiscard]] bool prepare(const Session& session, const command::Command& command,
+                             Arguments arguments);
+  // Serves the command, replying now or later. REQUIRES: prepare() has just accepted it.
+  void run(Session& session, const command::Command& command, Arguments arguments,
+           resp::ReplyWriter& reply);
 
  private:
-  [[nodiscard]] bool write(Session& session, const command::Command& command, Arguments arguments,
-                           resp::ReplyWriter& reply);
+  [[nodiscard]] bool prepare_write(const Session& session, const command::Command& command,
+                                   Arguments arguments);
+  [[nodiscard]] bool prepare_read(const Session& session, const command::Command& command,
+                                  Arguments arguments);
+  void write(Session& session, const command::Command& command, Arguments arguments,
+             resp::ReplyWriter& reply);
   void put(Session& session, const command::Command& command, Arguments arguments,
            resp::ReplyWriter& reply);
   void remove(Session& session, const command::Command& command, Arguments arguments,
               resp::ReplyWriter& reply);
-  [[nodiscard]] bool read(Session& session, const command::Command& command, Arguments arguments,
-                          resp::ReplyWriter& reply);
+  void read(Session& session, const command::Command& command, Arguments arguments,
+            resp::ReplyWriter& reply);
 
   [[nodiscard]] PartitionIndex partition_of(std::string_view key) const;
   [[nodiscard]] bool is_any_away(const std::vector<std::string_view>& keys) const;
@@ -75,6 +81,10 @@ class HintedHandoff {
   Driver& driver_;
   Exec& exec_;
   member::Replication& replication_;
+
+  // --- the prepared command
+  std::vector<std::string_view> keys_;
+  std::vector<DbIndex> databases_;  // from which a read takes each key
 };
 
 }  // namespace quoris::server

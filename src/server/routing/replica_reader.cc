@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/member/replication.h"
@@ -66,9 +67,15 @@ std::optional<PartitionIndex> unconfirmed_partition(const ReplicaReader::Parts& 
 
 // Such a read is never worth a barrier, and that is known without looking at its keys.
 bool is_lone_read_at_only_primary(const ReplicaReader::Parts& parts, Session& session) {
-  return parts.runtime.partitions() == 1 && !session.has_read_barrier() &&
+  return parts.runtime.partitions() == 1 && !ReplicaReader::has_barrier(session) &&
          session.input_end() == session.next_command() + 1 &&
          parts.replication.requests().read_role(PartitionIndex{0}) == ReadRole::primary;
+}
+
+void drop_barriers(Session& session) {
+  if (session.read_barriers == nullptr || QUORIS_PLANTED("reads: a barrier outlives a transaction"))
+    return;
+  session.read_barriers->clear(session.input_end());
 }
 
 }  // namespace
@@ -126,23 +133,66 @@ bool ReplicaReader::find_keys(const command::Command& command, Arguments argumen
 
 // --- barriers -----------------------------------------------------------------------------------
 
-const ReadBarriers::Entry* ReplicaReader::prepare(Session& session, const command::Command& command,
-                                                  Arguments arguments, PlannedKey key) {
-  if (is_lone_read_at_only_primary(parts_, session)) return nullptr;
+bool ReplicaReader::has_barrier(Session& session) {
+  return session.read_barriers != nullptr &&
+         session.read_barriers->find(session.next_command()) != nullptr;
+}
+
+// Later reads must follow what a transaction or a plan has seen, in any partition.
+void ReplicaReader::after_route(Session& session, const command::Command& command, Route route) {
+  if (session.read_barriers == nullptr) return;
+  switch (route) {
+    case Route::in_place:
+    case Route::primary:
+      // These may become transactions.
+      if (command.spec->group == command::CommandGroup::scripting || session.strict_order)
+        drop_barriers(session);
+      return;
+    case Route::sequencer:
+    case Route::blocking:
+    case Route::split:
+    case Route::snapshot:
+      return drop_barriers(session);
+    case Route::hint:
+    case Route::local_replica:
+    case Route::barrier:
+    case Route::cut_off:
+    case Route::cross_slot:
+    case Route::moved:
+      return;
+  }
+}
+
+// A read behind SUBSCRIBE, for example, must show the writes whose messages it has missed.
+void ReplicaReader::after_other(Session& session, const command::Command& command, Routed routed) {
+  if (command.has(command::traces) || command.has(command::sets_levels)) return;
+  if (routed == Routed::away || (has_barrier(session) && !is_publish(command)))
+    drop_barriers(session);
+}
+
+void ReplicaReader::on_fork() {
+  for (Session* const session : parts_.connections.clients().all()) {
+    if (has_barrier(*session)) drop_barriers(*session);
+  }
+}
+
+ReplicaRead ReplicaReader::check(Session& session, const command::Command& command,
+                                 Arguments arguments, PlannedKey key) {
+  if (is_lone_read_at_only_primary(parts_, session)) return ReplicaRead::declined;
   if (!parts_.runtime.values().replica_reads || !is_suitable(command) || !is_suitable(session) ||
       may_block(command, arguments) || !find_keys(command, arguments, key)) {
-    return nullptr;
+    return ReplicaRead::declined;
   }
   // A primary answers the other levels without a round trip.
-  if (is_led_here_ && session.consistency.read != Level::quorum) return nullptr;
-  ReadBarriers& barriers = session.read_barriers();
+  if (is_led_here_ && session.consistency.read != Level::quorum) return ReplicaRead::declined;
+  if (session.read_barriers == nullptr) session.read_barriers = std::make_unique<ReadBarriers>();
   const uint64_t number = session.next_command();
-  const ReadBarriers::Entry* entry = barriers.find(number);
-  if (entry == nullptr && !is_worth_a_barrier(session)) return nullptr;
+  const ReadBarriers::Entry* entry = session.read_barriers->find(number);
+  if (entry == nullptr && !is_worth_a_barrier(session)) return ReplicaRead::declined;
   // With an earlier barrier, a read could show an older state than a read before it has shown.
   if (entry != nullptr && session.strict_order && entry->opener != number &&
       !QUORIS_PLANTED("reads: strict reads share a barrier")) {
-    return nullptr;
+    return ReplicaRead::declined;
   }
   member::LocalRead read{
       .connection = raw(session.id()), .is_strict = session.strict_order, .is_split = is_split_};
@@ -159,20 +209,29 @@ const ReadBarriers::Entry* ReplicaReader::prepare(Session& session, const comman
     read.keys = names_.empty() ? Arguments(&one.name, 1) : names_;
     const ReadDecision decision = parts_.replication.requests().check_read(
         read, entry == nullptr ? nullptr : &entry->barrier);
-    if (decision == ReadDecision::declined) return nullptr;
+    if (decision == ReadDecision::declined) return ReplicaRead::declined;
     if (decision == ReadDecision::waits) pending = one.partition;
     must_hold_ = decision == ReadDecision::held;
     if (!is_split_) break;
   }
-  if (!pending) return entry;
+  if (!pending) {
+    if (entry == nullptr) return ReplicaRead::declined;
+    barrier_began_ns_ = entry->began_ns;
+    return ReplicaRead::ready;
+  }
   // A command inside another one (CONSISTENCY ONE GET k) can't wait.
-  if (parts_.storage.outbox().is_open()) return nullptr;
-  if (entry == nullptr) open_barrier(session);
+  if (parts_.storage.outbox().is_open() || parts_.tracer.is_between()) return ReplicaRead::declined;
+  pending_ = *pending;
+  return ReplicaRead::waits;
+}
+
+void ReplicaReader::await_barrier(Session& session) {
+  if (!has_barrier(session)) open_barrier(session);
+  const ReadBarriers::Entry* const entry = session.read_barriers->find(session.next_command());
+  QUORIS_ASSERT(entry != nullptr);
   session.awaits_barrier = true;
-  waiters_.push_back({.session = session.id(),
-                      .partition = *pending,
-                      .round = barriers.find(number)->barrier.round});
-  return nullptr;
+  waiters_.push_back(
+      {.session = session.id(), .partition = pending_, .round = entry->barrier.round});
 }
 
 // A barrier delays the connection's later commands by a round trip, which a request does not.
@@ -182,13 +241,13 @@ bool ReplicaReader::is_worth_a_barrier(Session& session) const {
   if (is_split_) return true;  // as requests, its parts would hold the connection too
   const uint64_t number = session.next_command();
   // Otherwise each read between the transactions of a pipeline would add a round trip.
-  if (session.read_barriers().was_held(number)) return false;
+  if (session.read_barriers->was_held(number)) return false;
   // At the primary, one request costs the same round trip as a barrier.
   if (session.input_end() == number + 1) return !is_led_here_;
   if (session.strict_order) return QUORIS_PLANTED("reads: strict reads share a barrier");
   // In one partition, all reads behind a write become requests anyway.
   if (parts_.runtime.partitions() > 1 || !has_buffered_write(session)) return true;
-  session.drop_read_barriers();
+  drop_barriers(session);
   return false;
 }
 
@@ -204,22 +263,26 @@ bool ReplicaReader::has_buffered_write(Session& session) const {
 
 void ReplicaReader::open_barrier(Session& session) {
   const uint64_t ahead = QUORIS_PLANTED("reads: a barrier covers later input") ? 1 : 0;
-  session.read_barriers().add({.barrier = parts_.replication.requests().open_barrier(),
-                               .opener = session.next_command(),
-                               .end = session.input_end() + ahead,
-                               .began_ns = parts_.runtime.turn_began_ns()});
+  session.read_barriers->add({.barrier = parts_.replication.requests().open_barrier(),
+                              .opener = session.next_command(),
+                              .end = session.input_end() + ahead,
+                              .began_ns = parts_.runtime.turn_began_ns()});
 }
 
 void ReplicaReader::cover_input(Session& session) {
   if (parts_.connections.clients().is_closing_connections()) return;
-  if (session.read_barriers().has_room_for(session.input_end())) open_barrier(session);
+  if (session.read_barriers->has_room_for(session.input_end())) open_barrier(session);
 }
 
-void ReplicaReader::look_ahead(Session& session, Arguments arguments) {
+bool ReplicaReader::look_ahead(Session& session, Arguments arguments) {
   Planned next{.session = &session, .arguments = arguments};
   parts_.exec.dispatcher().plan(next);
-  if (next.command == nullptr || !next.command->arity_fits(arguments.size())) return;
-  static_cast<void>(prepare(session, *next.command, arguments, next.key));
+  if (next.command == nullptr || !next.command->arity_fits(arguments.size()) ||
+      check(session, *next.command, arguments, next.key) != ReplicaRead::waits) {
+    return false;
+  }
+  await_barrier(session);
+  return true;
 }
 
 bool ReplicaReader::has_work() const {
@@ -263,27 +326,27 @@ void ReplicaReader::wake_sessions() {
 
 // --- running ------------------------------------------------------------------------------------
 
-bool ReplicaReader::read(Session& session, const command::Command& command, Arguments arguments,
+ReplicaRead ReplicaReader::prepare(Session& session, const command::Command& command,
+                                   Arguments arguments, PlannedKey key) {
+  const ReplicaRead state = check(session, command, arguments, key);
+  return state == ReplicaRead::ready && !look_up_keys(session.db) ? ReplicaRead::declined : state;
+}
+
+void ReplicaReader::read(Session& session, const command::Command& command, Arguments arguments,
                          PlannedKey key, resp::ReplyWriter& reply) {
-  const ReadBarriers::Entry* const entry = prepare(session, command, arguments, key);
-  if (entry == nullptr) return session.awaits_barrier;
-  if (!look_up_keys(session.db)) return false;
   QUORIS_REACHED(is_led_here_ ? "server: a primary reads behind a barrier"
                               : "server: a replica reads behind a barrier");
-  if (must_hold_) [[unlikely]] {
-    run_and_hold(session, command, arguments, key, entry->began_ns);
-    return true;
-  }
   if (parts_.tracer.is_between()) [[unlikely]]
-    parts_.tracer.note_local_read(entry->began_ns);
+    parts_.tracer.note_local_read(barrier_began_ns_);
+  if (must_hold_) [[unlikely]]
+    return run_and_hold(session, command, arguments, key);
   run(session, command, arguments, key, reply);
   if (session.out().size() >= Replies::kCheckBytes) {
     parts_.connections.replies().check_limit(session);
   }
   ++reads_;
   parts_.driver.count(asked_at(session.consistency, false), member::Outcome::done,
-                      parts_.exec.dispatcher().clock_ns() - entry->began_ns);
-  return true;
+                      parts_.exec.dispatcher().clock_ns() - barrier_began_ns_);
 }
 
 bool ReplicaReader::look_up_keys(DbIndex database) {
@@ -360,17 +423,18 @@ class ReplicaReader::HeldPlan final : public Plan {
 };
 
 void ReplicaReader::run_and_hold(Session& session, const command::Command& command,
-                                 Arguments arguments, PlannedKey key, uint64_t began_ns) {
+                                 Arguments arguments, PlannedKey key) {
   const PartitionIndex partition = keys_.front().partition;
   ByteChain bytes;
   resp::ReplyWriter reply(bytes, session.protocol);
   run(session, command, arguments, key, reply);
   held_.push_back({.read = parts_.replication.requests().hold_read(partition),
                    .asked = asked_at(session.consistency, false),
-                   .began_ns = began_ns});
+                   .began_ns = barrier_began_ns_});
   Request retry =
       Request::of(session.consistency, partition, true, encode_command(session, arguments));
   if (command.has(command::fast)) retry.allow_replicas(keys_.front().name, keys_.size());
+  drop_barriers(session);  // the read may become a request
   parts_.driver.run(session, std::make_unique<HeldPlan>(held_.back(), bytes, std::move(retry)));
 }
 

@@ -5,7 +5,7 @@
 // opened, and all barriers of an event loop turn share one message per peer. A read that is
 // declined becomes a request to the primary, like a write.
 //
-// This class chooses the commands and keeps each connection's barriers. The data path decides what
+// This class chooses the commands and alone opens and drops barriers. The data path decides what
 // is safe (member::Requests::check_read()). docs/protocol.md, "Local reads".
 #pragma once
 
@@ -21,7 +21,9 @@
 #include "command/table.h"
 #include "resp/reply_writer.h"
 #include "server/connection/read_barriers.h"
+#include "server/exec/command_router.h"
 #include "server/exec/planned_key.h"
+#include "server/routing/route.h"
 #include "server/stats/level_counts.h"
 
 namespace quoris::member {
@@ -58,13 +60,27 @@ class ReplicaReader {
 
   explicit ReplicaReader(const Parts& parts) : parts_(parts) {}
 
-  // Runs the command, or makes the session wait for a barrier (Session::awaits_barrier). Returns
-  // false if it did neither. REQUIRES: the keys are in one slot, or the command may be split.
-  [[nodiscard]] bool read(Session& session, const command::Command& command, Arguments arguments,
-                          PlannedKey key, resp::ReplyWriter& reply);
+  // Says whether the session's next command can run here. REQUIRES: the keys are in one slot, or
+  // the command may be split.
+  [[nodiscard]] ReplicaRead prepare(Session& session, const command::Command& command,
+                                    Arguments arguments, PlannedKey key);
+  // Runs the command. REQUIRES: prepare() has just returned `ready`.
+  void read(Session& session, const command::Command& command, Arguments arguments, PlannedKey key,
+            resp::ReplyWriter& reply);
+  // Pauses the session until its barrier is confirmed. REQUIRES: prepare() has just returned `waits`.
+  void await_barrier(Session& session);
 
-  // Makes the session wait if the command would have to, without running the command.
-  void look_ahead(Session& session, Arguments arguments);
+  // Pauses the session and returns true if the command would have to wait. Doesn't run the command.
+  bool look_ahead(Session& session, Arguments arguments);
+
+  // Returns true if a barrier covers the session's next command.
+  [[nodiscard]] static bool has_barrier(Session& session);
+
+  // These drop the barriers that later reads must not use: after a data command, after any other
+  // command, and after the split.
+  static void after_route(Session& session, const command::Command& command, Route route);
+  static void after_other(Session& session, const command::Command& command, Routed routed);
+  void on_fork();
 
   // Opens a barrier for the input that has arrived while the session waits for an earlier one.
   void cover_input(Session& session);
@@ -119,11 +135,9 @@ class ReplicaReader {
   // Fills `keys_`. Returns false if a key has no local replica that can be read.
   [[nodiscard]] bool find_keys(const command::Command& command, Arguments arguments,
                                PlannedKey key);
-  // Returns the confirmed barrier of the session's next command, or null. The session may be
-  // paused.
-  [[nodiscard]] const ReadBarriers::Entry* prepare(Session& session,
-                                                   const command::Command& command,
-                                                   Arguments arguments, PlannedKey key);
+  // Like prepare(), but doesn't look at the keys' values.
+  [[nodiscard]] ReplicaRead check(Session& session, const command::Command& command,
+                                  Arguments arguments, PlannedKey key);
   [[nodiscard]] bool is_worth_a_barrier(Session& session) const;
   [[nodiscard]] bool has_buffered_write(Session& session) const;
   void open_barrier(Session& session);
@@ -132,7 +146,7 @@ class ReplicaReader {
   void run(Session& session, const command::Command& command, Arguments arguments, PlannedKey key,
            resp::ReplyWriter& reply);
   void run_and_hold(Session& session, const command::Command& command, Arguments arguments,
-                    PlannedKey key, uint64_t began_ns);
+                    PlannedKey key);
   void release_held();
 
   Parts parts_;
@@ -146,9 +160,11 @@ class ReplicaReader {
   std::vector<Key> keys_;
   std::vector<DbIndex> keyspaces_;
   std::vector<std::string_view> names_;  // if several keys are in one partition
-  bool must_hold_ = false;               // its reply must wait for a commit
-  bool is_split_ = false;                // its keys are in several partitions
-  bool is_led_here_ = true;              // this node is the primary of all its keys
+  PartitionIndex pending_{0};            // has yet to confirm the barrier
+  uint64_t barrier_began_ns_ = 0;
+  bool must_hold_ = false;   // its reply must wait for a commit
+  bool is_split_ = false;    // its keys are in several partitions
+  bool is_led_here_ = true;  // this node is the primary of all its keys
 };
 
 }  // namespace quoris::server

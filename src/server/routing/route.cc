@@ -1,6 +1,7 @@
 #include "server/routing/route.h"
 
 #include <array>
+#include <optional>
 
 #include "base/planted.h"
 
@@ -43,9 +44,14 @@ bool is_split_up(const command::Command& command, const ConnectionPolicy& policy
 bool may_skip_primary(const command::Command& command, const ConnectionPolicy& policy,
                       const KeyPlacement& placement) {
   const Level level = command.may_change_data() ? policy.levels.write : policy.levels.read;
-  return level <= Level::one && placement.may_hint && !policy.is_strict && !policy.routes_itself &&
-         !policy.is_debugged &&
+  return level <= Level::one && !policy.is_strict && !policy.routes_itself && !policy.is_debugged &&
          (placement.spread == KeySpread::one_key || !is_kept_whole(command, policy));
+}
+
+std::optional<Route> local_route(const RouteProbe& probe) {
+  const ReplicaRead read = probe.replica_read();
+  if (read == ReplicaRead::declined) return std::nullopt;
+  return read == ReplicaRead::ready ? Route::local_replica : Route::barrier;
 }
 
 }  // namespace
@@ -57,8 +63,8 @@ bool needs_sequencer(const ConnectionPolicy& policy, KeySpread spread) {
 }
 
 Route choose_route(const command::Command& command, const ConnectionPolicy& policy,
-                   const KeyPlacement& placement) {
-  if (may_skip_primary(command, policy, placement)) return Route::hint;
+                   const KeyPlacement& placement, const RouteProbe& probe) {
+  if (may_skip_primary(command, policy, placement) && probe.can_skip_primary()) return Route::hint;
   if (placement.is_cut_off && needs_majority(policy.levels, command.may_change_data())) {
     return Route::cut_off;
   }
@@ -68,7 +74,7 @@ Route choose_route(const command::Command& command, const ConnectionPolicy& poli
   const bool is_local = is_read && placement.has_replica && spread != KeySpread::no_keys &&
                         policy.levels.read != Level::all && !policy.has_fixed_routes;
   if (is_split_up(command, policy, placement)) {
-    if (is_local) return Route::local_replica;
+    if (const auto local = is_local ? local_route(probe) : std::nullopt) return *local;
     const bool is_snapshot = is_read && spread == KeySpread::several_slots &&
                              policy.levels.read >= Level::quorum && policy.has_transactions;
     return is_snapshot ? Route::snapshot : Route::split;
@@ -80,14 +86,14 @@ Route choose_route(const command::Command& command, const ConnectionPolicy& poli
   if (blocks) {
     return placement.is_primary && placement.may_pop_in_place ? Route::in_place : Route::blocking;
   }
-  if (is_local) return Route::local_replica;
+  if (const auto local = is_local ? local_route(probe) : std::nullopt) return *local;
   return placement.is_primary ? Route::in_place : Route::primary;
 }
 
 std::string_view route_name(Route route) {
   static constexpr auto kNames = std::to_array<std::string_view>(
-      {"hint", "local replica", "in place", "primary", "sequencer", "blocking", "split", "snapshot",
-       "cut off", "cross slot", "moved"});
+      {"hint", "local replica", "barrier", "in place", "primary", "sequencer", "blocking", "split",
+       "snapshot", "cut off", "cross slot", "moved"});
   static_assert(kNames.size() == raw(Route::moved) + 1);
   return kNames[raw(route)];
 }

@@ -1,8 +1,7 @@
-// Route: the way in which a data command reaches its keys, and the function that chooses it. Pure.
+// Route: the way in which a data command reaches its keys, and the function that chooses it.
 //
-// Three routes depend on the state of the data path, and may decline a command: `hint`,
-// `local_replica` and `in_place`. The Router then clears that route's flag in the KeyPlacement, and
-// asks again. docs/protocol.md, "Routes".
+// The choice is made once. Only `in_place` is an attempt: a command that can't finish at once
+// continues as `primary` or `blocking`. docs/protocol.md, "Routes".
 #pragma once
 
 #include <cstdint>
@@ -17,6 +16,7 @@ namespace quoris::server {
 enum class Route : uint8_t {
   hint,           // this node stores a hint, or reads its hints and possibly stale replicas
   local_replica,  // a read of this node's replicas, behind a barrier
+  barrier,        // such a read waits for its barrier, and stays in the input buffer
   in_place,       // this node is the primary, and runs the command at once
   primary,        // one request to the primary, which may be this node
   sequencer,      // a transaction across partitions
@@ -57,7 +57,6 @@ struct KeyPlacement {
   KeySpread spread = KeySpread::one_key;
   Slot slot{0};  // of the first key
   PartitionIndex partition{0};
-  bool may_hint = true;
   bool has_replica = false;  // this node may read its replica of `partition`
   bool is_primary = false;
   bool is_cut_off = false;
@@ -70,8 +69,21 @@ struct KeyPlacement {
   bool is_sequenced = false;
 };
 
+enum class ReplicaRead : uint8_t { declined, waits, ready };
+
+// The facts that are costly to find. choose_route() asks for each at most once, and only if the
+// answer decides the route. By default both routes are declined.
+class RouteProbe {
+ public:
+  virtual ~RouteProbe() = default;
+
+  [[nodiscard]] virtual bool can_skip_primary() const { return false; }
+
+  [[nodiscard]] virtual ReplicaRead replica_read() const { return ReplicaRead::declined; }
+};
+
 [[nodiscard]] Route choose_route(const command::Command& command, const ConnectionPolicy& policy,
-                                 const KeyPlacement& placement);
+                                 const KeyPlacement& placement, const RouteProbe& probe = {});
 
 // Returns true if the command needs the sequencer, unless it is split.
 [[nodiscard]] bool needs_sequencer(const ConnectionPolicy& policy, KeySpread spread);

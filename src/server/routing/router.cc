@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -89,6 +91,23 @@ KeyPlacement locate_keys(const command::Command& command, Router::Arguments argu
 
 }  // namespace
 
+class Router::Probe final : public RouteProbe {
+ public:
+  Probe(Router& router, const InPlaceRunner::Call& call) : router_(router), call_(call) {}
+
+  [[nodiscard]] bool can_skip_primary() const override {
+    return router_.hinted_handoff_.prepare(call_.session, call_.command, call_.arguments);
+  }
+
+  [[nodiscard]] ReplicaRead replica_read() const override {
+    return router_.reader_.prepare(call_.session, call_.command, call_.arguments, call_.key);
+  }
+
+ private:
+  Router& router_;
+  InPlaceRunner::Call call_;
+};
+
 Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec,
                SharedData& shared, member::Replication& replication)
     : runtime_(runtime),
@@ -148,27 +167,13 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   ClientFailover& failover = shared_.isolation().client_failover();
   if (failover.is_active() && failover.disconnect(session, command, arguments, reply)) [[unlikely]]
     return Routed::away;
-  if (in_place_.append({session, command, arguments, key})) return Routed::away;
-  if (spec.has(command::runs_queue)) return route_exec(session, reply);
-  if (spec.has(command::watches) && !session.in_multi()) {
-    // WATCH always needs the primary, so a node that is cut off refuses it like a write.
-    if (refuse_database(session.db, reply) || refuse_if_cut_off(session, true, reply)) {
-      return Routed::away;
-    }
-    driver_.run(session, plan_watch(storage_, session, arguments.subspan(1)));
-    return Routed::away;
-  }
-  if (is_publish(command)) return route_message(session, command, arguments);
-  // The command inside TRACE can't wait by itself.
-  if (spec.has(command::traces) && !session.in_multi()) [[unlikely]]
-    reader_.look_ahead(session, arguments.subspan(1));
   if (spec.handler == nullptr) {
-    // A read behind SUBSCRIBE, for example, must show the writes whose messages it has missed.
-    if (!spec.has(command::traces | command::sets_levels) && session.has_read_barrier()) {
-      session.drop_read_barriers();
-    }
-    return session.awaits_barrier ? Routed::later : Routed::here;
+    const Routed routed = route_other(session, command, arguments, reply);
+    ReplicaReader::after_other(session, command, routed);
+    return routed;
   }
+  if (segments().is_growing() && append_to_segment({session, command, arguments, key}))
+    return Routed::away;
   if (spec.routing == Routing::node_local) return Routed::here;
   if (session.drops_output() && only_replies(command)) [[unlikely]]
     return Routed::away;
@@ -185,12 +190,48 @@ Routed Router::route(Session& session, const command::Command& command, Argument
       refuse_cross_slot(session, command, arguments, reply))
     return Routed::away;
   const Route route = route_data(session, command, arguments, key, reply);
-  if (session.awaits_barrier) return Routed::later;
+  if (route == Route::barrier) return Routed::later;
+  ReplicaReader::after_route(session, command, route);
   note_route(route, session, command, arguments);
   return Routed::away;
 }
 
-Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
+// This shortcut skips choose_route(), so test builds check that both agree. Neither a hint nor a
+// local read may overtake the segment, which makes the default probe the right one.
+bool Router::append_to_segment(const InPlaceRunner::Call& call) {
+  if (!in_place_.accepts(call)) return false;
+  Route chosen = Route::in_place;
+  if (kHasPlantedBugs) {
+    const ConnectionPolicy policy = policy_of(call.session, call.command);
+    chosen =
+        choose_route(call.command, policy,
+                     placement_of(call.session, policy, call.command, call.arguments, call.key));
+  }
+  if (!in_place_.append(call)) return false;
+  QUORIS_ASSERT(chosen == Route::in_place);
+  return true;
+}
+
+Routed Router::route_other(Session& session, const command::Command& command, Arguments arguments,
+                           resp::ReplyWriter& reply) {
+  const command::CommandSpec& spec = *command.spec;
+  if (spec.has(command::runs_queue)) return route_exec(session, command, reply);
+  if (spec.has(command::watches) && !session.in_multi()) {
+    // WATCH always needs the primary, so a node that is cut off refuses it like a write.
+    if (!refuse_database(session.db, reply) && !refuse_if_cut_off(session, true, reply)) {
+      driver_.run(session, plan_watch(storage_, session, arguments.subspan(1)));
+    }
+    return Routed::away;
+  }
+  if (is_publish(command)) return route_message(session, command, arguments);
+  if (!spec.has(command::traces)) return Routed::here;
+  // The command inside TRACE can't wait by itself.
+  const bool waits = !session.in_multi() && reader_.look_ahead(session, arguments.subspan(1));
+  return waits ? Routed::later : Routed::wraps;
+}
+
+Routed Router::route_exec(Session& session, const command::Command& command,
+                          resp::ReplyWriter& reply) {
   if (!session.in_multi()) return Routed::here;
   const Transaction& transaction = *session.transaction();
   if (exec_.tracking().is_on()) [[unlikely]] {
@@ -210,12 +251,13 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
       partition.reset();
     if (session.link != nullptr && partition && is_exec_sequenced_for_link(session))
       partition.reset();
-    if (partition && in_place_.run_exec(session, *partition)) return Routed::away;
+    if (partition && in_place_.run_exec({.session = session, .command = command}, *partition)) {
+      trace_route(Route::in_place);
+      return Routed::away;
+    }
     const bool may_redirect = may_span && partition && !session.policy.has_fixed_routes;
     if (partition || may_span) {
-      if (shared_.tracer().is_between()) [[unlikely]] {
-        shared_.tracer().note_route(route_name(partition ? Route::primary : Route::sequencer));
-      }
+      trace_route(partition ? Route::primary : Route::sequencer);
       const WriteRank rank = rank_of_queue(session);
       driver_.run(session,
                   plan_exec(runtime_, storage_, exec_, session, partition.value_or(sequencer()),
@@ -233,58 +275,60 @@ Routed Router::route_exec(Session& session, resp::ReplyWriter& reply) {
 Route Router::route_data(Session& session, const command::Command& command, Arguments arguments,
                          PlannedKey key, resp::ReplyWriter& reply) {
   const ConnectionPolicy policy = policy_of(session, command);
-  KeyPlacement placement = placement_of(session, policy, command, arguments, key);
-  for (;;) {
-    switch (const Route route = choose_route(command, policy, placement)) {
-      case Route::hint:
-        if (hinted_handoff_.run(session, command, arguments, reply)) return route;
-        placement.may_hint = false;
-        break;
-      case Route::local_replica:
-        if (reader_.read(session, command, arguments, key, reply)) return route;
-        placement.has_replica = false;
-        break;
-      case Route::in_place:
-      case Route::primary:
-        if (placement.may_block) [[unlikely]] {
-          const auto work = request_work(session, placement.partition, command, arguments, key);
-          if (run_in_place(session, work, command, arguments, key, reply)) return route;
-          placement.may_pop_in_place = false;
-          break;
-        }
-        return send_whole(route, placement.partition, session, command, arguments, key, reply);
-      case Route::sequencer:
-        return send_whole(route, sequencer(), session, command, arguments, key, reply);
-      case Route::blocking:
-        if (needs_sequencer(policy, placement.spread)) placement.partition = sequencer();
-        driver_.run(session,
-                    std::make_unique<BlockingPlan>(waits_, session, placement.partition, command,
-                                                   arguments),
-                    {}, rank_of(session, command));
-        return route;
-      case Route::split:
-      case Route::snapshot:
-        scatter(route, session, command, arguments, reply);
-        return route;
-      case Route::cut_off:
-      case Route::cross_slot:
-      case Route::moved:
-        refuse(route, placement, session, command, reply);
-        return route;
-    }
+  const KeyPlacement placement = placement_of(session, policy, command, arguments, key);
+  const PartitionIndex partition = placement.partition;
+  const Route route =
+      choose_route(command, policy, placement, Probe(*this, {session, command, arguments, key}));
+  switch (route) {
+    case Route::hint:
+      hinted_handoff_.run(session, command, arguments, reply);
+      break;
+    case Route::local_replica:
+      reader_.read(session, command, arguments, key, reply);
+      break;
+    case Route::barrier:
+      reader_.await_barrier(session);
+      break;
+    case Route::in_place:
+    case Route::primary:
+      return send_whole(route, partition, session, command, arguments, key, reply);
+    case Route::sequencer:
+      return send_whole(route, sequencer(), session, command, arguments, key, reply);
+    case Route::blocking:
+      block(session, needs_sequencer(policy, placement.spread) ? sequencer() : partition, command,
+            arguments);
+      break;
+    case Route::split:
+    case Route::snapshot:
+      scatter(route, session, command, arguments, reply);
+      break;
+    case Route::cut_off:
+    case Route::cross_slot:
+    case Route::moved:
+      refuse(route, placement, session, command, reply);
+      break;
   }
+  return route;
+}
+
+void Router::block(Session& session, PartitionIndex partition, const command::Command& command,
+                   Arguments arguments) {
+  driver_.run(session,
+              std::make_unique<BlockingPlan>(waits_, session, partition, command, arguments), {},
+              rank_of(session, command));
 }
 
 Route Router::send_whole(Route route, PartitionIndex partition, Session& session,
                          const command::Command& command, Arguments arguments, PlannedKey key,
                          resp::ReplyWriter& reply) {
   const member::OrderedWork work = request_work(session, partition, command, arguments, key);
-  // These are transactions, or may become some.
-  if (route == Route::sequencer || work.kind == Work::script || session.strict_order) {
-    session.drop_read_barriers();
+  if (route == Route::in_place) {
+    if (run_in_place(session, work, command, arguments, key, reply)) return route;
+    if (may_block(command, arguments)) {
+      block(session, partition, command, arguments);
+      return Route::blocking;
+    }
   }
-  if (route == Route::in_place && run_in_place(session, work, command, arguments, key, reply))
-    return route;
   if (Scripts::is_debugged(session, command)) {
     const auto address = remote_primary(session, partition);
     Debugging::refuse(
@@ -309,10 +353,14 @@ void Router::refuse(Route route, const KeyPlacement& placement, const Session& s
   }
 }
 
-void Router::note_route(Route route, Session& session, const command::Command& command,
-                        Arguments arguments) {
+void Router::trace_route(Route route) {
   if (shared_.tracer().is_between()) [[unlikely]]
     shared_.tracer().note_route(route_name(route));
+}
+
+void Router::note_route(Route route, Session& session, const command::Command& command,
+                        Arguments arguments) {
+  trace_route(route);
   if (route == Route::local_replica || route >= Route::cut_off) return;
   Tracking& tracking = exec_.tracking();
   if (route == Route::hint) {
@@ -352,7 +400,8 @@ ConnectionPolicy Router::policy_of(const Session& session, const command::Comman
 
 bool Router::is_interleaved(Session& session, KeySpread spread, Arguments keys) {
   // The read must not overtake a split read that may be sent again.
-  if (storage_.outbox().is_open() || !driver_.may_start(session, Work::command)) return false;
+  const bool is_nested = storage_.outbox().is_open() || shared_.tracer().is_between();
+  if (is_nested || !driver_.may_start(session, Work::command)) return false;
   const member::Requests& requests = replication_.requests();
   const auto is_remote = [&](std::string_view key) {
     return requests.read_role(PartitionIndex{raw(runtime_.database_of(key))}) ==
@@ -423,7 +472,7 @@ void Router::look_ahead(Session& session, Arguments arguments) {
       !session.authenticated || session.in_multi() || session.drops_output()) {
     return;
   }
-  if (!session.has_read_barrier()) reader_.look_ahead(session, arguments);
+  if (!ReplicaReader::has_barrier(session)) reader_.look_ahead(session, arguments);
 }
 
 bool Router::prefetch_if_local(const command::Command& command, DbIndex db) {

@@ -75,7 +75,15 @@ class Router final : public CommandRouter {
   [[nodiscard]] const Segments& segments() const { return in_place_.segments(); }
 
  private:
-  [[nodiscard]] Routed route_exec(Session& session, resp::ReplyWriter& reply);
+  class Probe;
+
+  // Runs the command as a part of the growing segment. Returns false if it has to be routed.
+  [[nodiscard]] bool append_to_segment(const InPlaceRunner::Call& call);
+  // Routes a command that is no data command.
+  [[nodiscard]] Routed route_other(Session& session, const command::Command& command,
+                                   Arguments arguments, resp::ReplyWriter& reply);
+  [[nodiscard]] Routed route_exec(Session& session, const command::Command& command,
+                                  resp::ReplyWriter& reply);
   [[nodiscard]] Routed route_message(Session& session, const command::Command& command,
                                      Arguments arguments);
   // Returns true if a PUBLISH may wait in its reply slot, instead of pausing its connection.
@@ -87,6 +95,9 @@ class Router final : public CommandRouter {
   [[nodiscard]] Route send_whole(Route route, PartitionIndex partition, Session& session,
                                  const command::Command& command, Arguments arguments,
                                  PlannedKey key, resp::ReplyWriter& reply);
+  void block(Session& session, PartitionIndex partition, const command::Command& command,
+             Arguments arguments);
+  void trace_route(Route route);
   void refuse(Route route, const KeyPlacement& placement, const Session& session,
               const command::Command& command, resp::ReplyWriter& reply);
   // Updates the statistics, client-side caching and the trace.

@@ -125,9 +125,7 @@ void SplitProgress::after_fork(uint64_t took_us) {
   runtime_.log().write(LogLevel::notice,
                        "cluster: divided this node's keys into {} partitions in {} ms",
                        runtime_.partitions(), took_us / kUsPerMs);
-  for (Session* const session : connections_.clients().all()) {
-    if (session->has_read_barrier()) session->drop_read_barriers();
-  }
+  shared_.router().reader().on_fork();
   shared_.router().waits().on_fork();
 }
 

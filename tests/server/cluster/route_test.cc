@@ -35,18 +35,38 @@ constexpr auto kLink = toggled(kDefault, &ConnectionPolicy::has_fixed_routes);
 constexpr auto kDebugged = toggled(kDefault, &ConnectionPolicy::is_debugged);
 constexpr ConnectionPolicy kSlots{.levels = kOne.levels, .routes_itself = true};
 
+struct Answers {
+  bool can_skip_primary = true;
+  ReplicaRead replica_read = ReplicaRead::ready;
+};
+
+constexpr Answers kNoHint{.can_skip_primary = false};
+constexpr Answers kWaits{.replica_read = ReplicaRead::waits};
+constexpr Answers kDeclined{.replica_read = ReplicaRead::declined};
+
+struct FixedProbe final : RouteProbe {
+  [[nodiscard]] bool can_skip_primary() const override { return answers.can_skip_primary; }
+
+  [[nodiscard]] ReplicaRead replica_read() const override { return answers.replica_read; }
+
+  Answers answers;
+};
+
 struct Row {
   std::string_view command;
   ConnectionPolicy policy;
   KeyPlacement placement;
   std::string_view route;
+  Answers answers = {};
 };
 
 void check_rows(const std::vector<Row>& rows) {
   static const command::CommandTable table(command_families());
   for (const Row& row : rows) {
     INFO("row " << &row - rows.data() << ": " << row.command);
-    CHECK(route_name(choose_route(*table.find(row.command), row.policy, row.placement)) ==
+    FixedProbe probe;
+    probe.answers = row.answers;
+    CHECK(route_name(choose_route(*table.find(row.command), row.policy, row.placement, probe)) ==
           row.route);
   }
 }
@@ -57,15 +77,18 @@ TEST_CASE("route: commands with one key", "[server]") {
       {"GET", kDefault, {.has_replica = true}, "local replica"},
       {"GET", kDefault, {.has_replica = true, .is_primary = true}, "local replica"},
       {"GET", kDefault, {.is_primary = true}, "in place"},
+      {"GET", kDefault, {.has_replica = true}, "barrier", kWaits},
+      {"GET", kDefault, {.has_replica = true}, "primary", kDeclined},
+      {"GET", kDefault, {.has_replica = true, .is_primary = true}, "in place", kDeclined},
       {"GET", kAll, {.has_replica = true}, "primary"},
       {"GET", kDefault, {.has_replica = true, .is_cut_off = true}, "cut off"},
       {"GET", kOne, {}, "hint"},
-      {"GET", kOne, {.may_hint = false, .is_cut_off = true}, "primary"},
+      {"GET", kOne, {.is_cut_off = true}, "primary", kNoHint},
       {"GET", kSlots, {.has_replica = true, .is_moved = true}, "moved"},
       {"SET", kDefault, {.has_replica = true}, "primary"},
       {"SET", kDefault, {.is_primary = true}, "in place"},
       {"SET", kOne, {.is_cut_off = true}, "hint"},
-      {"SET", kOne, {.may_hint = false, .is_cut_off = true}, "cut off"},
+      {"SET", kOne, {.is_cut_off = true}, "cut off", kNoHint},
       {"SET", kStrictOne, {}, "primary"},
       {"SET", kSlots, {.is_primary = true}, "in place"},
       {"SET", kLink, {.is_sequenced = true}, "sequencer"},
@@ -79,8 +102,10 @@ TEST_CASE("route: commands that can be split by key", "[server]") {
       {"MGET", kDefault, {.spread = several_slots}, "snapshot"},
       {"MGET", kDefault, {.spread = several_slots, .has_replica = true}, "local replica"},
       {"MGET", kDefault, {.spread = several_slots, .is_interleaved = true}, "sequencer"},
+      {"MGET", kDefault, {.spread = several_slots, .has_replica = true}, "barrier", kWaits},
+      {"MGET", kDefault, {.spread = several_slots, .has_replica = true}, "snapshot", kDeclined},
       {"MGET", kAll, {.spread = several_slots, .has_replica = true}, "snapshot"},
-      {"MGET", kOne, {.spread = several_slots, .may_hint = false}, "split"},
+      {"MGET", kOne, {.spread = several_slots}, "split", kNoHint},
       {"MGET", kStrict, {.spread = several_slots, .has_replica = true}, "sequencer"},
       {"MGET", kAtomic, {.spread = several_slots}, "sequencer"},
       {"MGET", kSlots, {.spread = several_slots}, "cross slot"},
@@ -94,7 +119,7 @@ TEST_CASE("route: commands that can be split by key", "[server]") {
       {"MSET", kNotAtomic, {.spread = several_slots}, "split"},
       {"MSET", kLink, {.spread = several_slots}, "split"},
       {"MSET", kOne, {.spread = several_slots}, "hint"},
-      {"MSET", kOne, {.spread = several_slots, .may_hint = false}, "split"},
+      {"MSET", kOne, {.spread = several_slots}, "split", kNoHint},
       {"MSET", kAtomicOne, {.spread = several_slots}, "sequencer"},
       {"DEL", kAtomicOne, {}, "hint"},
       {"DEL", kNotAtomic, {}, "primary"},

@@ -13,7 +13,9 @@
 #include "server/exec/exec.h"
 #include "server/routing/command_order.h"
 #include "server/routing/driver.h"
+#include "server/routing/shared_data.h"
 #include "server/routing/slot_checks.h"
+#include "server/routing/tracing/tracer.h"
 #include "server/routing/transaction_plans.h"
 #include "server/routing/unconfirmed_writes.h"
 #include "server/runtime/runtime.h"
@@ -100,10 +102,9 @@ bool InPlaceRunner::keeps_growing(Session& session, const command::Command* comm
   return false;
 }
 
-bool InPlaceRunner::try_append(const Call& call) {
+bool InPlaceRunner::accepts(const Call& call) {
   Session& session = call.session;
   const command::Command& command = call.command;
-  if (command.spec->handler == nullptr) return false;  // MULTI or EXEC
   const PartitionIndex partition = segments_.partition();
   const bool is_in_partition =
       (has_one_key(command) && command.first_key == static_cast<int>(call.key.argument))
@@ -115,8 +116,14 @@ bool InPlaceRunner::try_append(const Call& call) {
     segments_.close();
     return false;
   }
+  return true;
+}
+
+bool InPlaceRunner::append(const Call& call) {
+  Session& session = call.session;
+  const command::Command& command = call.command;
   const member::OrderedWork work{
-      .partition = partition,
+      .partition = segments_.partition(),
       .order = {.rank = rank_of(session, command), .is_strict = session.strict_order}};
   const auto run = admit_next(session, work, write_level(session.consistency));
   if (!run || !run_entry(call, work, *run)) return false;
@@ -136,7 +143,10 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
   if (!is_entry && may_block(call.command, call.arguments)) return false;
   const auto run = admit(session, work, write_level(session.consistency));
   if (!run) return false;
-  return is_entry ? run_entry(call, work, *run) : run_alone(call, work, *run, script, reply.out());
+  return parts_.shared.tracer().run_in_place(work.partition, [&] {
+    return is_entry ? run_entry(call, work, *run)
+                    : run_alone(call, work, *run, script, reply.out());
+  });
 }
 
 bool InPlaceRunner::may_run_queue(Session& session) const {
@@ -161,7 +171,8 @@ bool InPlaceRunner::may_run_queue(Session& session) const {
   return is_allowed;
 }
 
-bool InPlaceRunner::run_exec(Session& session, PartitionIndex partition) {
+bool InPlaceRunner::run_exec(const Call& call, PartitionIndex partition) {
+  Session& session = call.session;
   const bool may_run =
       parts_.replication.requests().is_primary(partition) && may_run_queue(session);
   if (segments_.is_growing() && (!may_run || partition != segments_.partition())) segments_.close();
@@ -177,8 +188,7 @@ bool InPlaceRunner::run_exec(Session& session, PartitionIndex partition) {
   const auto run =
       segments_.is_growing() ? admit_next(session, work, write) : admit(session, work, write);
   if (!run) return false;
-  session.drop_read_barriers();
-  run_entry({.session = session, .command = *session.last_command}, work, *run);
+  parts_.shared.tracer().run_in_place(partition, [&] { return run_entry(call, work, *run); });
   session.end_transaction();
   session.unwatch();
   constexpr std::string_view kExec = "EXEC";

@@ -59,8 +59,10 @@ class InPlaceRunner {
     return segments_.is_growing() && keeps_growing(session, command);
   }
 
-  // Runs a data command as a part of the growing segment. Returns false if it has to be routed.
-  [[nodiscard]] bool append(const Call& call) { return segments_.is_growing() && try_append(call); }
+  // Returns true if the data command may join the growing segment. Otherwise closes that segment.
+  [[nodiscard]] bool accepts(const Call& call);
+  // Runs an accepted command as a part of the segment. Returns false if it has to be routed.
+  [[nodiscard]] bool append(const Call& call);
 
   // Runs a routed command if it can run at once. Otherwise does nothing and returns false. `script`
   // identifies a script that may be redirected, and is otherwise 0.
@@ -68,7 +70,7 @@ class InPlaceRunner {
                          resp::ReplyWriter& reply);
 
   // The same for an EXEC whose keys are all in `partition`. Running it ends the transaction.
-  [[nodiscard]] bool run_exec(Session& session, PartitionIndex partition);
+  [[nodiscard]] bool run_exec(const Call& call, PartitionIndex partition);
 
   [[nodiscard]] const Segments& segments() const { return segments_; }
 
@@ -76,7 +78,6 @@ class InPlaceRunner {
 
  private:
   [[nodiscard]] bool keeps_growing(Session& session, const command::Command* command);
-  [[nodiscard]] bool try_append(const Call& call);
   [[nodiscard]] bool may_run_queue(Session& session) const;
 
   [[nodiscard]] std::optional<member::LocalRun> admit(Session& session,

@@ -12,6 +12,7 @@
 #include "server/connection/session.h"
 #include "server/routing/driver.h"
 #include "server/routing/shared_data.h"
+#include "server/routing/tracing/tracer.h"
 
 namespace quoris::server {
 
@@ -52,6 +53,7 @@ void Segments::begin(Session& session, PartitionIndex partition, uint64_t began_
   segment.journal.restart(session, partition);
   segment.slot = replies_.open_growing_slot(session, *this);
   segment.began_ns = began_ns;
+  segment.trace = shared_.tracer().hold();
 }
 
 void Segments::add(const SegmentJournal::Entry& entry, const member::RunResult& result,
@@ -101,6 +103,8 @@ void Segments::on_done(Open& segment) {
 }
 
 void Segments::recycle(Open& segment) {
+  if (segment.trace != 0) [[unlikely]]
+    shared_.tracer().release(segment.trace);
   shared_.backpressure().close_request(segment.cost, segment.size());
   if (spare_bytes_ + segment.memory() > kSpareSegmentBytesMax ||
       segment.memory() > kSegmentBytesMax) {

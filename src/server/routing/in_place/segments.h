@@ -75,7 +75,8 @@ class Segments final : private Replies::GrowingSlot {
     SlotId slot;
     ReplyGroups::Handle group;
     uint64_t began_ns = 0;
-    size_t cost = 0;  // in the window of open requests
+    uint64_t trace = 0;  // from Tracer::hold()
+    size_t cost = 0;     // in the window of open requests
   };
 
   void on_close() override;

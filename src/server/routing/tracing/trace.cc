@@ -150,9 +150,12 @@ std::vector<std::string> lines_of(std::vector<TracePart> parts, NodeNumber self,
   }
   if (barrier_us) {
     lines.push_back({.at_us = *barrier_us, .node = here, .what = "read barrier confirmed"});
-    lines.push_back({.at_us = ended_us, .node = here, .what = "answered from the local replica"});
-  } else if (parts.empty()) {
-    lines.push_back({.at_us = ended_us, .node = here, .what = "answered by this node"});
+  }
+  if (parts.empty()) {
+    lines.push_back(
+        {.at_us = ended_us,
+         .node = here,
+         .what = barrier_us ? "answered from the local replica" : "answered by this node"});
   }
   if (parts.size() == 2 && parts[1].follows_redirect) split_round_trips(parts[0], parts[1]);
   const auto sequenced = std::stable_partition(

@@ -68,6 +68,35 @@ member::Ended Tracer::sent(member::Command& request, member::Ended ended) {
   };
 }
 
+void Tracer::begin_in_place(PartitionIndex partition) {
+  Trace& trace = traces_.at(current_);
+  QUORIS_ASSERT(trace.parts.empty());
+  const NodeNumber self = runtime_.cluster()->number();
+  trace.parts.push_back({.partition = partition, .to = self, .sent_us = since(trace), .steps = {}});
+  trace.in_place = InPlace{.run = runs_.begin(self, current_, partition),
+                           .before = runtime_.replication()->position(partition).count};
+  ++trace.open;
+}
+
+void Tracer::end_in_place(bool has_run) {
+  Trace& trace = traces_.at(current_);
+  const uint64_t after = runtime_.replication()->position(trace.parts.front().partition).count;
+  runs_.end(trace.in_place->run, after != trace.in_place->before,
+            has_run ? TraceEvent::ended : TraceEvent::redirected);
+  static_cast<void>(runs_.take_last());  // the data path must not take it for its next request
+  if (has_run) return release(current_);
+  // The wait for reports begins only when the sequencer has answered.
+  --trace.open;
+  answer_in_place(trace);
+}
+
+void Tracer::answer_in_place(Trace& trace) {
+  if (!trace.in_place) return;
+  runs_.note_answered(trace.in_place->run);
+  trace.parts.front().back_us = since(trace);
+  trace.in_place.reset();
+}
+
 void Tracer::note_local_read(uint64_t began_ns) {
   Trace& trace = traces_.at(current_);
   trace.came_ns = std::min(trace.came_ns, began_ns);
@@ -96,8 +125,18 @@ uint64_t Tracer::hold() {
   return current_;
 }
 
+member::Ended Tracer::hold_until(member::Ended ended) {
+  return [this, number = hold(), inner = std::move(ended)](member::Outcome outcome,
+                                                           std::string&& reply) {
+    release(number);
+    inner(outcome, std::move(reply));
+  };
+}
+
 void Tracer::release(uint64_t number) {
-  if (--traces_.at(number).open > 0) return;
+  Trace& trace = traces_.at(number);
+  if (--trace.open > 0) return;
+  answer_in_place(trace);
   static_cast<void>(
       runtime_.env().timers.schedule(member::timing().trace_report_wait_us, [this, number] {
         const auto late = traces_.find(number);

@@ -51,6 +51,18 @@ class Tracer {
   // the callback to use instead of `ended`.
   [[nodiscard]] member::Ended sent(member::Command& request, member::Ended ended);
 
+  // Calls `run`, which runs a request in place, and returns its result: false if a script was
+  // redirected. A traced request counts as answered when nothing holds its trace any more.
+  template <class Run>
+  bool run_in_place(PartitionIndex partition, const Run& run) {
+    if (is_between()) [[unlikely]]
+      begin_in_place(partition);
+    const bool has_run = run();
+    if (is_between()) [[unlikely]]
+      end_in_place(has_run);
+    return has_run;
+  }
+
   // Records that the request reads the local replica, after a barrier that began at `began_ns`.
   void note_local_read(uint64_t began_ns);
 
@@ -63,6 +75,8 @@ class Tracer {
   // Returns the trace's number, or 0 if there is none.
   [[nodiscard]] uint64_t hold();
   void release(uint64_t number);
+  // Holds the current trace until the returned callback is called, which replaces `ended`.
+  [[nodiscard]] member::Ended hold_until(member::Ended ended);
 
   // Makes a held trace the current one again, or none if `number` is 0. Returns the previous one.
   uint64_t switch_to(uint64_t number) { return std::exchange(current_, number); }
@@ -79,7 +93,13 @@ class Tracer {
   }
 
  private:
+  struct InPlace {
+    uint64_t run = 0;
+    uint64_t before = 0;  // the partition's change count
+  };
+
   struct Trace {
+    std::optional<InPlace> in_place;  // the first part, until it is answered
     SlotId slot;
     resp::Protocol protocol = resp::Protocol::resp2;
     uint64_t came_ns = 0;
@@ -94,6 +114,9 @@ class Tracer {
   };
 
   [[nodiscard]] uint64_t since(const Trace& trace) const;
+  void begin_in_place(PartitionIndex partition);
+  void end_in_place(bool has_run);
+  void answer_in_place(Trace& trace);
   void note_back(uint64_t number, size_t part);
   void send_report(NodeNumber requester, TraceReport&& report);
   void take(TraceReport&& report);
