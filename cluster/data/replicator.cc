@@ -695,10 +695,10 @@ void Replicator::send_map_check(uint64_t now_us) {
   const std::optional<MapCheckRequest> question = context_.rounds().close();
   if (!question) return;
   local_reads_.on_round_sent(question->round);
-  for (const topology::Member& member : context_.map().members) {
-    if (!context_.peers().is_linked(member.number)) continue;
-    context_.peers().send(member.number, *question);
-    local_reads_.on_asked(member.number, now_us);
+  for (const NodeNumber peer : local_reads_.replica_peers()) {
+    if (!context_.peers().is_linked(peer)) continue;
+    context_.peers().send(peer, *question);
+    local_reads_.on_asked(peer, now_us);
   }
 }
 

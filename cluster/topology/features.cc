@@ -52,6 +52,7 @@ Release first_release_with(Feature feature) {
     case Feature::journal:
       return {.major_number = 0, .minor_number = 4};
     case Feature::declarations:
+    case Feature::bundles:
     case Feature::healing:
     case Feature::disk_levels:
     case Feature::key_moves:

@@ -32,6 +32,7 @@ enum class Feature : uint8_t {
   swap_records,       // SWAPDB replicates a record instead of the keys
   declarations,       // the cluster adopts the settings that its members are started with
   disk_levels,        // members notify each other of full disks
+  bundles,            // a forwarded pipeline is one request
   splitting,          // one partition can split into the cluster's capacity
   journal,            // store::DataFormat::journal, and all requests and messages about followers
   healing,            // the leader vacates dead members, and marks newcomers

@@ -58,7 +58,7 @@ std::string member_obstacle(const ClusterMap& map, const Member& member) {
 std::string why_unsplit(const ClusterMap& map) {
   if (has_outgrown_partition(map)) {
     return (splits_automatically(map) ? declaration_against_split(map) : "auto-split is off") +
-           "; CLUSTER SPLIT spreads the data";
+           "; spares hold no data until CLUSTER SPLIT spreads it";
   }
   for (const Replacement& pair : split_state(map).replacements) {
     const Member& replaced = *map.find(pair.replaced);

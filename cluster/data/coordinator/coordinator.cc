@@ -68,6 +68,13 @@ void note_executed(const OpenRequest& request) {
   }
 }
 
+// Returns the id under which a primary keeps the request's last reply.
+uint64_t id_of_result(const OpenRequest& request) {
+  const bool has_one_result = request.command.bundle != nullptr &&
+                              !QUORIS_PLANTED("bundles: a change carries no earlier bundle");
+  return has_one_result ? request.id : request.last_id();
+}
+
 Level level_of(const Command& command) { return command.is_read ? command.read : command.write; }
 
 }  // namespace
@@ -76,7 +83,8 @@ Level level_of(const Command& command) { return command.is_read ? command.read :
 
 void Coordinator::submit(Command&& command, Ended&& ended) {
   set_timeout(command);
-  OpenRequest& request = lanes_.add(std::move(command), std::move(ended));
+  const uint32_t ids = command.bundle == nullptr ? 1 : command.bundle->size();
+  OpenRequest& request = lanes_.add(std::move(command), std::move(ended), ids);
   uint64_t now_us = std::exchange(request.command.now_us, 0);
   if (now_us == 0) now_us = delegate_.now_us();
   request.held_us = delegate_.busy_us();
@@ -208,7 +216,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, u
     RetryInfo& info = message.retry.emplace();
     info.connection = command.connection;
     info.floor = lanes_.floor(command.partition);
-    info.previous = request.previous == nullptr ? 0 : request.previous->last_id();
+    info.previous = request.previous == nullptr ? 0 : id_of_result(*request.previous);
     info.first = request.lane->first->id;
     if (needs_lookup(request)) {
       // A lost write may rerun unless a later request has completed at QUORUM or above.
@@ -342,6 +350,7 @@ void Coordinator::on_uncertain(OpenRequest& request) {
 void Coordinator::park(OpenRequest& request) {
   // No attempt has changed anything, or the primary would have found its result.
   if (request.effect() == Effect::in_doubt) request.set_effect(Effect::ran);
+  if (request.command.bundle != nullptr) return on_bundle_returned(request);
   if (request.command.script == 0 || request.is_given_up()) return end(request, Outcome::refused);
   request.set_state(Attempt::parked);
   delegate_.on_parked(request);

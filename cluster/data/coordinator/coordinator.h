@@ -203,6 +203,9 @@ class Coordinator {
   [[nodiscard]] std::vector<OpenRequest*> expand(OpenRequest& shared);
   void retry_segment(OpenRequest& shared);
   void fail_segment(OpenRequest& shared);
+  void on_bundle_returned(OpenRequest& bundle);
+  // Turns an unsent bundle into one request for each command, as if each had been refused.
+  void expand_bundle(OpenRequest& bundle);
   // Handles a request whose executor can no longer report the outcome of the last attempt.
   void lose(OpenRequest& request);
   // Queues a retry of a request whose last attempt may have run, or ends it if no retry is allowed.

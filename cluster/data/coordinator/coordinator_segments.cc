@@ -1,4 +1,5 @@
-// Coordinator: requests that stand for several commands. docs/protocol.md, "Segments".
+// Coordinator: requests that stand for several commands.
+// docs/protocol.md, "Segments" and "Bundles".
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -64,6 +65,48 @@ void Coordinator::fail_segment(OpenRequest& shared) {
     const bool has_written = request->effect_if_lost == Effect::in_doubt &&
                              !QUORIS_PLANTED("segments: a timeout denies the writes");
     end(*request, has_written ? Outcome::uncertain : Outcome::refused);
+  }
+}
+
+// --- bundles ------------------------------------------------------------------------------------
+
+// The primary refuses the lane's later requests until the first command arrives.
+void Coordinator::on_bundle_returned(OpenRequest& bundle) {
+  Lane& lane = *bundle.lane;
+  if (bundle.is_given_up() || bundle.is_in_doubt() || bundle.id < lane.executed) {
+    return end(bundle, Outcome::refused);
+  }
+  QUORIS_REACHED("data: a bundle expands");
+  bundle.set_state(Attempt::queued);
+  expand_bundle(bundle);
+  for (OpenRequest* later = bundle.next; later != nullptr; later = later->next) {
+    if (later->state() != Attempt::queued) continue;
+    if (later->attempt > 0) later->not_before_us = 0;
+    // These would most likely be returned too, each at the cost of a round trip.
+    if (later->command.bundle != nullptr && later->effect() == Effect::none) expand_bundle(*later);
+  }
+  pump(lane);
+}
+
+void Coordinator::expand_bundle(OpenRequest& bundle) {
+  std::vector<member::SegmentEntry> entries = bundle.command.bundle->expand();
+  QUORIS_ASSERT(entries.size() == bundle.id_count);
+  OpenRequest* request = nullptr;
+  for (member::SegmentEntry& entry : entries) {
+    request = request == nullptr ? &bundle : &lanes_.split(*request);
+    entry.command.ticket = bundle.command.ticket;
+    entry.command.timeout_us = bundle.command.timeout_us;
+    request->command = std::move(entry.command);
+    request->ended = std::move(entry.ended);
+    request->attempt = bundle.attempt;
+    request->first_epoch = bundle.first_epoch;
+    request->epoch = bundle.epoch;
+    request->may_run = bundle.may_run;
+    request->awaited = bundle.awaited;
+    request->failovers = bundle.failovers;
+    request->held_us = bundle.held_us;
+    request->due_us = bundle.due_us;
+    request->lower(bundle.demand());
   }
 }
 

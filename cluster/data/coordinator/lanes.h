@@ -64,6 +64,7 @@ class OpenRequest {
   member::Ended ended;
 
   // --- a segment, until it expands. It reserves one id for each of its commands, from `id` on.
+  // So does a bundle (Command::bundle).
   member::Segment* segment = nullptr;
   uint32_t id_count = 1;
 

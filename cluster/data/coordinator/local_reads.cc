@@ -1,6 +1,7 @@
 #include "cluster/data/coordinator/local_reads.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -230,10 +231,8 @@ void LocalReads::on_asked(NodeNumber node, uint64_t now_us) {
 
 void LocalReads::on_confirmation(NodeNumber node, uint64_t round) {
   ++events_;
-  const auto confirms = [&](const topology::Member& member) {
-    return member.number == context_.self() || has_confirmed(member.number, round);
-  };
-  if (round > confirmed_by_all_ && std::ranges::all_of(context_.map().members, confirms)) {
+  const auto confirms = [&](NodeNumber peer) { return has_confirmed(peer, round); };
+  if (round > confirmed_by_all_ && std::ranges::all_of(replica_peers_, confirms)) {
     confirmed_by_all_ = round;
   }
   Checks& checks = checks_[node];
@@ -259,7 +258,29 @@ void LocalReads::note_all_changed() {
   for (Summary& summary : summaries_) summary.is_readable = false;
 }
 
+void LocalReads::find_replica_peers() {
+  const NodeNumber self = context_.self();
+  std::set<NodeNumber> peers;
+  for (const auto& partition : partitions_) {
+    const topology::Partition& entry = partition->entry();
+    if (entry.primary.node != self && !topology::contains(entry.replicas, self) &&
+        !topology::contains(entry.future, self)) {
+      continue;
+    }
+    peers.insert(entry.replicas.begin(), entry.replicas.end());
+    peers.insert(entry.future.begin(), entry.future.end());
+    if (entry.primary.node != NodeNumber{0}) peers.insert(entry.primary.node);
+  }
+  peers.erase(self);
+  // A waiting read may now need the answer of a node that was not asked.
+  if (last_sent_round_ != 0 && !std::ranges::includes(replica_peers_, peers)) {
+    static_cast<void>(context_.rounds().join());
+  }
+  replica_peers_.assign(peers.begin(), peers.end());
+}
+
 void LocalReads::on_map() {
+  find_replica_peers();
   summaries_.resize(partitions_.size());
   commits_.resize(partitions_.size());
   for (size_t i = 0; i < summaries_.size(); ++i) {

@@ -59,6 +59,10 @@ class LocalReads {
 
   [[nodiscard]] uint64_t events() const { return events_; }
 
+  // Returns the other nodes that share a partition with this one. Only their answers to a map check
+  // can confirm a read.
+  [[nodiscard]] const std::vector<NodeNumber>& replica_peers() const { return replica_peers_; }
+
   // --- events
   void on_map();
 
@@ -109,6 +113,7 @@ class LocalReads {
     Checkpoint next;
   };
 
+  void find_replica_peers();
   void advance_commits(PartitionIndex index);
   // Returns true if the read's keys have not changed since a committed position.
   [[nodiscard]] bool are_keys_committed(const LocalRead& read);
@@ -131,11 +136,12 @@ class LocalReads {
   const Coordinator& coordinator_;
   AccessSync& access_sync_;
   std::vector<Summary> summaries_;
-  std::vector<Commits> commits_;  // by partition; kept up while RecentChanges watches
+  std::vector<Commits> commits_;           // by partition; kept up while RecentChanges watches
+  std::vector<NodeNumber> replica_peers_;  // sorted
   std::map<NodeNumber, Checks> checks_;
   uint64_t last_sent_round_ = 0;
   uint64_t wait_limit_us_ = UINT64_MAX;  // set by tick()
-  uint64_t confirmed_by_all_ = 0;        // a round that every member of this map has answered
+  uint64_t confirmed_by_all_ = 0;        // a round that all of `replica_peers_` have answered
   uint64_t events_ = 0;
   bool has_held_reads_ = false;
   std::vector<NodeNumber> recent_readers_;  // those that have sent a map check in this period

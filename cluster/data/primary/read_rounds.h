@@ -1,8 +1,8 @@
 // ReadRounds: confirms for reads at QUORUM that no newer epoch exists.
 //
-// All reads of an event loop turn share one round. At the end of the turn every peer is asked for
-// the version of its map; an answer confirms the round unless it names a map that this node lacks.
-// Pure. docs/protocol.md, "Replies".
+// All reads of an event loop turn share one round. At the end of the turn the other replicas are
+// asked for the versions of their maps; an answer confirms the round unless it names a map that
+// this node lacks. Pure. docs/protocol.md, "Replies".
 #pragma once
 
 #include <cstdint>

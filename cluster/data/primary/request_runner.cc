@@ -169,10 +169,13 @@ ReplyGate::Condition RequestRunner::condition_of(const LocalRun& run) const {
 
 // The answer is confirmed, because a deposed primary can't know that no other attempt has run.
 void RequestRunner::redirect(NodeNumber from, const Request& request) {
-  QUORIS_REACHED("data: a script is redirected");
   holds_changes_ = false;
   send_held_changes(nullptr);
-  ++context_.transaction_stats().redirects;
+  // With one partition, the request is a bundle whose commands must come singly.
+  if (context_.partitions() > 1) {
+    QUORIS_REACHED("data: a script is redirected");
+    ++context_.transaction_stats().redirects;
+  }
   if (request.retry && !QUORIS_PLANTED("transactions: requests overtake a redirected script")) {
     redirected_[{from, request.retry->connection}] = request.id;
   }

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "cluster/member/contract/bundle.h"
 #include "store/keyspace/prefetch.h"
 
 namespace quoris::data {
@@ -219,8 +220,11 @@ void ResultTable::keep_unreplicated(const Origin& origin, const Request& request
   const bool is_crowded =
       *node_bytes_ > limits.node_bytes / 2 && bytes_.value() > limits.share_bytes / 2;
   if (is_crowded) return;
+  const bool is_bundle = member::is_bundle_answer(reply) &&
+                         !QUORIS_PLANTED("bundles: reads share the limit of one reply");
+  const size_t bytes_max = is_bundle ? limits.reply_bytes : limits.read_bytes;
   Unreplicated kept{.previous = request.retry->previous,
-                    .result = result_of(request, reply, reply.size() <= limits.read_bytes)};
+                    .result = result_of(request, reply, reply.size() <= bytes_max)};
   bytes_ += memory_of(kept.result);
   Unreplicated* const place = place_of(*shelf, request.id);
   if (place == shelf->unreplicated.end() || place->result.id != request.id) {

@@ -24,7 +24,7 @@ enum class Outcome : uint8_t {
   // The coordinator never returns the following outcomes to callers.
   overtaken = 6,   // the request did not run, but a later one of its connection did
   unknown = 7,     // the primary can't tell whether an earlier attempt has run
-  redirected = 8,  // a script was undone, because it needs keys of another partition
+  redirected = 8,  // a script needs keys of another partition, or a bundle must expand
   pending = 9,     // the request still waits, and its timeout starts again
 };
 
@@ -69,6 +69,8 @@ struct Timeouts {
   [[nodiscard]] constexpr uint64_t last_reply_us() const { return request_us + 500'000; }
 };
 
+class Segment;
+
 // A client command, addressed to the primary of its keys or to the sequencer.
 struct Command {
   uint64_t connection = 0;
@@ -93,6 +95,8 @@ struct Command {
   Order order = {};
   uint64_t ticket = 0;  // set by the coordinator: the entry in its connection's list
   uint64_t now_us = 0;  // the monotonic time, if the submitter has just read it; else 0
+  // The commands of a bundle, in case its primary wants them singly. Valid as long as `Ended` is.
+  Segment* bundle = nullptr;
 };
 
 // Receives a command's outcome. The event loop calls this callback later, never during submit().

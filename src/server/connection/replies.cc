@@ -97,6 +97,11 @@ SlotId Replies::open_growing_slot(Session& session, GrowingSlot& owner) {
   return slot;
 }
 
+void Replies::open_next_slot(Session& session) {
+  static_cast<void>(session.output().queue->add_slot(false));
+  note_room(session);
+}
+
 void Replies::put_output(Session& session, SlotId slot, uint32_t commands) {
   if (session.closes_now()) [[unlikely]]
     return;

@@ -82,13 +82,17 @@ class Replies {
   class GrowingSlot {
    public:
     virtual ~GrowingSlot() = default;
-    // Must call put_output().
+    // Must call put_output(), unless the replies come later.
     virtual void on_close() = 0;
   };
 
   // Like open_slot(), but what the session writes until close_growing_slot() belongs to the slot.
   // REQUIRES: no other slot is growing.
   [[nodiscard]] SlotId open_growing_slot(Session& session, GrowingSlot& owner);
+
+  // Opens the slot with the next number, without closing the growing one.
+  // REQUIRES: the session has the growing slot, and has written nothing since.
+  void open_next_slot(Session& session);
 
   // Must be called before another session's command runs, and before output is sent.
   void close_growing_slot() {

@@ -238,6 +238,8 @@ class Session final : public StreamHandler, public Caller {
 
   // In a cluster: its latest commands that could not run in place because they followed a request.
   uint16_t detours = 0;
+  // Its commands before this one are forwarded singly, because a bundle had large replies.
+  uint64_t bundles_from = 0;
 
   Progress progress;
 

@@ -14,6 +14,7 @@
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/routing/client_address.h"
+#include "server/routing/in_place/journal.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/reply_groups.h"
 #include "server/routing/shared_data.h"
@@ -120,6 +121,22 @@ bool Driver::has_left(SessionId id) const {
 void Driver::begin_writes(Session& session, uint32_t writes) {
   session.open_writes += writes;
   open_writes_ += writes;
+}
+
+void Driver::end_all(SessionId id, const SegmentJournal& journal, uint64_t began_ns) {
+  const uint64_t took_ns = elapsed_ns(began_ns);
+  for (size_t i = 0; i < journal.entries().size(); ++i) {
+    count(asked_at(journal.levels(), i < journal.writes()), Outcome::done, took_ns);
+  }
+  end_request(id, journal.writes(), Outcome::done);
+}
+
+void Driver::end_one(SessionId id, const AskedAt& asked, uint64_t began_ns, Response& response) {
+  count(asked, response.outcome, elapsed_ns(began_ns));
+  end_request(id, asked.is_write ? 1 : 0, response.outcome);
+  if (response.outcome == Outcome::done) return;
+  response.reply = error_reply(response.outcome, id);
+  count_error(response.reply);
 }
 
 void Driver::end_request(SessionId id, uint32_t writes, Outcome outcome) {

@@ -26,6 +26,7 @@ class Connections;
 class Exec;
 class ReplyGroups;
 class Runtime;
+class SegmentJournal;
 class Session;
 class SharedData;
 
@@ -82,9 +83,13 @@ class Driver {
 
   void report_tables(TableSizes& tables) const;
 
-  // --- the bookkeeping of a request, which Segments does for several commands at once
+  // --- the bookkeeping of a request, which Segments and Bundles do for several commands at once
   void begin_writes(Session& session, uint32_t writes);
   void end_request(SessionId id, uint32_t writes, member::Outcome outcome);
+  // Counts and ends all commands of the journal, which have succeeded.
+  void end_all(SessionId id, const SegmentJournal& journal, uint64_t began_ns);
+  // Counts and ends one command. If it has failed, the response gets its error.
+  void end_one(SessionId id, const AskedAt& asked, uint64_t began_ns, Response& response);
   [[nodiscard]] bool has_left(SessionId id) const;
   [[nodiscard]] uint64_t elapsed_ns(uint64_t began_ns);
   [[nodiscard]] std::string_view error_reply(member::Outcome outcome, SessionId id) const;

@@ -353,6 +353,7 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     return;
   if (request.kind() == RemoteRequestKind::versions)
     return tell_versions(request, {&caller.db, 1}, true, reply);
+  if (request.kind() == RemoteRequestKind::bundle) return bundles_.run(request, caller, reply);
   if (request.kind() == RemoteRequestKind::writes) return take_writes(request, partition, reply);
   if (request.kind() == RemoteRequestKind::transaction)
     return run_transaction(request, caller, reply);

@@ -12,6 +12,7 @@
 #include "command/table.h"
 #include "resp/reply_writer.h"
 #include "server/exec/tracking/script_reads.h"
+#include "server/routing/bundles/bundle_runner.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/transaction_runner.h"
 
@@ -30,7 +31,8 @@ class Executor final : public member::Executor {
         storage_(storage),
         exec_(exec),
         shared_(shared),
-        transactions_(runtime, storage, exec, shared) {}
+        transactions_(runtime, storage, exec, shared),
+        bundles_(runtime, storage, exec) {}
 
   void execute(PartitionIndex partition, std::string_view content, std::string& reply) override;
   [[nodiscard]] bool read(PartitionIndex partition, std::string_view content,
@@ -113,6 +115,7 @@ class Executor final : public member::Executor {
   Exec& exec_;
   SharedData& shared_;
   TransactionRunner transactions_;
+  BundleRunner bundles_;
   NodeNumber origin_{0};  // the sender of the running request
   Level write_level_ = Level::quorum;
   uint64_t breathed_ns_ = 0;

@@ -72,6 +72,11 @@ bool MessageGate::may_have_subscriber(const PubSub::Message& message) const {
 
 void MessageGate::end_request(DbIndex db, bool needs_change) {
   if (needs_change) write_empty_change(db);
+  // The command is part of a bundle, whose change has no number yet.
+  if (storage_.outbox().is_open() &&
+      !QUORIS_PLANTED("bundles: an event leaves before its change")) {
+    return;
+  }
   const auto queue = queues_.find(runtime_.replication()->partition_of(db));
   if (queue != queues_.end()) close(queue->first, queue->second.back());
 }

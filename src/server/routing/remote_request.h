@@ -57,6 +57,9 @@ enum class RemoteRequestKind : uint8_t {
   // One word each (spools/protocol.h).
   spool_read = 20,
   cut = 21,
+  // Commands that run one by one, in the layout of a `transaction` without watched keys. An older
+  // release reads that as an empty command. The reply is described in contract/bundle.h.
+  bundle = 22,
 };
 
 // Says where and when one part of a snapshot read has run. docs/protocol.md, "Snapshot reads".

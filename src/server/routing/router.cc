@@ -116,6 +116,7 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
       replication_(replication),
       shared_(shared),
       driver_(runtime, connections, exec, shared),
+      bundles_({runtime, storage, connections, exec, driver_, shared}),
       waits_(runtime, connections, exec, shared, *this),
       hinted_handoff_(runtime, storage, driver_, exec, replication),
       reader_({runtime, storage, connections, exec, replication, driver_, shared.tracer()}),
@@ -125,7 +126,7 @@ Router::Router(Runtime& runtime, Storage& storage, Connections& connections, Exe
                 }) {}
 
 bool Router::holds_back(Session& session, const command::Command* command) {
-  if (in_place_.continues_segment(session, command)) return false;
+  if (in_place_.continues_segment(session, command) || bundles_.continues(command)) return false;
   Work work = work_of(session, command);
   if (work == Work::publish && may_hold_message(session)) work = Work::command;
   if (work == Work::publish && session.in_multi() && publishes_in_lane(runtime_, session)) {
@@ -174,6 +175,7 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   }
   if (segments().is_growing() && append_to_segment({session, command, arguments, key}))
     return Routed::away;
+  if (bundles_.append(command, arguments)) return Routed::away;
   if (spec.routing == Routing::node_local) return Routed::here;
   if (session.drops_output() && only_replies(command)) [[unlikely]]
     return Routed::away;
@@ -634,6 +636,7 @@ bool Router::run_in_place(Session& session, const member::OrderedWork& work,
 
 void Router::forward(Session& session, const member::OrderedWork& work,
                      const command::Command& command, Arguments arguments) {
+  if (partitions() == 1 && bundles_.begin(session, command, arguments)) return;
   const PartitionIndex partition = work.partition;
   Request request = request_of(session, work, command, arguments);
   const auto offer = [&](std::span<const command::FoundKey> keys) {

@@ -16,6 +16,7 @@
 #include "command/table.h"
 #include "resp/reply_writer.h"
 #include "server/exec/command_router.h"
+#include "server/routing/bundles/bundles.h"
 #include "server/routing/driver.h"
 #include "server/routing/hinted_handoff.h"
 #include "server/routing/in_place/runner.h"
@@ -69,8 +70,10 @@ class Router final : public CommandRouter {
 
   // Counts the reads of this node's clients that went to their primaries as requests.
   [[nodiscard]] uint64_t primary_reads() const {
-    return primary_reads_ + in_place_.appended_reads();
+    return primary_reads_ + in_place_.appended_reads() + bundles_.stats().appended_reads;
   }
+
+  [[nodiscard]] const Bundles& bundles() const { return bundles_; }
 
   [[nodiscard]] const Segments& segments() const { return in_place_.segments(); }
 
@@ -164,6 +167,7 @@ class Router final : public CommandRouter {
   SharedData& shared_;
   std::vector<PartitionIndex> prefetched_;
   Driver driver_;
+  Bundles bundles_;
   RemoteWaits waits_;
   HintedHandoff hinted_handoff_;
   ReplicaReader reader_;

@@ -200,6 +200,10 @@ void write_replica_info(Modules& node, InfoWriter& out) {
   out.add("request_segments", segments.segments);
   out.add("request_segment_commands", segments.commands);
   out.add("request_segments_expanded", segments.expanded);
+  const Bundles::Stats& bundles = node.shared_data->router().bundles().stats();
+  out.add("request_bundles", bundles.bundles);
+  out.add("request_bundle_commands", bundles.commands);
+  out.add("request_bundles_expanded", bundles.expanded);
 }
 
 void write_raft_section(Modules& node, InfoWriter& out) {

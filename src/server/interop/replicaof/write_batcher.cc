@@ -10,57 +10,6 @@ namespace quoris::server {
 
 namespace {
 
-// Every release has these, and they add little more data than their arguments. So if the primary
-// admits a batch, none of its writes fails in a way that would need a retry.
-constexpr auto kBatchableWrites = std::to_array<std::string_view>({"APPEND",
-                                                                   "DECR",
-                                                                   "DECRBY",
-                                                                   "DEL",
-                                                                   "EXPIRE",
-                                                                   "EXPIREAT",
-                                                                   "GEOADD",
-                                                                   "HDEL",
-                                                                   "HINCRBY",
-                                                                   "HMSET",
-                                                                   "HSET",
-                                                                   "HSETNX",
-                                                                   "INCR",
-                                                                   "INCRBY",
-                                                                   "LINSERT",
-                                                                   "LPOP",
-                                                                   "LPUSH",
-                                                                   "LPUSHX",
-                                                                   "LREM",
-                                                                   "LSET",
-                                                                   "LTRIM",
-                                                                   "PERSIST",
-                                                                   "PEXPIRE",
-                                                                   "PEXPIREAT",
-                                                                   "PFADD",
-                                                                   "PSETEX",
-                                                                   "RPOP",
-                                                                   "RPUSH",
-                                                                   "RPUSHX",
-                                                                   "SADD",
-                                                                   "SET",
-                                                                   "SETEX",
-                                                                   "SETNX",
-                                                                   "SREM",
-                                                                   "UNLINK",
-                                                                   "XACK",
-                                                                   "XADD",
-                                                                   "XCLAIM",
-                                                                   "XDEL",
-                                                                   "XTRIM",
-                                                                   "ZADD",
-                                                                   "ZINCRBY",
-                                                                   "ZPOPMAX",
-                                                                   "ZPOPMIN",
-                                                                   "ZREM",
-                                                                   "ZREMRANGEBYLEX",
-                                                                   "ZREMRANGEBYRANK",
-                                                                   "ZREMRANGEBYSCORE"});
-
 // Limits of one batch. More: a primary pauses longer, and may pass maxmemory by more.
 constexpr uint32_t kLinkBatchWritesMax = 256;
 constexpr size_t kLinkBatchBytesMax = size_t{32} << 10;
@@ -77,21 +26,15 @@ WriteBatcher::WriteBatcher(const command::CommandTable& commands, std::string ad
                            uint32_t partitions)
     : commands_(commands),
       address_(std::move(address)),
+      batchable_(commands),
       writes_max_(std::max(
           kGatheredWritesMin,
           kGatheredWritesPerPartition * std::min<size_t>(partitions, kGatheredBatchesMax))),
-      newest_(partitions, kNone) {
-  for (const std::string_view name : kBatchableWrites) {
-    const size_t index = commands.find_original(name)->index;
-    is_batchable_.resize(std::max(is_batchable_.size(), index + 1));
-    is_batchable_[index] = true;
-  }
-}
+      newest_(partitions, kNone) {}
 
 bool WriteBatcher::add(DbIndex db, Words words) {
   const command::Command* const command = commands_.find_original(words.front());
-  if (command == nullptr || command->index >= is_batchable_.size() ||
-      !is_batchable_[command->index] || !command->arity_fits(words.size())) {
+  if (command == nullptr || !batchable_.contains(*command) || !command->arity_fits(words.size())) {
     return false;
   }
   const auto partitions = static_cast<uint32_t>(newest_.size());

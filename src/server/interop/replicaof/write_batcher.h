@@ -18,6 +18,7 @@
 
 #include "command/table.h"
 #include "server/interop/replicaof/parcel.h"
+#include "server/routing/bundles/batchable_writes.h"
 #include "server/routing/remote_request.h"
 
 namespace quoris::server {
@@ -59,7 +60,7 @@ class WriteBatcher {
 
   const command::CommandTable& commands_;
   std::string address_;
-  std::vector<bool> is_batchable_;  // by the command's index
+  BatchableWrites batchable_;
   size_t writes_max_;
   std::vector<Batch> batches_;
   std::vector<size_t> newest_;  // by partition: an index into batches_, or kNone

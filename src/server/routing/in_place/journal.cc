@@ -7,6 +7,7 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "server/connection/session.h"
+#include "server/exec/rights/rights.h"
 #include "server/routing/merging.h"
 
 namespace quoris::server {
@@ -39,6 +40,17 @@ void append_exec_reply(ByteChain& out, std::string_view encoded) {
 }
 
 }  // namespace
+
+bool may_have_segments(const Session& session) {
+  return session.reply_mode == ReplyMode::on && session.subscriptions() == nullptr &&
+         session.tracking() == nullptr && !session.drops_output();
+}
+
+bool may_be_segment_entry(const command::Command& command) {
+  return command.spec->handler != nullptr &&
+         command.spec->routing != command::Routing::node_local &&
+         (command.first_key != 0 || command::takes_keys(command)) && !needs_rules(command);
+}
 
 void SegmentJournal::restart(const Session& session, PartitionIndex partition) {
   content_.restart(RemoteRequestKind::command, session);
@@ -90,6 +102,21 @@ member::Command SegmentJournal::summary() const {
     command.order.rank = lower_write_rank(command.order.rank, entry.rank);
     command.order.lower_rank = lower_write_rank(command.order.lower_rank, entry.lower_rank);
   }
+  return command;
+}
+
+// Like a MULTI, a bundle waits by its highest rank, and is waited for by its lowest too.
+member::Command SegmentJournal::bundle() const {
+  member::Command command = summary();
+  member::Order& order = command.order;
+  command.write = levels_.write;
+  order.lower_rank = order.rank;
+  for (const Entry& entry : entries_) order.rank = std::max(order.rank, entry.rank);
+  command.content.reserve(bytes() + 1);
+  command.content.append(content_.bytes(), 0, header_bytes_);
+  command.content.push_back(0);  // watched keys
+  command.content.append(content_.bytes(), header_bytes_);
+  set_request_kind(command.content, RemoteRequestKind::bundle);
   return command;
 }
 

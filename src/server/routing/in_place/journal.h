@@ -1,4 +1,5 @@
-// SegmentJournal: what is needed to turn a segment's commands into separate requests again. Pure.
+// SegmentJournal: what is needed to turn the commands of a segment or a bundle into separate
+// requests again. Pure.
 //
 // It holds encoded requests, not the client's input, so no state of the connection is ever rewound.
 // That state can't change within a segment, so the requests' header is stored once. A journal is
@@ -21,8 +22,17 @@ namespace quoris::server {
 
 class Session;
 
+// Returns true if all replies of the session are sent, and no message has to come between them.
+[[nodiscard]] bool may_have_segments(const Session& session);
+
+[[nodiscard]] bool may_be_segment_entry(const command::Command& command);
+
 class SegmentJournal {
  public:
+  // More would save little, and overshoot the limits that admission has checked further.
+  static constexpr size_t kCommandsMax = 64;
+  static constexpr size_t kBytesMax = size_t{64} << 10;
+
   struct Entry {
     uint64_t before = 0;  // the partition's change count before the command, and after it
     uint64_t after = 0;
@@ -67,6 +77,8 @@ class SegmentJournal {
 
   // Returns a command without content that stands for all entries in the connection's order.
   [[nodiscard]] member::Command summary() const;
+  // Returns one request with all entries. REQUIRES: none is an EXEC or may block.
+  [[nodiscard]] member::Command bundle() const;
   [[nodiscard]] member::Command command_at(size_t index) const;
 
   // Replaces the replies in `original` by the entries' responses. An empty one keeps the original.

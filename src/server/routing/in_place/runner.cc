@@ -36,19 +36,7 @@ bool is_too_large_in_place(InPlaceRunner::Arguments arguments) {
   return bytes > kLargeItemBytes;
 }
 
-// Returns true if all replies of the session are sent, and no message has to come between them.
-bool may_have_segments(const Session& session) {
-  return session.reply_mode == ReplyMode::on && session.subscriptions() == nullptr &&
-         session.tracking() == nullptr && !session.drops_output();
-}
-
-bool may_be_segment_entry(const command::Command& command) {
-  return command.spec->handler != nullptr &&
-         command.spec->routing != command::Routing::node_local &&
-         (command.first_key != 0 || command::takes_keys(command)) && !needs_rules(command);
-}
-
-// The same outside MULTI. DBSIZE and the like run in place only if there is one partition.
+// For a command outside MULTI. DBSIZE and the like run in place only if there is one partition.
 bool may_be_single_entry(const command::Command& command) {
   return may_be_segment_entry(command) ||
          (command.has(command::readonly) && command.spec->split != command::Split::none);

@@ -18,10 +18,6 @@ namespace quoris::server {
 
 namespace {
 
-// A larger segment saves little more, and overshoots the limits that admission has checked further.
-constexpr size_t kSegmentCommandsMax = 64;
-constexpr size_t kSegmentBytesMax = size_t{64} << 10;  // of requests, changes and replies
-
 // The memory of ended segments that is kept for reuse.
 constexpr size_t kSpareSegmentBytesMax = size_t{512} << 10;
 
@@ -46,7 +42,7 @@ void Segments::begin(Session& session, PartitionIndex partition, uint64_t began_
     spare_bytes_ -= spare_.front().memory();
     open_.splice(open_.end(), spare_, spare_.begin());
   }
-  commands_max_ = std::min(kSegmentCommandsMax, shared_.backpressure().room_for(session));
+  commands_max_ = std::min(SegmentJournal::kCommandsMax, shared_.backpressure().room_for(session));
   session_ = &session;
   Open& segment = open_.back();
   segment.position = std::prev(open_.end());
@@ -67,7 +63,7 @@ void Segments::add(const SegmentJournal::Entry& entry, const member::RunResult& 
   journal.add(entry, *session_, arguments);
   last_command_ = session_->next_command();
   if (journal.entries().size() >= commands_max_ ||
-      journal.bytes() + result_.change_bytes + entry.reply_end >= kSegmentBytesMax) {
+      journal.bytes() + result_.change_bytes + entry.reply_end >= SegmentJournal::kBytesMax) {
     close();
   }
 }
@@ -92,12 +88,7 @@ void Segments::on_close() {
 // --- success ------------------------------------------------------------------------------------
 
 void Segments::on_done(Open& segment) {
-  const SegmentJournal& journal = segment.journal;
-  const uint64_t took_ns = driver_.elapsed_ns(segment.began_ns);
-  for (uint32_t i = 0; i < segment.size(); ++i) {
-    driver_.count(asked_at(journal.levels(), i < journal.writes()), member::Outcome::done, took_ns);
-  }
-  driver_.end_request(segment.slot.session, journal.writes(), member::Outcome::done);
+  driver_.end_all(segment.slot.session, segment.journal, segment.began_ns);
   driver_.reply_groups().fill(segment.group, segment.slot, {});
   recycle(segment);
 }
@@ -107,7 +98,7 @@ void Segments::recycle(Open& segment) {
     shared_.tracer().release(segment.trace);
   shared_.backpressure().close_request(segment.cost, segment.size());
   if (spare_bytes_ + segment.memory() > kSpareSegmentBytesMax ||
-      segment.memory() > kSegmentBytesMax) {
+      segment.memory() > SegmentJournal::kBytesMax) {
     open_.erase(segment.position);
     return;
   }
@@ -158,13 +149,8 @@ void Segments::on_entry_ended(const Open& segment, size_t index, Response& respo
   if (entry.waiting_node && response.outcome == member::Outcome::done && !response.reply.empty()) {
     unwrap_blocking_answer(response);
   }
-  const bool is_write = !entry.is_read;
-  driver_.count(asked_at(segment.journal.levels(), is_write), response.outcome,
-                driver_.elapsed_ns(segment.began_ns));
-  driver_.end_request(segment.slot.session, is_write ? 1 : 0, response.outcome);
-  if (response.outcome == member::Outcome::done) return;
-  response.reply = driver_.error_reply(response.outcome, segment.slot.session);
-  driver_.count_error(response.reply);
+  driver_.end_one(segment.slot.session, asked_at(segment.journal.levels(), !entry.is_read),
+                  segment.began_ns, response);
 }
 
 void Segments::on_all_ended(Open& segment, Responses responses) {

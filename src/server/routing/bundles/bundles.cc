@@ -1,0 +1,241 @@
+#include "server/routing/bundles/bundles.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+#include "base/units.h"
+#include "cluster/member/contract/bundle.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/routing/bundles/bundle_runner.h"
+#include "server/routing/command_order.h"
+#include "server/routing/driver.h"
+#include "server/routing/reply_groups.h"
+#include "server/routing/shared_data.h"
+#include "server/routing/tracing/tracer.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+namespace {
+
+// The primary only estimates the size of the replies, so this limits the effect of an error.
+constexpr size_t kBundleReadsMax = 16;
+
+// An expansion costs a round trip. So the connection then sends this many commands singly.
+constexpr uint64_t kUnbundledCommands = 4096;
+
+// A larger command gains little, and is charged to its connection by its own size.
+bool has_one_key_and_is_small(const command::Command& command, Bundles::Arguments arguments) {
+  size_t bytes = 0;
+  for (const std::string_view argument : arguments) bytes += argument.size();
+  return bytes < ReplyQueue::kChargedMin && (has_one_key(command) || arguments.size() == 2);
+}
+
+// Blocked clients are served between requests, and the next command must not get ahead of them.
+bool ends_bundle(const command::Command& command) {
+  const command::CommandSpec& spec = *command.spec;
+  return command.may_change_data() &&
+         (spec.rank == WriteRank::push || spec.group == command::CommandGroup::geo) &&
+         !QUORIS_PLANTED("bundles: a push does not end its bundle");
+}
+
+}  // namespace
+
+struct Bundles::Sent final : member::Segment, std::enable_shared_from_this<Sent> {
+  explicit Sent(Bundles& bundles)
+      : owner(bundles),
+        journal(bundles.journal_),
+        first_slot(bundles.first_slot_),
+        began_ns(bundles.began_ns_) {}
+
+  [[nodiscard]] uint32_t size() const override {
+    return static_cast<uint32_t>(journal.entries().size());
+  }
+
+  [[nodiscard]] std::vector<member::SegmentEntry> expand() override {
+    return owner.expand(shared_from_this());
+  }
+
+  [[nodiscard]] SlotId slot(size_t index) const {
+    return {.session = first_slot.session, .number = first_slot.number + index};
+  }
+
+  Bundles& owner;
+  SegmentJournal journal;
+  SlotId first_slot;
+  uint64_t began_ns;
+  ReplyGroups::Handle group;  // of the first slot
+  size_t cost = 0;            // in the window of open requests
+  uint32_t ended_commands = 0;
+};
+
+Bundles::Bundles(const Parts& parts)
+    : parts_(parts), replies_(parts.connections.replies()), writes_(parts.runtime.commands()) {}
+
+// --- which commands -----------------------------------------------------------------------------
+
+bool Bundles::is_suitable(const Session& session) const {
+  const auto is_quorum = [](Level one) { return one == Level::quorum || one == Level::strong; };
+  member::Replication& replication = parts_.shared.replication();
+  // The outbox is open for a command inside another one (CONSISTENCY QUORUM SET k v).
+  return is_quorum(session.consistency.read) && is_quorum(session.consistency.write) &&
+         may_have_segments(session) && !session.policy.has_fixed_routes &&
+         session.next_command() >= session.bundles_from &&
+         parts_.runtime.client_mode(session.port) != ClusterClientMode::slots &&
+         !parts_.storage.outbox().is_open() && !parts_.shared.tracer().is_between() &&
+         !replication.requests().is_primary(PartitionIndex{0}) &&
+         (replication.supports(topology::Feature::bundles) ||
+          QUORIS_PLANTED("bundles: an older release gets a bundle"));
+}
+
+bool Bundles::is_suitable(const command::Command& command) const {
+  if (command.may_change_data()) return writes_.contains(command);
+  return command.first_key == 1 && command.has(command::readonly) && may_be_segment_entry(command);
+}
+
+bool Bundles::has_suitable_successor(Session& session) const {
+  if (session.input_end() <= session.next_command() + 1) return false;
+  const resp::RequestReader& reader = session.reader();
+  const Arguments arguments = reader.arguments(reader.commands()[session.progress.executed + 1]);
+  const command::Command* const next = parts_.runtime.commands().find(arguments.front());
+  return next != nullptr && is_suitable(*next) && has_one_key_and_is_small(*next, arguments);
+}
+
+// --- growing ------------------------------------------------------------------------------------
+
+bool Bundles::begin(Session& session, const command::Command& command, Arguments arguments) {
+  if (ends_bundle(command) || !has_suitable_successor(session) || !is_suitable(command) ||
+      !has_one_key_and_is_small(command, arguments) || !is_suitable(session)) {
+    return false;
+  }
+  commands_max_ =
+      std::min(SegmentJournal::kCommandsMax, parts_.shared.backpressure().room_for(session));
+  if (commands_max_ < 2) return false;
+  replies_.close_growing_slot();
+  first_slot_ = replies_.open_growing_slot(session, *this);
+  session_ = &session;
+  began_ns_ = parts_.exec.dispatcher().clock_ns();
+  journal_.restart(session, PartitionIndex{0});
+  add(command, arguments);
+  return true;
+}
+
+bool Bundles::keeps_growing(const command::Command* command) {
+  if (command != nullptr && is_suitable(*command)) return true;
+  replies_.close_growing_slot();
+  return false;
+}
+
+bool Bundles::try_append(const command::Command& command, Arguments arguments) {
+  // The output has the error of a command in between that this node has refused.
+  const bool is_next =
+      session_->out().empty() || QUORIS_PLANTED("bundles: a reply overtakes a local error");
+  if (!is_next || !has_one_key_and_is_small(command, arguments)) {
+    replies_.close_growing_slot();
+    return false;
+  }
+  replies_.open_next_slot(*session_);
+  if (!command.may_change_data()) ++stats_.appended_reads;
+  add(command, arguments);
+  return true;
+}
+
+void Bundles::add(const command::Command& command, Arguments arguments) {
+  journal_.add({.write = session_->consistency.write,
+                .rank = rank_of(*session_, command),
+                .is_read = !command.may_change_data()},
+               *session_, arguments);
+  last_command_ = session_->next_command();
+  const size_t commands = journal_.entries().size();
+  if (commands >= commands_max_ || commands - journal_.writes() >= kBundleReadsMax ||
+      journal_.bytes() >= SegmentJournal::kBytesMax || ends_bundle(command)) {
+    replies_.close_growing_slot();
+  }
+}
+
+void Bundles::on_close() {
+  Session& session = *std::exchange(session_, nullptr);
+  const auto bundle = std::make_shared<Sent>(*this);
+  Backpressure& backpressure = parts_.shared.backpressure();
+  bundle->group = parts_.driver.reply_groups().join(
+      session, first_slot_, backpressure.open_requests(), began_ns_, nullptr, last_command_);
+  bundle->cost = backpressure.open_segment(session, bundle->size(), journal_.bytes());
+  parts_.driver.begin_writes(session, journal_.writes());
+  member::Requests& requests = parts_.shared.replication().requests();
+  if (bundle->size() == 1) return requests.submit(journal_.command_at(0), callback_of(bundle, 0));
+
+  QUORIS_REACHED("server: a pipeline is forwarded as a bundle");
+  ++stats_.bundles;
+  stats_.commands += bundle->size();
+  member::Command command = journal_.bundle();
+  command.bundle = bundle.get();
+  command.now_us = began_ns_ / kNsPerUs;
+  requests.submit(std::move(command),
+                  [this, bundle](member::Outcome outcome, std::string&& answer) {
+                    on_ended(*bundle, outcome, std::move(answer));
+                  });
+}
+
+// --- outcomes -----------------------------------------------------------------------------------
+
+void Bundles::on_ended(Sent& bundle, member::Outcome outcome, std::string&& answer) {
+  const SegmentJournal& journal = bundle.journal;
+  const uint32_t commands = bundle.size();
+  if (outcome != member::Outcome::done || !member::is_bundle_answer(answer)) [[unlikely]] {
+    QUORIS_REACHED("server: a bundle fails");
+    // Any other answer comes from a primary that was downgraded meanwhile, and has run nothing.
+    if (outcome == member::Outcome::done) outcome = member::Outcome::refused;
+    for (size_t i = 0; i < commands; ++i) {
+      const size_t own = QUORIS_PLANTED("bundles: all commands fail like the first") ? 0 : i;
+      const bool is_refused =
+          outcome == member::Outcome::uncertain && journal.entries()[own].is_read;
+      end_command(bundle, i, is_refused ? member::Outcome::refused : outcome, {});
+    }
+    return;
+  }
+  parts_.shared.backpressure().close_request(bundle.cost, commands);
+  parts_.driver.end_all(bundle.first_slot.session, journal, bundle.began_ns);
+  // The first slot takes all replies, so they need not be told apart.
+  for (size_t i = 1; i < commands; ++i) replies_.fill(bundle.slot(i), std::string_view());
+  answer.erase(0, member::kBundleMark.size());
+  parts_.driver.reply_groups().fill(bundle.group, bundle.first_slot, std::move(answer));
+}
+
+std::vector<member::SegmentEntry> Bundles::expand(const SentPtr& bundle) {
+  ++stats_.expanded;
+  if (Session* const session = parts_.connections.clients().find(bundle->first_slot.session)) {
+    session->bundles_from =
+        session->next_command() + QUORIS_LIMIT(kBundleExpansionPoint, kUnbundledCommands, 0);
+  }
+  std::vector<member::SegmentEntry> entries;
+  entries.reserve(bundle->size());
+  for (size_t i = 0; i < bundle->size(); ++i) {
+    entries.push_back({.command = bundle->journal.command_at(i), .ended = callback_of(bundle, i)});
+  }
+  return entries;
+}
+
+member::Ended Bundles::callback_of(const SentPtr& bundle, size_t index) {
+  return [this, bundle, index](member::Outcome outcome, std::string&& reply) {
+    end_command(*bundle, index, outcome, std::move(reply));
+  };
+}
+
+void Bundles::end_command(Sent& bundle, size_t index, member::Outcome outcome,
+                          std::string&& reply) {
+  if (++bundle.ended_commands == bundle.size()) {
+    parts_.shared.backpressure().close_request(bundle.cost, bundle.size());
+  }
+  const bool is_write = !bundle.journal.entries()[index].is_read;
+  Response response{.outcome = outcome, .reply = std::move(reply)};
+  parts_.driver.end_one(bundle.first_slot.session, asked_at(bundle.journal.levels(), is_write),
+                        bundle.began_ns, response);
+  if (index > 0) return replies_.fill(bundle.slot(index), std::string_view(response.reply));
+  parts_.driver.reply_groups().fill(bundle.group, bundle.first_slot, std::move(response.reply));
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,98 @@
+// Bundles: forwards the consecutive commands of a pipeline as one request.
+//
+// At most one bundle is *growing*. Its commands have their reply slots, but the coordinator doesn't
+// know them yet. Replies closes it like a segment: before another connection runs, before output is
+// sent, and before its connection opens another slot. docs/protocol.md, "Bundles".
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/member/contract/segment.h"
+#include "server/connection/replies.h"
+#include "server/routing/bundles/batchable_writes.h"
+#include "server/routing/in_place/journal.h"
+
+namespace quoris::server {
+
+class Driver;
+class Exec;
+class SharedData;
+
+class Bundles final : private Replies::GrowingSlot {
+ public:
+  using Arguments = std::span<const std::string_view>;
+
+  struct Parts {
+    Runtime& runtime;
+    Storage& storage;
+    Connections& connections;
+    Exec& exec;
+    Driver& driver;
+    SharedData& shared;  // the constructor only stores it, so it may be built later
+  };
+
+  struct Stats {
+    uint64_t bundles = 0;
+    uint64_t commands = 0;
+    uint64_t expanded = 0;
+    uint64_t appended_reads = 0;
+  };
+
+  explicit Bundles(const Parts& parts);
+
+  // Begins a bundle with a command that is to be forwarded, if the next buffered command can join
+  // it. Otherwise does nothing and returns false. REQUIRES: the cluster has one partition.
+  [[nodiscard]] bool begin(Session& session, const command::Command& command, Arguments arguments);
+
+  // Returns true if the command may follow the growing bundle without waiting. Otherwise sends that
+  // bundle. Must be called first for each command of a session that has open slots.
+  [[nodiscard]] bool continues(const command::Command* command) {
+    return session_ != nullptr && keeps_growing(command);
+  }
+
+  // Adds the command to the growing bundle. Otherwise sends that bundle, and returns false.
+  [[nodiscard]] bool append(const command::Command& command, Arguments arguments) {
+    return session_ != nullptr && try_append(command, arguments);
+  }
+
+  [[nodiscard]] const Stats& stats() const { return stats_; }
+
+ private:
+  struct Sent;
+  // Shared by the callbacks of the request, or of its commands after an expansion.
+  using SentPtr = std::shared_ptr<Sent>;
+
+  [[nodiscard]] bool is_suitable(const Session& session) const;
+  [[nodiscard]] bool is_suitable(const command::Command& command) const;
+  [[nodiscard]] bool has_suitable_successor(Session& session) const;
+  [[nodiscard]] bool keeps_growing(const command::Command* command);
+  [[nodiscard]] bool try_append(const command::Command& command, Arguments arguments);
+  void add(const command::Command& command, Arguments arguments);
+
+  void on_close() override;
+  void on_ended(Sent& bundle, member::Outcome outcome, std::string&& answer);
+  [[nodiscard]] std::vector<member::SegmentEntry> expand(const SentPtr& bundle);
+  [[nodiscard]] member::Ended callback_of(const SentPtr& bundle, size_t index);
+  void end_command(Sent& bundle, size_t index, member::Outcome outcome, std::string&& reply);
+
+  Parts parts_;
+  Replies& replies_;
+  BatchableWrites writes_;
+  Stats stats_;
+
+  // --- the growing bundle
+  Session* session_ = nullptr;
+  SegmentJournal journal_;
+  SlotId first_slot_;
+  size_t commands_max_ = 0;
+  uint64_t began_ns_ = 0;
+  uint64_t last_command_ = 0;  // as Session::next_command() numbers it
+};
+
+}  // namespace quoris::server
