@@ -63,7 +63,7 @@ quoris_library(exec DIR src/server/exec DEPS base resp store persistence rdb com
 quoris_library(routing DIR src/server/routing DEPS base resp store persistence command access
                topology contract member settings stats runtime storage connection exec)
 quoris_library(interop DIR src/server/interop DEPS base resp store persistence rdb command script
-               topology contract member settings stats runtime storage connection exec routing)
+               types topology contract member settings stats runtime storage connection exec routing)
 quoris_library(admin DIR src/server/admin DEPS base resp store persistence command script access
                topology contract member settings stats runtime storage connection exec routing
                interop)

@@ -63,7 +63,7 @@ ROOMS = {
         "routing", "base resp store persistence command access topology contract member"
     ),
     "interop": server_room(
-        "interop", "base resp store persistence rdb command script topology contract member"
+        "interop", "base resp store persistence rdb command script types topology contract member"
     ),
     "admin": server_room(
         "admin", "base resp store persistence command script access topology contract member"

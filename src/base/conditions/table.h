@@ -60,6 +60,7 @@ enum class Condition : uint8_t {
   switchover_waiting,
   min_replicas_unmet,
   memory_full,
+  standby_memory_full,
   memory_high,
   split_advised,
   connections_high,

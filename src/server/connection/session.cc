@@ -73,10 +73,11 @@ void Session::on_read(size_t count) {
 
 void Session::parse(size_t count) {
   const SettingValues& values = runtime().values();
-  const resp::RequestLimits limits{
-      .bulk_max = connections_.storage_.data_settings().proto_max_bulk_len,
-      .buffer_max = values.client_query_buffer_limit,
-      .authenticated = !connections_.is_stranger(*this)};
+  resp::RequestLimits limits{.bulk_max = connections_.storage_.data_settings().proto_max_bulk_len,
+                             .buffer_max = values.client_query_buffer_limit,
+                             .authenticated = !connections_.is_stranger(*this)};
+  // The link has checked these bytes against its own limits.
+  if (policy.is_replayed) limits.bulk_max = limits.buffer_max = SIZE_MAX / 2;
   const resp::ReadStatus status = reader_.commit(count, limits);
   runtime().stats().lasting.recent_input.note(reader_.memory(), runtime().now_us() / 1'000'000);
   if (status == resp::ReadStatus::over_limit) {

@@ -591,7 +591,8 @@ void Dispatcher::queue(Session& session, const command::Command& command,
   Transaction& transaction = *session.transaction();
   size_t bytes = 0;
   for (const std::string_view argument : arguments) bytes += argument.size();
-  if (transaction.bytes + bytes > runtime_.values().client_query_buffer_limit) {
+  if (transaction.bytes + bytes > runtime_.values().client_query_buffer_limit &&
+      !session.policy.is_replayed) {
     // As the query buffer is bounded, so is what was taken out of it.
     reject(session, &command, reply, errors::kTransactionTooLarge);
     return;
@@ -684,7 +685,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
   command::DataContext context({.writer = writer,
                                 .reply = reply,
                                 .rng = storage_.rng(),
-                                .settings = storage_.data_settings(),
+                                .settings = storage_.data_settings(caller.policy),
                                 .breather = &runtime_.breather(),
                                 .blocker = blocker,
                                 .no_touch = caller.no_touch,

@@ -28,6 +28,15 @@ bool may_keep_reserve(const SettingValues& values) {
          spare_memory(values) < values.maxmemory;
 }
 
+// A full source evicts after the write that needs the room, so its standby must take more.
+uint64_t standby_limit(const SettingValues& values) {
+  const uint64_t limit = values.memory_limit;
+  const uint64_t maxmemory = std::min(values.maxmemory, kHeadroomMax);
+  if (maxmemory == 0) return limit - limit / 8;
+  const uint64_t room = limit == 0 ? kHeadroomMax : limit - std::min(limit, maxmemory);
+  return maxmemory + std::min({headroom_of(values) / 2, room / 2, maxmemory});
+}
+
 }  // namespace
 
 MemoryBudget memory_budget(const SettingValues& values) {
@@ -55,7 +64,8 @@ MemoryBudget memory_budget(const SettingValues& values) {
           .log = spare_memory(values) / 8,
           .free_pages = share(32, 16),
           .buffers = spare_memory(values) * 2 / 5,
-          .reserve = may_keep_reserve(values) ? values.maxmemory / 6 : 0};
+          .reserve = may_keep_reserve(values) ? values.maxmemory / 6 : 0,
+          .standby = standby_limit(values)};
 }
 
 // A `maxmemory` above the recommended three quarters is the operator's choice, and adds nothing.

@@ -31,6 +31,7 @@ struct MemoryBudget {
   uint64_t free_pages = 0;  // what the allocator may keep for reuse when memory is short
   uint64_t buffers = 0;     // what fits beside `maxmemory`, the code and the allocator's overhead
   uint64_t reserve = 0;     // the part of `maxmemory` that may be kept free for buffers beyond that
+  uint64_t standby = 0;     // replaces `maxmemory` while the site follows a source; 0: no limit
 };
 
 [[nodiscard]] MemoryBudget memory_budget(const SettingValues& values);

@@ -150,6 +150,11 @@ void Storage::settings_changed() {
       now.maxmemory == 0 || !(is_lfu(now.maxmemory_policy) || is_lru(now.maxmemory_policy));
   data_settings_.lazy_user_del = now.lazyfree_lazy_user_del;
   data_settings_.lazy_user_flush = now.lazyfree_lazy_user_flush;
+  link_settings_ = data_settings_;
+  link_settings_.proto_max_bulk_len =
+      now.memory_limit == 0
+          ? kStringMax
+          : std::clamp(now.memory_limit, data_settings_.proto_max_bulk_len, kStringMax);
   memory_limit_.settings_changed();
 }
 

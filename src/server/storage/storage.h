@@ -68,6 +68,17 @@ class Storage {
 
   [[nodiscard]] const command::DataSettings& data_settings() const { return data_settings_; }
 
+  // The REPLICAOF link's strings are limited by the node's memory, not by `proto-max-bulk-len`.
+  [[nodiscard]] const command::DataSettings& data_settings(CallerPolicy policy) const {
+    return policy.is_replayed ? link_settings_ : data_settings_;
+  }
+
+  // Returns the size of the largest command that the link buffers.
+  [[nodiscard]] uint64_t link_request_max() const {
+    return std::max(2 * link_settings_.proto_max_bulk_len,
+                    runtime_.values().client_query_buffer_limit);
+  }
+
   // Replaces the empty store of a newcomer with that of a member.
   void join_cluster();
 
@@ -126,9 +137,10 @@ class Storage {
 
   [[nodiscard]] bool over_memory_limit() const { return memory_excess() > 0; }
 
-  // Bytes above `maxmemory`, less its reserve.
+  // Bytes above `maxmemory`, less its reserve. A standby has a higher limit.
   [[nodiscard]] uint64_t memory_excess() const {
-    const uint64_t maxmemory = runtime_.values().maxmemory;
+    const uint64_t maxmemory =
+        runtime_.gate().has(GateReason::following) ? budget_.standby : runtime_.values().maxmemory;
     if (maxmemory == 0) return 0;
     const uint64_t limit = maxmemory - std::min(maxmemory / 2, resident_memory_.reserve());
     if (used_memory() <= limit) return 0;
@@ -160,6 +172,7 @@ class Storage {
   Durability durability_;
   std::unique_ptr<LocalJournal> journal_;
   command::DataSettings data_settings_;
+  command::DataSettings link_settings_;
   uint64_t startup_memory_ = 0;
 };
 

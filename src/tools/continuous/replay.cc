@@ -9,7 +9,6 @@
 #include "base/join_strings.h"
 #include "base/text.h"
 #include "base/units.h"
-#include "rdb/file_stream.h"
 #include "tools/continuous/recovery_point.h"
 #include "tools/restore/load.h"
 #include "tools/restore/moment.h"
@@ -19,25 +18,10 @@ namespace quoris::tools::continuous {
 namespace {
 
 Status load_base(const Archive& archive, importing::CommandLog& log) {
-  using Found = rdb::FileStream::Found;
-  const ByteSource source = archive.dump();
-  rdb::FileStream file(INT64_MAX);
-  for (bool is_all_there = false;;) {
-    rdb::FileKey key;
-    const Result<Found> found = file.next(key, is_all_there);
-    if (!found) return found.error();
-    if (*found == Found::end) break;
-    if (*found == Found::key) {
-      log.load(std::move(key));
-      continue;
-    }
-    const Result<std::string_view> bytes = source();
-    if (!bytes) return bytes.error();
-    file.add(*bytes);
-    is_all_there = bytes->empty();
-  }
-  log.set_major_version(file.major_version());
-  log.take({"SELECT", std::to_string(file.stream_database())});
+  const Result<DumpSummary> dump = log.load_dump(archive.dump());
+  if (!dump) return dump.error();
+  log.set_major_version(dump->major_version);
+  log.take({"SELECT", std::to_string(dump->stream_database)});
   return ok();
 }
 

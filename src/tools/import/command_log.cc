@@ -116,15 +116,41 @@ Result<CommandLog::Outcome> for_each_transaction(std::string_view log,
   return outcome;
 }
 
-void CommandLog::load(rdb::FileKey&& key) {
-  if (!key.library.empty()) return libraries_.load(key.library);
-  if (!key.left_out.empty()) {
-    left_out_.add(key.left_out, key.key);
-    return;
+Result<DumpSummary> CommandLog::load_dump(ByteSource source) {
+  ByteInput input(std::move(source));
+  std::string large;
+  loader::DumpReader reader(input, false, [&large](std::string_view bytes) {
+    large += bytes;
+    return ok();
+  });
+  for (;;) {
+    const auto found = reader.next();
+    if (!found) return found.error();
+    if (*found == loader::DumpReader::Found::end)
+      return summary_of(reader.file(), input.position());
+    const loader::DumpKey& key = reader.key();
+    if (!key.library.empty()) {
+      libraries_.load(key.library);
+    } else if (!key.outline.left_out.empty()) {
+      left_out_.add(key.outline.left_out, key.name);
+    } else if (!load(key, key.outline.is_whole ? key.bytes : large)) {
+      input.fail();
+      return input.status().error();
+    }
+    std::string().swap(large);
   }
-  if (!key.value.lacks.empty()) left_out_.add(key.value.lacks, key.key);
+}
+
+bool CommandLog::load(const loader::DumpKey& key, std::string_view value) {
+  if (!key.lacks.empty()) left_out_.add(key.lacks, key.name);
+  rdb::FileKey decoded;
+  decoded.key = key.name;
+  decoded.expire_at_ms = key.expire_at_ms;
+  rdb::ByteReader reader(value);
+  if (rdb::read_value(key.rdb_type, reader, decoded.value) != rdb::Verdict::good) return false;
   store::Writer writer(store_, key.db, stats_, rng_, kStandingStillMs, {});
-  rdb::put_key(writer, std::move(key));
+  rdb::put_key(writer, std::move(decoded));
+  return true;
 }
 
 void CommandLog::take(const Words& words) {

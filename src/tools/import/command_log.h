@@ -14,9 +14,10 @@
 #include "base/result.h"
 #include "command/data_context.h"
 #include "command/table.h"
-#include "rdb/file_reader.h"
 #include "store/store.h"
 #include "tools/import/libraries.h"
+#include "tools/keys/source_key.h"
+#include "types/loader/dump_reader.h"
 
 namespace quoris::tools::importing {
 
@@ -35,8 +36,8 @@ class CommandLog {
   // Sets the major version of the Redis that wrote the log.
   void set_major_version(uint64_t version) { major_version_ = version; }
 
-  // Adds a key or library of the dump that precedes the log.
-  void load(rdb::FileKey&& key);
+  // Loads the dump that precedes the log.
+  [[nodiscard]] Result<DumpSummary> load_dump(ByteSource source);
 
   using Words = std::vector<std::string_view>;
 
@@ -44,6 +45,8 @@ class CommandLog {
   void take(const Words& words);
 
  private:
+  // Returns false if the value is damaged.
+  [[nodiscard]] bool load(const loader::DumpKey& key, std::string_view value);
   void execute(const Words& words);
 
   store::Store& store_;

@@ -64,15 +64,20 @@ class Importer {
     return KeySource([this](const KeyVisitor& visit) { return read_store(visit); });
   }
 
-  // Returns false if a log of commands follows the dump.
-  Result<bool> check_dump(const FileBytes& file) {
-    const auto counting = [this, source = file.source()] {
+  ByteSource with_progress(const FileBytes& file) {
+    read_now_ = 0;
+    return [this, source = file.source()] {
       Result<std::string_view> bytes = source();
       read_now_ += bytes->size();
       report();
       return bytes;
     };
-    const auto dump = read_dump(counting, nullptr, [](SourceKey&& /*key*/) { return ok(); });
+  }
+
+  // Returns false if a log of commands follows the dump.
+  Result<bool> check_dump(const FileBytes& file) {
+    const auto dump =
+        read_dump(with_progress(file), nullptr, [](SourceKey&& /*key*/) { return ok(); });
     if (!dump) return dump.error();
     if (dump->bytes < file.bytes.size()) return false;
     filler_.expect(dump->keys);
@@ -113,22 +118,12 @@ class Importer {
 
   // The keys of a dump. Returns where it ends: the commands of an appendonly.aof may follow.
   Result<size_t> read_keys(std::string_view file, CommandLog& commands) {
-    constexpr uint64_t kLookEvery = 1'000;
-    rdb::FileReader reader(file);
-    for (uint64_t count = 1;; ++count) {
-      rdb::FileKey key;
-      const Result<bool> found = reader.next(key);
-      if (!found) return found.error();
-      if (!*found) break;
-      commands.load(std::move(key));
-      if (count % kLookEvery != 0) continue;
-      read_now_ = reader.offset();
-      report();
-    }
+    const Result<DumpSummary> dump = commands.load_dump(with_progress({.bytes = file}));
+    if (!dump) return dump.error();
     read_now_ = 0;
-    major_version_ = reader.major_version();
-    leave_out_modules(reader.modules_with_data());
-    return reader.offset();
+    major_version_ = dump->major_version;
+    leave_out_modules(dump->modules);
+    return dump->bytes;
   }
 
   // --- writing ----------------------------------------------------------------------------------

@@ -5,27 +5,10 @@
 
 #include "base/text.h"
 #include "persistence/dump.h"
-#include "rdb/file_reader.h"
 #include "rdb/value_writer.h"
+#include "types/loader/dump_reader.h"
 
 namespace quoris::tools {
-
-namespace {
-
-// Reads up to the next value, or behind the next library. Returns false at the end of the file.
-Result<bool> read_key_header(ByteInput& input, rdb::FileReader& reader, rdb::FileKey& key) {
-  for (;;) {
-    reader.go_on(input.rest());
-    Result<bool> found = reader.next_header(key);
-    input.take(reader.done());
-    input.release();
-    if (found) return found;
-    if (!input.grow(reader.missing()))
-      return input.is_good() ? found.error() : input.status().error();
-  }
-}
-
-}  // namespace
 
 Status SourceKey::for_each_part(const PartVisitor& visit) const {
   ByteInput input = outline.is_whole ? ByteInput(bytes) : ByteInput(reopen());
@@ -38,42 +21,44 @@ bool KeySelection::matches(std::string_view key) const {
   return patterns.empty() || std::ranges::any_of(patterns, is_match);
 }
 
+DumpSummary summary_of(const rdb::FileReader& file, uint64_t bytes) {
+  return {.bytes = bytes,
+          .stream_database = file.stream_database(),
+          .major_version = file.major_version(),
+          .libraries = {},
+          .modules = file.modules_with_data()};
+}
+
 Result<DumpSummary> read_dump(ByteSource source, const SeekableSource& seek,
                               const KeyVisitor& visit) {
   ByteInput input(std::move(source));
-  const std::string_view signature = input.take(rdb::kFileHeaderBytes);
-  if (!rdb::is_file(signature)) input.fail("it has no RDB header");
-  if (!input.is_good()) return input.status().error();
-  rdb::FileReader reader(signature);
-  const SplitOptions options{
-      .validates = !seek, .on_release = [&reader](std::string_view bytes) { reader.skip(bytes); }};
-  DumpSummary summary;
+  loader::DumpReader reader(input, !seek);
+  uint64_t keys = 0;
+  std::vector<std::string> libraries;
   for (;;) {
-    rdb::FileKey header;
-    const Result<bool> found = read_key_header(input, reader, header);
+    const auto found = reader.next();
     if (!found) return found.error();
-    if (!*found) break;
-    if (!header.library.empty()) {
-      summary.libraries.emplace_back(header.library);
+    if (*found == loader::DumpReader::Found::end) break;
+    loader::DumpKey& read = reader.key();
+    if (!read.library.empty()) {
+      libraries.push_back(std::move(read.library));
       continue;
     }
     SourceKey key;
-    key.db = header.db;
-    key.name = header.key;
-    key.expire_at_ms = std::max(header.expire_at_ms, store::kNoExpiry);
-    key.rdb_type = header.type;
-    key.lacks = header.value.lacks;
-    key.reopen = [&seek, offset = input.position()] { return seek(offset); };
-    key.outline = split_value(key.rdb_type, input, options);
-    if (!input.is_good()) return input.status().error();
-    if (seek) key.bytes = input.held();
-    reader.skip(input.release());
-    ++summary.keys;
+    key.db = read.db;
+    key.name = std::move(read.name);
+    key.expire_at_ms = std::max(read.expire_at_ms, store::kNoExpiry);
+    key.rdb_type = read.rdb_type;
+    key.lacks = read.lacks;
+    key.reopen = [&seek, offset = read.value_offset] { return seek(offset); };
+    key.outline = std::move(read.outline);
+    if (seek) key.bytes = read.bytes;
+    ++keys;
     if (const Status visited = visit(std::move(key)); !visited) return visited.error();
   }
-  summary.bytes = input.position();
-  summary.stream_database = reader.stream_database();
-  summary.modules = reader.modules_with_data();
+  DumpSummary summary = summary_of(reader.file(), input.position());
+  summary.keys = keys;
+  summary.libraries = std::move(libraries);
   return summary;
 }
 

@@ -11,10 +11,20 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "rdb/file_reader.h"
 #include "store/store.h"
-#include "tools/keys/value_parts.h"
+#include "tools/keys/file_bytes.h"
+#include "types/loader/value_parts.h"
 
 namespace quoris::tools {
+
+using loader::json_text_of;
+using loader::kValuePartBytes;
+using loader::PartVisitor;
+using loader::split_value;
+using loader::stream_of;
+using loader::ValueOutline;
+using loader::ValuePart;
 
 struct SourceKey {
   DbIndex db{0};
@@ -56,9 +66,13 @@ struct DumpSummary {
   uint64_t keys = 0;
   uint64_t bytes = 0;            // a log of commands may follow
   uint64_t stream_database = 0;  // see rdb::FileReader
+  uint64_t major_version = 0;
   std::vector<std::string> libraries;
   std::vector<std::string> modules;  // those with data that belongs to no key
 };
+
+// Returns the summary without its keys and libraries.
+[[nodiscard]] DumpSummary summary_of(const rdb::FileReader& file, uint64_t bytes);
 
 // Reads an RDB file. `seek` reads the same file, for large values. If it is null, the values are
 // validated instead, and the visitor can't read them.

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "tools/keys/value_parts.h"
+#include "tools/keys/source_key.h"
 
 namespace quoris::tools {
 

@@ -21,14 +21,25 @@ using store::StreamValue;
 
 constexpr StreamId kLowestId{.ms = 0, .seq = 1};
 
-class StreamWriter {
+class StreamWriter final : public StreamCommands {
  public:
   StreamWriter(std::string_view key, const StreamValue& stream, CommandSink& out)
-      : key_(key), stream_(stream), out_(out) {}
-
-  void write(const EntrySource& entries) {
+      : key_(key), stream_(stream), out_(out) {
     find_missing();
-    write_entries(entries);
+    next_missing_ = missing_.begin();
+  }
+
+  void add(const StreamEntry& entry) override {
+    while (next_missing_ != missing_.end() && *next_missing_ < entry.id) write_next_missing();
+    if (next_missing_ != missing_.end() && *next_missing_ == entry.id)
+      next_missing_ = missing_.erase(next_missing_);
+    if (length_++ == 0) first_id_ = entry.id;
+    write_entry(entry);
+  }
+
+  void finish() override {
+    if (length_ == 0 && missing_.empty()) next_missing_ = missing_.insert(kLowestId).first;
+    while (next_missing_ != missing_.end()) write_next_missing();
     for (const auto& [name, group] : stream_.groups()) write_group(name, group);
     if (stream_.producers() != nullptr) write_producers(*stream_.producers());
     remove_missing();
@@ -58,7 +69,7 @@ class StreamWriter {
 
   // An entry that is gone may still be pending or have an iid, but XCLAIM and XIDMPRECORD need it.
   // So these are there for a while; and one is, if the stream is empty, to make it.
-  // This collects all such IDs, and write_entries() removes those that exist.
+  // This collects all such IDs, and add() removes those that exist.
   void find_missing() {
     for (const auto& [name, group] : stream_.groups()) {
       for (const auto& [id, pending] : group.pending()) {
@@ -72,22 +83,7 @@ class StreamWriter {
     }
   }
 
-  void write_entries(const EntrySource& entries) {
-    auto missing = missing_.begin();
-    const auto write_missing = [&] {
-      out_.command({"XADD", key_, text_of(*missing), "gone", ""});
-      ++missing;
-    };
-    entries([&](const StreamEntry& entry) {
-      while (missing != missing_.end() && *missing < entry.id) write_missing();
-      if (missing != missing_.end() && *missing == entry.id) missing = missing_.erase(missing);
-      if (length_++ == 0) first_id_ = entry.id;
-      write_entry(entry);
-      return true;
-    });
-    if (length_ == 0 && missing_.empty()) missing = missing_.insert(kLowestId).first;
-    while (missing != missing_.end()) write_missing();
-  }
+  void write_next_missing() { out_.command({"XADD", key_, text_of(*next_missing_++), "gone", ""}); }
 
   void write_entry(const StreamEntry& entry) {
     out_.begin("XADD", 2 + 2 * entry.fields);
@@ -159,13 +155,14 @@ class StreamWriter {
   StreamId deleted_id_;  // the highest placeholder that XDEL removed
   StreamId first_id_ = {};
   std::set<StreamId> missing_;  // pending or tracked, but not there
+  std::set<StreamId>::iterator next_missing_;
 };
 
 }  // namespace
 
-void write_stream(std::string_view key, const StreamValue& stream, const EntrySource& entries,
-                  CommandSink& out) {
-  StreamWriter(key, stream, out).write(entries);
+std::unique_ptr<StreamCommands> begin_stream_commands(std::string_view key,
+                                                      const StreamValue& stream, CommandSink& out) {
+  return std::make_unique<StreamWriter>(key, stream, out);
 }
 
 }  // namespace quoris::types::stream

@@ -2,7 +2,7 @@
 // ids and counts behind which it goes on. Only when a consumer was last seen can't be said. Pure.
 #pragma once
 
-#include <functional>
+#include <memory>
 #include <string_view>
 
 #include "base/command_sink.h"
@@ -10,11 +10,18 @@
 
 namespace quoris::types::stream {
 
-// Visits the entries in the order of their IDs.
-using EntrySource = std::function<void(const store::StreamValue::Visit&)>;
+class StreamCommands {
+ public:
+  virtual ~StreamCommands() = default;
 
-// `stream` provides everything but the entries. REQUIRES: the key does not exist.
-void write_stream(std::string_view key, const store::StreamValue& stream,
-                  const EntrySource& entries, CommandSink& out);
+  // REQUIRES: the entries come in the order of their IDs.
+  virtual void add(const store::StreamEntry& entry) = 0;
+  virtual void finish() = 0;
+};
+
+// `stream` provides everything but the entries.
+// REQUIRES: the key does not exist, and all arguments outlive the result.
+[[nodiscard]] std::unique_ptr<StreamCommands> begin_stream_commands(
+    std::string_view key, const store::StreamValue& stream, CommandSink& out);
 
 }  // namespace quoris::types::stream

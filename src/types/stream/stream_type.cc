@@ -36,13 +36,13 @@ void save(const store::Entry& entry, std::string& out, const rdb::SaveStep& step
 
 void render_stream(const store::Entry& entry, Breath& breath, CommandSink& out) {
   const store::StreamValue& stream = store::stream_in(entry);
-  const auto entries = [&](const store::StreamValue::Visit& visit) {
-    stream.forward(store::kNoStreamId, store::kStreamIdMax, [&](const store::StreamEntry& one) {
-      breath.work(one.fields);
-      return visit(one);
-    });
-  };
-  write_stream(entry.key(), stream, entries, out);
+  const auto commands = begin_stream_commands(entry.key(), stream, out);
+  stream.forward(store::kNoStreamId, store::kStreamIdMax, [&](const store::StreamEntry& one) {
+    breath.work(one.fields);
+    commands->add(one);
+    return true;
+  });
+  commands->finish();
 }
 
 constexpr TypeModule kStreamModule = {

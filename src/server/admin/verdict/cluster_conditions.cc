@@ -17,6 +17,7 @@
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
+#include "server/admin/verdict/node_conditions.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -148,7 +149,7 @@ void add_replication(Modules& node, const topology::ClusterMap& map, Verdict& ve
     if (peer == nullptr || !progress.is_linked) continue;
     // This also covers members before 0.5.0, which report no conditions.
     if (progress.is_full && !node.storage.memory_limit().eviction_rule())
-      verdict.add(Condition::memory_full, {}, peer->name);
+      verdict.add(memory_full_condition(node), {}, peer->name);
     if (progress.lag_us <= kReplicaLagMaxUs) continue;
     verdict.add(Condition::replica_lagging, fmt::format("the replicas on {} are {} ms behind",
                                                         peer->name, progress.lag_us / kUsPerMs));

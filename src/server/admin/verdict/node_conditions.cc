@@ -91,8 +91,8 @@ void find_held_writes(Modules& node, RaisedConditions& found) {
 void find_limits(Modules& node, RaisedConditions& found) {
   const SettingValues& values = node.runtime.values();
   const MemoryLimit& memory = node.storage.memory_limit();
-  if (memory.refuses_writes()) found.raise(Condition::memory_full);
-  if (values.maxmemory > 0 && !memory.eviction_rule() &&
+  if (memory.refuses_writes()) found.raise(memory_full_condition(node));
+  if (values.maxmemory > 0 && values.maxmemory_policy == EvictionPolicy::noeviction &&
       node.storage.counted_memory() > values.maxmemory / 100 * kMemoryHighPercent) {
     found.raise(Condition::memory_high);
   }
@@ -157,6 +157,11 @@ void find_source_faults(Modules& node, RaisedConditions& found) {
 }
 
 }  // namespace
+
+Condition memory_full_condition(Modules& node) {
+  return node.runtime.gate().has(GateReason::following) ? Condition::standby_memory_full
+                                                        : Condition::memory_full;
+}
 
 RaisedConditions node_conditions(Modules& node) {
   RaisedConditions found = node.runtime.conditions();

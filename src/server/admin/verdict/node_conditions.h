@@ -10,4 +10,7 @@ struct Modules;
 // Includes those that other modules have raised. It is cheap enough for every tick.
 [[nodiscard]] RaisedConditions node_conditions(Modules& node);
 
+// Returns what full memory means at this site: refused writes, or a paused link.
+[[nodiscard]] Condition memory_full_condition(Modules& node);
+
 }  // namespace quoris::server

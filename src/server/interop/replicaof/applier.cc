@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "command/errors.h"
 #include "resp/refusals.h"
 #include "server/connection/connections.h"
@@ -96,6 +97,11 @@ void Applier::flush() {
   if (sent_ < parcels_.size()) open_client();
   for (; sent_ < parcels_.size(); ++sent_) {
     Parcel& parcel = parcels_[sent_];
+    // Only a fenced link has primaries that refuse what follows a failure.
+    if (parcel.is_part && sent_ > 0 && sequencer_ == nullptr &&
+        !QUORIS_PLANTED("server: a part of a large value overtakes a refused one")) {
+      break;
+    }
     parcel.awaited = parcel.commands;
     parcel.error.clear();
     if (parcel.db != client_db_) {
@@ -150,7 +156,7 @@ void Applier::conclude() {
   drop_front();
   problem_.clear();
   pause_us_ = 0;
-  if (ends_batches || parcels_.empty() || parcels_.size() == kParcelsMax / 2) timer_.set(0);
+  if (ends_batches || sent_ == 0 || parcels_.size() == kParcelsMax / 2) timer_.set(0);
 }
 
 void Applier::drop_front() {

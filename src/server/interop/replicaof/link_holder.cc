@@ -244,12 +244,18 @@ void LinkHolder::begin_snapshot(uint64_t major_version) {
   replayer_->begin_snapshot(FullCopyId::of(source_.generation, ++memory_.copies, major_version));
 }
 
-void LinkHolder::take_key(const rdb::FileKey& key) {
-  if (key.library.empty()) ++keys_;
-  replayer_->take_key(key);
+bool LinkHolder::takes_key(DbIndex db, std::string_view key) {
+  ++keys_;
+  return replayer_->takes_key(db, key);
 }
 
-void LinkHolder::end_snapshot(const StreamPlace& place, const rdb::FileStream& snapshot) {
+void LinkHolder::take_parcel(Parcel parcel) { replayer_->add_to_snapshot(std::move(parcel)); }
+
+void LinkHolder::on_unsupported(const std::string& kind, std::string_view key) {
+  leave_out(kind, key, false);
+}
+
+void LinkHolder::end_snapshot(const StreamPlace& place, const rdb::FileReader& snapshot) {
   for (uint64_t i = 0; i < snapshot.notes_of_modules(); ++i)
     leave_out("a module's data", "", false);
   runtime_.log().write(
@@ -275,7 +281,7 @@ void LinkHolder::end_snapshot(const StreamPlace& place, const rdb::FileStream& s
 
 // --- the stream ----------------------------------------------------------------------------------
 
-void LinkHolder::begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) {
+void LinkHolder::begin_stream(const StreamPlace& place, const rdb::FileReader* snapshot) {
   if (snapshot != nullptr) {
     end_snapshot(place, *snapshot);
   } else {

@@ -81,11 +81,13 @@ class LinkHolder final : private SourceLink::Taker {
 
   [[nodiscard]] bool prepare_to_load() override;
   void begin_snapshot(uint64_t major_version) override;
-  void take_key(const rdb::FileKey& key) override;
+  [[nodiscard]] bool takes_key(DbIndex db, std::string_view key) override;
+  void take_parcel(Parcel parcel) override;
+  void on_unsupported(const std::string& kind, std::string_view key) override;
 
   void end_share() override { replayer_->play(); }
 
-  void begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) override;
+  void begin_stream(const StreamPlace& place, const rdb::FileReader* snapshot) override;
   void take_piece(StreamPiece&& piece) override;
   void on_ended(const std::string& why) override;
 
@@ -93,7 +95,7 @@ class LinkHolder final : private SourceLink::Taker {
   void make_replayer();
   void advance();
   void connect();
-  void end_snapshot(const StreamPlace& place, const rdb::FileStream& snapshot);
+  void end_snapshot(const StreamPlace& place, const rdb::FileReader& snapshot);
   void note_applied();
   void acknowledge();
   void copy_anew(const std::string& why);

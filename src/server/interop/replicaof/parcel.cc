@@ -8,21 +8,36 @@
 
 namespace quoris::server {
 
+namespace {
+
+void append_request_header(std::string& bytes, char type, size_t count) {
+  const fmt::format_int digits(count);
+  bytes += type;
+  bytes.append(digits.data(), digits.size()).append("\r\n");
+}
+
+}  // namespace
+
 void Parcel::add(std::span<const std::string_view> words) {
-  ++commands;
   size_t size = 16 + 16 * words.size();
   for (const std::string_view word : words) size += word.size();
   if (bytes.capacity() - bytes.size() < size) bytes.reserve(2 * bytes.size() + size);
-  const auto add_header = [this](char type, size_t count) {
-    const fmt::format_int digits(count);
-    bytes += type;
-    bytes.append(digits.data(), digits.size()).append("\r\n");
-  };
-  add_header('*', words.size());
-  for (const std::string_view word : words) {
-    add_header('$', word.size());
-    bytes.append(word).append("\r\n");
-  }
+  begin_command(words.size());
+  for (const std::string_view word : words) add_word(word);
+}
+
+void Parcel::begin_command(size_t words) {
+  ++commands;
+  append_request_header(bytes, '*', words);
+}
+
+void Parcel::add_word(std::string_view word) {
+  // Short words follow a value, and must not double its buffer.
+  constexpr size_t kSlack = 96;
+  if (bytes.capacity() - bytes.size() < word.size())
+    bytes.reserve(2 * bytes.size() + word.size() + kSlack);
+  append_request_header(bytes, '$', word.size());
+  bytes.append(word).append("\r\n");
 }
 
 // The last command inherits the position of EXEC, so a marker there means the same either way.

@@ -31,10 +31,14 @@ struct Parcel {
   bool spans_slots = false;  // so it may go to the sequencer
   std::string batch{};       // the request for which `bytes` is a placeholder (write_batcher.h)
   uint32_t batched_writes = 0;
+  bool is_part = false;  // of a large value, so it must not take effect after a failed parcel
 
   [[nodiscard]] size_t size() const { return bytes.size() + batch.size(); }
 
   void add(std::span<const std::string_view> words);
+  // The same, word by word.
+  void begin_command(size_t words);
+  void add_word(std::string_view word);
 
   // Sets is_split, and turns a MULTI across slots into single commands.
   void split();

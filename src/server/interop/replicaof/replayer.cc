@@ -8,7 +8,6 @@
 
 #include "base/planted.h"
 #include "cluster/member/member.h"
-#include "rdb/payload.h"
 #include "server/storage/storage.h"
 #include "store/type_info.h"
 
@@ -26,7 +25,6 @@ Replayer::Replayer(const LinkParts& parts, const SourceSetting& source, StoredSt
     : parts_(parts),
       stream_(stream),
       events_(events),
-      leave_out_(on_left_out),
       sequencer_(source.is_fenced() ? std::make_unique<LinkSequencer>(
                                           parts.runtime.commands(), source.generation,
                                           parts.runtime.cluster()->map().partitions.size())
@@ -149,37 +147,9 @@ void Replayer::begin_snapshot(const FullCopyId& copy) {
 }
 
 void Replayer::add_to_snapshot(Parcel parcel) {
-  parcel.marker.position = {.copy = copy_, .number = ++snapshot_parcels_};
+  snapshot_commands_ += parcel.commands;
+  parcel.marker.position = {.copy = copy_, .number = snapshot_commands_};
   applier_.add(std::move(parcel));
-}
-
-void Replayer::take_key(const rdb::FileKey& key) {
-  if (!key.library.empty()) {
-    Parcel parcel;
-    parcel.add(std::array<std::string_view, 4>{"FUNCTION", "LOAD", "REPLACE", key.library});
-    return add_to_snapshot(std::move(parcel));
-  }
-  if (!feed_.takes_database(raw(key.db), key.key)) return;
-  if (!key.left_out.empty()) return leave_out_(key.left_out, key.key);
-  if (!key.value.lacks.empty()) leave_out_(std::string(key.value.lacks), key.key);
-  std::string payload;
-  payload.reserve(key.bytes_of_value.size() + 16);
-  payload += static_cast<char>(key.type);
-  payload += key.bytes_of_value;
-  rdb::append_footer(payload);
-  if (payload.size() > parts_.storage.data_settings().proto_max_bulk_len) {
-    return leave_out_("a value above proto-max-bulk-len", key.key);
-  }
-  const std::string expiry = std::to_string(key.expire_at_ms < 0 ? 0 : key.expire_at_ms);
-  const bool has_idle = key.idle_s >= 0;
-  const std::string access = std::to_string(has_idle ? key.idle_s : key.frequency);
-  const std::array<std::string_view, 8> words{
-      "RESTORE", key.key, expiry, payload, "REPLACE", "ABSTTL", has_idle ? "IDLETIME" : "FREQ",
-      access};
-  const bool has_access = has_idle || key.frequency >= 0;
-  Parcel parcel{.db = key.db};
-  parcel.add(std::span(words).first(has_access ? words.size() : words.size() - 2));
-  add_to_snapshot(std::move(parcel));
 }
 
 // --- the stream ----------------------------------------------------------------------------------

@@ -10,7 +10,6 @@
 #include <optional>
 #include <string>
 
-#include "rdb/file_stream.h"
 #include "resp/request_reader.h"
 #include "server/interop/replicaof/applier.h"
 #include "server/interop/replicaof/command_feed.h"
@@ -69,7 +68,12 @@ class Replayer {
   // --- a snapshot
   void end_stream();
   void begin_snapshot(const FullCopyId& copy);
-  void take_key(const rdb::FileKey& key);
+  void add_to_snapshot(Parcel parcel);
+
+  // Reports the key as left out if this site lacks its database.
+  [[nodiscard]] bool takes_key(DbIndex db, std::string_view key) {
+    return feed_.takes_database(raw(db), key);
+  }
 
   // --- the stream
   // REQUIRES: is_idle(), and the stored stream continues at `start`.
@@ -92,14 +96,12 @@ class Replayer {
 
  private:
   void play_command();
-  void add_to_snapshot(Parcel parcel);
   void add_probe(const LinkMarker& marker);
   [[nodiscard]] LinkPosition position_at(uint64_t offset) const;
 
   LinkParts parts_;
   StoredStream& stream_;
   Applier::Events events_;
-  CommandFeed::OnLeftOut leave_out_;
   std::unique_ptr<LinkSequencer> sequencer_;  // null: the link is unfenced
   Applier applier_;
   CommandFeed feed_;
@@ -110,7 +112,7 @@ class Replayer {
   uint64_t played_ = 0;          // the end of the last whole command or transaction that was sent
   LinkPosition replayed_until_;  // earlier links may have applied the commands up to here
   FullCopyId copy_;
-  uint64_t snapshot_parcels_ = 0;
+  uint64_t snapshot_commands_ = 0;
   LinkCheckpoint checkpoint_;  // the last one that was sent
 };
 

@@ -133,7 +133,7 @@ bool SourceLink::wants_more() const {
   if (state_ == State::snapshot && is_all_there()) return false;
   if (state_ == State::snapshot && staged_) return true;
   if (timer_.is_set()) return false;
-  return state_ != State::snapshot || taker_.has_room();
+  return state_ != State::snapshot || (taker_.has_room() && !loader_->is_within_value());
 }
 
 std::span<char> SourceLink::read_buffer() {
@@ -321,14 +321,13 @@ void SourceLink::take_header(std::string_view line) {
   }
   runtime_.log().write(LogLevel::notice, "full sync: receiving a snapshot from {}",
                        format_host_port(options_.source));
-  const uint64_t key_max = runtime_.values().client_query_buffer_limit;
-  file_ = std::make_unique<rdb::FileStream>(key_max);
+  loader_ = std::make_unique<SnapshotLoader>(runtime_, storage_, taker_);
   const persistence::DataDirectory* const directory = storage_.durability().directory();
   if (directory != nullptr && taker_.has_data_to_keep() &&
       !QUORIS_PLANTED("server: a full sync flushes before its snapshot has arrived")) {
     QUORIS_REACHED("server: a snapshot of the source is staged");
-    staged_ = std::make_unique<StagedSnapshot>(runtime_.env().disk, directory->path(), key_max,
-                                               mark_.size());
+    staged_ = std::make_unique<StagedSnapshot>(runtime_.env().disk, directory->path(),
+                                               storage_.link_request_max(), mark_.size());
   }
   state_ = State::snapshot;
 }
@@ -344,7 +343,7 @@ void SourceLink::take_snapshot(std::string_view bytes) {
   }
   progress_.read += bytes.size();
   if (!staged_) {
-    file_->add(bytes);
+    loader_->input().add(bytes, is_all_there());
   } else if (const Status added = staged_->add(bytes, is_all_there()); !added) {
     return fail(added.error().message);
   }
@@ -360,29 +359,25 @@ bool SourceLink::is_loading() const {
 }
 
 void SourceLink::read_keys() {
-  using Found = rdb::FileStream::Found;
-  if (!has_snapshot_begun_ && !taker_.prepare_to_load()) return timer_.set(kLoadPollUs);
-  for (size_t blocks = 0; !is_file_read_ && taker_.has_room();) {
-    rdb::FileKey key;
-    const auto found = file_->next(key, staged_ ? staged_->is_read() : is_all_there());
-    if (!found) return fail("its snapshot can't be read: " + found.error().message);
-    if (*found != Found::nothing) {
-      if (!std::exchange(has_snapshot_begun_, true)) taker_.begin_snapshot(file_->major_version());
-      if (*found == Found::key) taker_.take_key(key);
-      is_file_read_ = *found == Found::end;
-    } else if (!staged_ || ++blocks > kStagedBlocksPerSlice) {
-      if (staged_) timer_.set(0);
+  if (!loader_->has_begun() && !taker_.prepare_to_load()) return timer_.set(kLoadPollUs);
+  for (size_t blocks = 0; !loader_->has_ended() && taker_.has_room();) {
+    const bool needs_bytes = loader_->input().is_waiting();
+    if (needs_bytes && !staged_) break;
+    if ((needs_bytes || loader_->is_within_value()) && ++blocks > kStagedBlocksPerSlice) {
+      timer_.set(0);
       break;
-    } else if (const Status read = staged_->read_block(*file_); !read) {
-      return fail("its stored snapshot can't be read: " + read.error().message);
     }
+    const Status read = needs_bytes ? staged_->read_block(loader_->input()) : loader_->advance();
+    if (read) continue;
+    return fail(fmt::format("its {}snapshot can't be read: {}", needs_bytes ? "stored " : "",
+                            read.error().message));
   }
   taker_.end_share();
-  if (is_file_read_ && is_all_there()) end_snapshot();
+  if (loader_->has_ended() && is_all_there()) end_snapshot();
 }
 
 void SourceLink::end_snapshot() {
-  if (!staged_ && file_->rest() != mark_)
+  if (!staged_ && loader_->input().rest() != mark_)
     return fail("its snapshot has extra data after the end marker");
   staged_.reset();
   state_ = State::settling;
@@ -392,16 +387,16 @@ void SourceLink::end_snapshot() {
 
 void SourceLink::begin_stream() {
   state_ = State::stream;
-  taker_.begin_stream(place_, file_.get());
-  file_.reset();
+  taker_.begin_stream(place_, loader_ ? &loader_->file() : nullptr);
+  loader_.reset();
   if (!ahead_.empty()) take_stream(std::exchange(ahead_, {}));
 }
 
 void SourceLink::take_stream(std::string_view bytes) {
   if (bytes.empty()) return;
   const Status added =
-      framer_.add(bytes, {.bulk_max = storage_.data_settings().proto_max_bulk_len,
-                          .buffer_max = runtime_.values().client_query_buffer_limit});
+      framer_.add(bytes, {.bulk_max = storage_.data_settings(kLinkPolicy).proto_max_bulk_len,
+                          .buffer_max = storage_.link_request_max()});
   StreamPiece piece = framer_.take();
   has_frequent_pings_ = has_frequent_pings_ || piece.time_ms != 0;
   if (!piece.bytes.empty()) taker_.take_piece(std::move(piece));

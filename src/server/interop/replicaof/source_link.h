@@ -9,7 +9,7 @@
 // to its end, even if the connection is lost.
 //
 // Invariants: the taker is called outside of the node's turns. Errors: texts for people.
-// Limits: a snapshot's key and a command each take client-query-buffer-limit at most.
+// Limits: a command takes Storage::link_request_max() at most.
 // Source: replication.c of Redis 7.0 for what either side says.
 #pragma once
 
@@ -25,9 +25,9 @@
 #include <vector>
 
 #include "base/transport.h"
-#include "rdb/file_stream.h"
 #include "resp/reply_parser.h"
 #include "server/interop/replicaof/link_timer.h"
+#include "server/interop/replicaof/snapshot_loader.h"
 #include "server/interop/replicaof/stream_framer.h"
 
 namespace quoris::server {
@@ -53,9 +53,8 @@ inline constexpr std::string_view kFollowsItself =
 
 class SourceLink final : private ConnectHandler {
  public:
-  class Taker {
+  class Taker : public SnapshotLoader::Taker {
    public:
-    virtual ~Taker() = default;
     [[nodiscard]] virtual bool has_room() = 0;  // for keys
     [[nodiscard]] virtual bool has_room_for_stream() = 0;
     // All that it was given is applied.
@@ -71,11 +70,8 @@ class SourceLink final : private ConnectHandler {
     [[nodiscard]] virtual bool has_data_to_keep() = 0;
     // Returns false if begin_snapshot() must wait. It is then asked again soon.
     [[nodiscard]] virtual bool prepare_to_load() = 0;
-    // The keys of a snapshot follow, and replace all data.
-    virtual void begin_snapshot(uint64_t major_version) = 0;
-    virtual void take_key(const rdb::FileKey& key) = 0;
     // Commands follow from `place` on. `snapshot`: if there was one.
-    virtual void begin_stream(const StreamPlace& place, const rdb::FileStream* snapshot) = 0;
+    virtual void begin_stream(const StreamPlace& place, const rdb::FileReader* snapshot) = 0;
     virtual void take_piece(StreamPiece&& piece) = 0;
     // All keys that have come so far were given.
     virtual void end_share() = 0;
@@ -184,9 +180,7 @@ class SourceLink final : private ConnectHandler {
 
   // The snapshot.
   std::unique_ptr<StagedSnapshot> staged_;  // null: it is loaded as it arrives
-  std::unique_ptr<rdb::FileStream> file_;
-  bool has_snapshot_begun_ = false;  // for the taker
-  bool is_file_read_ = false;        // up to its end
+  std::unique_ptr<SnapshotLoader> loader_;
   Progress progress_;
   std::string mark_;   // what stands behind it, if its length isn't known
   std::string tail_;   // the last bytes that came, as many as the mark has

@@ -14,30 +14,25 @@ Status StagedSnapshot::add(std::string_view bytes, bool is_last) {
 }
 
 Status StagedSnapshot::verify(std::string_view bytes, bool is_last) {
-  if (verifier_) {
-    verifier_->add(bytes);
-  } else {
-    trailer_seen_ += bytes.size();
-  }
-  while (verifier_) {
-    rdb::FileKey key;
-    const auto found = verifier_->next(key, is_last);
+  using Found = loader::DumpReader::Found;
+  input_.add(bytes, is_last);
+  while (!is_verified_) {
+    const Result<Found> found = verifier_.next();
     if (!found) return found.error();
-    if (*found == rdb::FileStream::Found::nothing) return ok();
-    if (*found == rdb::FileStream::Found::key) continue;
-    trailer_seen_ = verifier_->rest().size();
-    verifier_.reset();
+    if (*found == Found::nothing) return ok();
+    is_verified_ = *found == Found::end;
   }
-  if (is_last ? trailer_seen_ == trailer_size_ : trailer_seen_ <= trailer_size_) return ok();
+  const size_t trailer = input_.rest().size();
+  if (is_last ? trailer == trailer_size_ : trailer <= trailer_size_) return ok();
   return Error{Errc::corrupt, "its end marker is not at its end"};
 }
 
-Status StagedSnapshot::read_block(rdb::FileStream& loader) {
+Status StagedSnapshot::read_block(loader::ByteInput& input) {
   const auto count = std::min<uint64_t>(file_.size() - read_, persistence::SpillFile::kBlockBytes);
   std::string block;
   if (Status done = file_.read(read_, count, block); !done) return done;
   read_ += count;
-  loader.add(block);
+  input.add(block, is_read());
   return ok();
 }
 

@@ -1,8 +1,8 @@
-#include "tools/keys/byte_input.h"
+#include "tools/keys/file_bytes.h"
 
-#include <fmt/format.h>
-
+#include <algorithm>
 #include <memory>
+#include <utility>
 
 namespace quoris::tools {
 
@@ -41,43 +41,6 @@ SeekableSource make_seekable(std::function<ByteSource()> open) {
       return bytes;
     };
   };
-}
-
-bool ByteInput::fill(uint64_t size) {
-  while (rest().size() < size && source_ && is_good()) {
-    const Result<std::string_view> next = source_();
-    if (!next) check(next.error());
-    if (!next || next->empty()) {
-      source_ = nullptr;
-      break;
-    }
-    buffer_.erase(0, held_);
-    discarded_ += held_;
-    at_ -= std::exchange(held_, 0);
-    window_ = buffer_.append(*next);
-  }
-  return is_good() && rest().size() >= size;
-}
-
-bool ByteInput::grow(uint64_t missing) {
-  if (missing == 0) return false;
-  const uint64_t size = rest().size();
-  // Geometric growth keeps repeated parsing linear.
-  fill(size + std::max(missing, size / 2));
-  return is_good() && rest().size() - size >= missing;
-}
-
-std::string_view ByteInput::take(uint64_t size) {
-  if (!fill(size)) {
-    fail("it is truncated");
-    return {};
-  }
-  at_ += size;
-  return window_.substr(at_ - size, size);
-}
-
-void ByteInput::fail(std::string_view what) {
-  check(Error{Errc::corrupt, fmt::format("{}, at byte {}", what, position())});
 }
 
 }  // namespace quoris::tools
