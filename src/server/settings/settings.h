@@ -141,6 +141,9 @@ struct SettingValues {
   int64_t repl_backlog_ttl_s = 86'400;            // 0: for ever
   uint64_t repl_backlog_disk_size = 1024 * kMiB;  // 0: no files
   int64_t repl_timeout_s = 60;
+  int64_t shutdown_timeout_s = 10;
+  std::string replica_announce_ip;
+  int64_t replica_announce_port = 0;
   uint64_t replication_buffer_limit = 64 * kMiB;
   int64_t repair_interval_s = 30;
   int64_t moves_per_second = 0;   // 0: no limit

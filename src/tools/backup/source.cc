@@ -44,6 +44,15 @@ Status BackupSource::read_members(Client& server) {
                                              " is not a member of the cluster at which the backup "
                                              "began. To back it up instead, restart the backup"};
   }
+  // A continuous backup outlives the nodes, and each dead address would delay its reconnects.
+  std::erase_if(client.addresses, [&](const HostPort& address) {
+    const auto has_address = [&address](const resp::Value& node) {
+      const Result<HostPort> own = parse_host_port(field_of(node, "client-address").text);
+      return own && *own == address;
+    };
+    return address != server.address() && std::ranges::none_of(nodes->items, has_address) &&
+           std::ranges::count(options_.server.client.addresses, address) == 0;
+  });
   for (const resp::Value& node : nodes->items) {
     members_.insert(field_of(node, "id").text);
     const Result<HostPort> address = parse_host_port(field_of(node, "client-address").text);

@@ -14,28 +14,10 @@
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/snapshot_sender.h"
 #include "server/interop/replicaof/source_link.h"
-#include "server/routing/client_address.h"
 
 namespace quoris::server {
 
 namespace {
-
-// Returns "QUORIS" and the addresses at which this client can reach the nodes, this node first.
-std::string source_identity(const member::Member* cluster, const Session& session) {
-  constexpr size_t kOthersMax = 31;
-  std::string own = "QUORIS";
-  if (cluster == nullptr || !cluster->is_member()) return own;
-  const topology::ClientDirectory directory = directory_for(*cluster, session);
-  std::string others;
-  size_t count = 0;
-  for (const topology::Member& member : cluster->map().members) {
-    const uint16_t port = directory.master_port(member);
-    const bool is_own = member.number == cluster->number();
-    if (port == 0 || (!is_own && ++count > kOthersMax)) continue;
-    (is_own ? own : others) += ' ' + client_address(member, port);
-  }
-  return own + others;
-}
 
 // The host is shown in INFO, whose separators it must not contain.
 bool is_announceable_host(std::string_view host) {
@@ -89,8 +71,8 @@ void handle_replconf(NodeContext& context) {
     }
     FollowerHandshake& handshake = followers.handshake(session);
     if (command::is(name, "quoris")) {
-      handshake.is_quoris = true;
-      return context.reply().simple(source_identity(context.node().runtime.cluster(), session));
+      handshake.identity = source_identity(context.node().runtime.cluster(), session);
+      return context.reply().simple(handshake.identity);
     }
     const std::string error = set_replconf_option(session, handshake, name, value);
     if (!error.empty()) return context.reply().error(error);

@@ -13,6 +13,7 @@
 #include "server/interop/followers/full_copy.h"
 #include "server/interop/followers/journal_callback.h"
 #include "server/runtime/runtime.h"
+#include "server/routing/client_address.h"
 
 namespace quoris::server {
 
@@ -36,6 +37,22 @@ std::string_view reason_not_to_serve(JournalOutcome outcome) {
 }
 
 }  // namespace
+
+std::string source_identity(const member::Member* cluster, const Session& session) {
+  constexpr size_t kOthersMax = 31;
+  std::string own = "QUORIS";
+  if (cluster == nullptr || !cluster->is_member()) return own;
+  const topology::ClientDirectory directory = directory_for(*cluster, session);
+  std::string others;
+  size_t count = 0;
+  for (const topology::Member& member : cluster->map().members) {
+    const uint16_t port = directory.master_port(member);
+    const bool is_own = member.number == cluster->number();
+    if (port == 0 || (!is_own && ++count > kOthersMax)) continue;
+    (is_own ? own : others) += ' ' + client_address(member, port);
+  }
+  return own + others;
+}
 
 Follower::Follower(const Parts& parts, Session& session, FollowerHandshake handshake)
     : parts_(parts),
@@ -95,7 +112,7 @@ void Follower::on_started(const JournalAnswer& answer) {
 
 // The reply waits for the complete file, so that it can still be an error.
 void Follower::await_copy() {
-  const bool is_valkey = handshake_.is_valkey_9 && !handshake_.is_quoris;
+  const bool is_valkey = handshake_.is_valkey_9 && handshake_.identity.empty();
   if (copy_ == nullptr) {
     copy_ = parts_.copies.acquire(session_.id(), id_,
                                   is_valkey ? rdb::Dialect::valkey : rdb::Dialect::redis);
@@ -223,7 +240,24 @@ void Follower::acknowledge(uint64_t offset) {
   advance_after(0);
 }
 
+// Only a handshake tells the members' addresses. A full sync or a switchover is not interrupted.
+void Follower::check_addresses() {
+  const member::Member* const cluster = parts_.runtime.cluster();
+  if (cluster == nullptr || handshake_.identity.empty() || !has_acknowledged_ || copy_ != nullptr ||
+      is_closing() || parts_.runtime.is_paused() || parts_.runtime.is_stopping()) {
+    return;
+  }
+  if (std::exchange(checked_map_, cluster->map().version) == cluster->map().version ||
+      source_identity(cluster, session_) == handshake_.identity) {
+    return;
+  }
+  parts_.runtime.log().write(LogLevel::notice,
+                             "closing follower {}, so that it reconnects and learns the members' new addresses", name());
+  session_.close_after_reply();
+}
+
 void Follower::tick(size_t buffer_bytes) {
+  check_addresses();
   buffer_bytes_ = std::max(buffer_bytes, kBufferBytesMin);
   const bool awaits_reply = phase_ < Phase::sending_snapshot && !is_closing();
   if (awaits_reply && now_ns() >= sent_ns_ + kNsPerSecond) send("\n");

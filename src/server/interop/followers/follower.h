@@ -14,6 +14,10 @@
 #include "base/weak_self.h"
 #include "server/interop/followers/follower_reports.h"
 
+namespace quoris::member {
+class Member;
+}
+
 namespace quoris::persistence {
 class SpillFile;
 }
@@ -33,8 +37,11 @@ struct FollowerHandshake {
   uint16_t port = 0;
   bool knows_psync2 = false;
   bool is_valkey_9 = false;  // or later
-  bool is_quoris = false;
+  std::string identity = {};  // the reply to REPLCONF quoris, which only Quoris sends
 };
+
+// Returns "QUORIS" and the addresses at which this client can reach the nodes, this node first.
+[[nodiscard]] std::string source_identity(const member::Member* cluster, const Session& session);
 
 // They count at the node that serves the follower.
 struct FollowerStats {
@@ -85,6 +92,7 @@ class Follower {
   void send_tail();
   void read_journal();
   void on_journal(const JournalAnswer& answer);
+  void check_addresses();
 
   [[nodiscard]] size_t room() const;
   // Returns the number of bytes sent.
@@ -103,6 +111,7 @@ class Follower {
   uint64_t offset_ = 0;  // of the next byte of the journal
   std::shared_ptr<FullCopy> copy_;
   uint64_t snapshot_sent_ = 0;
+  LogIndex checked_map_{0};  // its addresses are those of the handshake
   uint64_t acknowledged_ = 0;
   bool has_acknowledged_ = false;
   bool is_reading_ = false;

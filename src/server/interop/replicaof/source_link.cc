@@ -42,10 +42,15 @@ bool is_unquoted_word(std::string_view word) {
 
 // After FAILOVER the source connects to this port, presumably with TLS if this link has it.
 int64_t port_for_source(const SettingValues& values) {
+  if (values.replica_announce_port != 0) return values.replica_announce_port;
   const bool is_tls = values.tls_port != 0 && (values.tls_replication || values.port == 0);
   const int64_t mapped = is_tls ? values.cluster_announce_tls_port : values.cluster_announce_port;
   if (mapped != 0) return mapped;
   return is_tls ? values.tls_port : values.port;
+}
+
+const std::string& host_for_source(const SettingValues& values) {
+  return values.replica_announce_ip.empty() ? values.announce_host : values.replica_announce_ip;
 }
 
 std::string shown_line(std::string_view line) {
@@ -74,7 +79,7 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
   greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
   greetings_.push_back(
       {"REPLCONF", "listening-port", std::to_string(port_for_source(runtime.values()))});
-  if (const std::string& host = runtime.values().announce_host; !host.empty())
+  if (const std::string& host = host_for_source(runtime.values()); !host.empty())
     greetings_.push_back({"REPLCONF", "ip-address", host});
   greetings_.push_back({"REPLCONF", "capa", "eof", "capa", "psync2"});
   // Valkey writes its snapshot for this version. Without one it has no way to say when fields
