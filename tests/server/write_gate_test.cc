@@ -34,7 +34,7 @@ std::vector<Expected> expectations() {
   return {
       {Action::client_command, {all_paused}},
       {Action::client_read, {reads_paused, all_paused}, {stale, copying_source}},
-      {Action::client_write, paused, {following}},
+      {Action::client_write, paused + Reasons{final_sync}, {following}},
       {Action::leased_write, {awaiting_map}},
       {Action::use_data, {founding}, {newcomer, forming}},
       {Action::route, {splitting}, {split_overdue}},

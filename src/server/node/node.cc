@@ -23,6 +23,7 @@
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/storage/local_journal.h"
+#include "server/interop/followers/final_sync.h"
 
 namespace quoris::server {
 namespace {
@@ -99,6 +100,7 @@ Node::Node(const Parts& parts)
 
 // Jobs and the link to a source have sessions, and sessions refer to all other modules.
 Node::~Node() {
+  final_sync_.reset();
   jobs_.reset();
   followers_.reset();
   replicaof_.reset();
@@ -325,6 +327,7 @@ void Node::tick() {
   failover_->tick();
   jobs_->tick();
   followers_->tick();
+  if (final_sync_) final_sync_->tick();
   condition_reporter_.tick(modules_, now_ns);
   exec_.exports().tick();
   const uint64_t period_us = 1'000'000 / static_cast<uint64_t>(runtime_.values().hz);

@@ -23,6 +23,7 @@
 
 namespace quoris::server {
 
+class FinalSync;
 class FunctionJournal;
 
 class Node final : public TurnHandler,
@@ -102,6 +103,7 @@ class Node final : public TurnHandler,
   void share_data();
   void tell_ready();
   void begin_stop(const Shutdown& how);
+  void save_and_leave(const Shutdown& how);
   void go_on();
   void tell_stop_failed();
   void leave(bool now);
@@ -130,6 +132,7 @@ class Node final : public TurnHandler,
   std::unique_ptr<Replicaof> replicaof_;
   std::unique_ptr<Jobs> jobs_;
   std::unique_ptr<Followers> followers_;
+  std::unique_ptr<FinalSync> final_sync_;  // null unless the node stops beside followers
   Modules modules_;
   std::unique_ptr<Recorder> recorder_;
   ConditionReporter condition_reporter_;

@@ -7,12 +7,14 @@
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/disk_space.h"
+#include "server/interop/followers/final_sync.h"
 
 namespace quoris::server {
 
 void Node::shutdown(const Shutdown& how, std::function<void()> failed) {
   on_stop_failed_.push_back(std::move(failed));
   abort_stop_ = false;
+  if (how.now && final_sync_) return final_sync_->give_up("the shutdown is immediate");
   if (runtime_.is_stopping()) return;
   Drain& drain = runtime_.drain();
   if (drain.is_active() && !how.now) return;
@@ -23,9 +25,15 @@ void Node::shutdown(const Shutdown& how, std::function<void()> failed) {
 }
 
 void Node::begin_stop(const Shutdown& how) {
-  Durability& durability = storage_.durability();
   runtime_.enter(StopPhase::stopping);
   runtime_.log().write(LogLevel::notice, "stopping");
+  const FinalSync::Parts parts{runtime_, storage_, connections_, *journal_, *followers_};
+  if (how.now || !FinalSync::is_needed(parts)) return save_and_leave(how);
+  final_sync_ = std::make_unique<FinalSync>(parts, [this, how] { save_and_leave(how); });
+}
+
+void Node::save_and_leave(const Shutdown& how) {
+  Durability& durability = storage_.durability();
   if (durability.directory() == nullptr || !durability.is_ready()) return leave(how.now);
   if (!runtime_.knows_copies()) return leave(how.now);
   const bool disk_fails = durability.log_fails();
@@ -62,6 +70,7 @@ void Node::begin_stop(const Shutdown& how) {
 }
 
 void Node::go_on() {
+  final_sync_.reset();
   runtime_.call_off_stop();
   tell_stop_failed();
 }
@@ -81,10 +90,11 @@ bool Node::abort_shutdown() {
     return true;
   }
   if (!runtime_.is_stopping() || runtime_.is_leaving()) return false;
-  if (runtime_.stop_phase() == StopPhase::handing_over) {
+  const bool is_handing_over = runtime_.stop_phase() == StopPhase::handing_over;
+  if (is_handing_over || (final_sync_ && final_sync_->is_waiting())) {
     runtime_.log().write(LogLevel::warning,
                          "shutdown aborted by SHUTDOWN ABORT: the server keeps running");
-    shared_data_->replication().stay();
+    if (is_handing_over) shared_data_->replication().stay();
     go_on();
     return true;
   }

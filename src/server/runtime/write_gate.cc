@@ -102,6 +102,7 @@ constexpr auto kRows = std::to_array<GateRow>({
      .refuses = {forwarded_write, exec_in_place, insert_in_journal},
      .error = command::errors::kReadOnlyReplica},
     {.reason = Reason::stopping, .condition = Condition::stopping, .holds = {connect_to_source}},
+    {.reason = Reason::final_sync, .condition = Condition::stopping, .holds = {client_write}},
     {.reason = Reason::sealed,
      .condition = Condition::stopping,
      .holds = kOwnChanges | GateActions{run_requests}},
