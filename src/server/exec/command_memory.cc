@@ -8,6 +8,7 @@
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/exec/rights/rights.h"
+#include "server/connection/transaction.h"
 
 namespace quoris::server {
 namespace {
@@ -37,15 +38,26 @@ uint64_t heap_limit_of(Runtime& runtime) {
   return net_growth(limit, 16 * kMiB + limit / 32);
 }
 
-uint64_t available_memory(Runtime& runtime, const Storage& storage) {
-  return net_growth(heap_limit_of(runtime), storage.used_memory());
-}
-
 uint64_t peak_of_text(Storage& storage, uint64_t bytes) {
   return bytes * (raw(storage.store().partitions()) > 1 ? kSpooledTextCopies : kTextCopies);
 }
 
+uint64_t written_bytes(const command::Command& command, std::span<const std::string_view> arguments) {
+  if (command.spec->handler == nullptr || !command.may_change_data()) return 0;
+  uint64_t bytes = 0;
+  for (const std::string_view argument : arguments) bytes += argument.size();
+  return bytes;
+}
+
+MemoryNeed need_of_journalled_write(Storage& storage, uint64_t bytes) {
+  return {.allocated = bytes + peak_of_text(storage, bytes), .logged = bytes};
+}
+
 }  // namespace
+
+uint64_t available_memory(Runtime& runtime, const Storage& storage) {
+  return net_growth(heap_limit_of(runtime), storage.used_memory());
+}
 
 std::set<std::string_view> keys_named_by(const command::Command& command,
                                          std::span<const std::string_view> arguments) {
@@ -84,7 +96,7 @@ bool CommandMemory::make_room(const MemoryNeed& need) {
 
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
   const auto fits = [this](const MemoryNeed& one) {
-    return has_room(peak_of(one)) || evict_for(one);
+    return has_room(peak_of(one)) || evict_for(one, keys_named_by(parts_.command, parts_.arguments), may_evict(one));
   };
   if (const store::CommandText* const text = parts_.storage.outbox().text();
       text != nullptr && need.logged > 0) {
@@ -131,6 +143,29 @@ uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
   return bytes + (need.replied > 0 ? peak_of_reply(need.replied) : 0);
 }
 
+// --- the journal ---------------------------------------------------------------------------------
+
+// Handlers don't ask for the memory of their own arguments, and no key can go during rendering.
+void CommandMemory::make_room_for_text() {
+  const uint64_t bytes = written_bytes(parts_.command, parts_.arguments);
+  if (bytes <= kOrdinaryCommandBytes || parts_.caller.in_exec()) return;
+  static_cast<void>(evict_for(need_of_journalled_write(parts_.storage, bytes),
+                              keys_named_by(parts_.command, parts_.arguments), may_evict_now()));
+}
+
+void CommandMemory::make_room_for_text(const Transaction& transaction) {
+  uint64_t bytes = 0;
+  transaction.for_each([&](const command::Command& command, auto arguments) {
+    bytes += written_bytes(command, arguments);
+  });
+  if (bytes <= kOrdinaryCommandBytes) return;
+  std::set<std::string_view> named;
+  transaction.for_each([&](const command::Command& command, auto arguments) {
+    named.merge(keys_named_by(command, arguments));
+  });
+  static_cast<void>(evict_for(need_of_journalled_write(parts_.storage, bytes), named, may_evict_now()));
+}
+
 // --- replies -------------------------------------------------------------------------------------
 
 // A reply leaves room for one copy of what it holds so far. A reply to another node is copied more
@@ -165,16 +200,19 @@ void CommandMemory::replace_reply() {
 
 // --- eviction ------------------------------------------------------------------------------------
 
-// A key must not vanish in the middle of a transaction or script, or while SORT reads patterns.
-bool CommandMemory::may_evict(const MemoryNeed& need) const {
+bool CommandMemory::may_evict_now() const {
   // A client with NOLOOP would get no invalidations for the evictions of its own command.
   Session* const session = parts_.caller.session();
   if (session != nullptr && session->tracking() != nullptr && session->tracking()->is_no_loop) {
     return false;
   }
-  return parts_.runtime.values().maxmemory != 0 && parts_.command.has(command::denyoom) &&
+  return parts_.runtime.values().maxmemory != 0 && !parts_.exec.undo().is_active() && parts_.runtime.gate().allows(GateAction::evict);
+}
+
+// A key must not vanish in the middle of a transaction or script, or while SORT reads patterns.
+bool CommandMemory::may_evict(const MemoryNeed& need) const {
+  return may_evict_now() && parts_.command.has(command::denyoom) &&
          parts_.command.spec->handler != nullptr && !parts_.caller.in_exec() &&
-         !parts_.exec.undo().is_active() && parts_.runtime.gate().allows(GateAction::evict) &&
          (need.kept > 0 || !reads_unnamed_keys(parts_.command));
 }
 
@@ -195,7 +233,8 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
   return bytes;
 }
 
-bool CommandMemory::evict_for(const MemoryNeed& need) {
+// Spares the `named` keys. Unless eviction `is_allowed`, it only frees deleted values.
+bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string_view>& named, bool is_allowed) {
   constexpr size_t kElementsPerStep = 1000;
   constexpr size_t kEvictionsPerBatch = 256;
   Runtime& runtime = parts_.runtime;
@@ -209,7 +248,7 @@ bool CommandMemory::evict_for(const MemoryNeed& need) {
     breath.work(kElementsPerStep);
   }
   auto rule = storage.memory_limit().eviction_rule();
-  if (!rule || !may_evict(need)) return shortage() == 0;
+  if (!rule || !is_allowed) return shortage() == 0;
 
   // The replicas need the room too, and only the same partition's deletes reach them all first.
   rule->may_evict = [&](DbIndex db) {
@@ -217,7 +256,7 @@ bool CommandMemory::evict_for(const MemoryNeed& need) {
     return storage.owns(db) &&
            runtime.layout().partition_of(db) == runtime.layout().partition_of(parts_.caller.db);
   };
-  rule->is_locked = [&storage, named = keys_named_by(parts_.command, parts_.arguments)](
+  rule->is_locked = [&storage, &named](
                         DbIndex db, std::string_view key) {
     return named.contains(key) || storage.is_locked(db, key);
   };

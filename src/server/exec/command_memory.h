@@ -22,9 +22,13 @@
 namespace quoris::server {
 
 class Exec;
+struct Transaction;
 
 [[nodiscard]] std::set<std::string_view> keys_named_by(const command::Command& command,
                                                        std::span<const std::string_view> arguments);
+
+// Returns the bytes that the node can still allocate within `memory-limit`.
+[[nodiscard]] uint64_t available_memory(Runtime& runtime, const Storage& storage);
 
 // Returns the part of the free memory that one growing buffer may take, such as an undo log.
 [[nodiscard]] uint64_t working_memory_share(Runtime& runtime, Storage& storage);
@@ -51,7 +55,13 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   explicit CommandMemory(const Parts& parts)
       : ChainCap(parts.reply.out(), parts.reply.out().size() + MemoryNeed::kUncheckedMax),
         parts_(parts),
-        changes_before_(parts.runtime.stats().keyspace.changes) {}
+        changes_before_(parts.runtime.stats().keyspace.changes) {
+    if (parts.storage.outbox().text() != nullptr) [[unlikely]]
+      make_room_for_text();
+  }
+
+  // Evicts keys so that a large transaction fits into the journal. Called before its first command.
+  void make_room_for_text(const Transaction& transaction);
 
   // Replaces a dropped reply by an error.
   ~CommandMemory() override {
@@ -73,9 +83,12 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] uint64_t peak_of(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t peak_of_reply(uint64_t more_bytes) const;
 
+  void make_room_for_text();
+
+  [[nodiscard]] bool may_evict_now() const;
   [[nodiscard]] bool may_evict(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t evictable_bytes(const store::EvictionRule& rule) const;
-  [[nodiscard]] bool evict_for(const MemoryNeed& need);
+  [[nodiscard]] bool evict_for(const MemoryNeed& need, const std::set<std::string_view>& named, bool is_allowed);
 
   Parts parts_;
   uint64_t changes_before_;

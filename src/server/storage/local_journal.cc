@@ -79,7 +79,7 @@ store::Spools& LocalJournal::spools() {
 
 void LocalJournal::on_text(const store::TextUnit& unit) {
   if (raw(storage_.store().partitions()) > 1) return spools().append(unit, runtime_.data_time_ms());
-  if (status().header.generation != 0) append(unit, true);
+  if (status().header.generation != 0) append(unit, storage_.outbox().keeps_text());
 }
 
 void LocalJournal::append(const store::TextUnit& unit, bool outlives_batch) {

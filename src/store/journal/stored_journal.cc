@@ -31,11 +31,15 @@ std::string journal_chunk_key(uint64_t offset) {
 
 }  // namespace
 
-std::string_view StoredJournal::find(std::string_view key) const {
+const Entry* StoredJournal::find_entry(std::string_view key) const {
   Keyspace* const keyspace = store_.find(db_);
   const Entry* const entry = keyspace == nullptr ? nullptr : keyspace->find(keyspace->hashed(key));
-  if (entry == nullptr || entry->type() != Type::string) return {};
-  return entry->string().bytes;
+  return entry != nullptr && entry->type() == Type::string ? entry : nullptr;
+}
+
+std::string_view StoredJournal::find(std::string_view key) const {
+  const Entry* const entry = find_entry(key);
+  return entry == nullptr ? std::string_view() : entry->string().bytes;
 }
 
 const JournalStatus& StoredJournal::status() {
@@ -118,6 +122,7 @@ void StoredJournal::reset(const JournalHeader& header, uint64_t offset) {
 void StoredJournal::remove() {
   Keyspace* const keyspace = store_.find(db_);
   if (keyspace == nullptr) return;
+  if (std::exchange(lent_batch_, UINT64_MAX) == outbox_.batches()) outbox_.copy_values_of(db_);
   std::vector<std::string> keys;
   keyspace->for_each([&keys](const Entry& entry) {
     if (is_journal_key(entry.key())) keys.emplace_back(entry.key());
@@ -131,7 +136,7 @@ void StoredJournal::extend_last_chunk(std::string_view bytes, bool is_borrowed) 
   Keyspace& keyspace = store_.db(db_);
   const HashedKey key = keyspace.hashed(last_key_);
   Entry* chunk = keyspace.find(key);
-  const Mutation mutation{
+  Mutation mutation{
       .kind = chunk == nullptr ? MutationKind::put_string : MutationKind::append,
       .db = db_,
       .base_version = chunk == nullptr ? kNoVersion : chunk->version(),
@@ -141,7 +146,11 @@ void StoredJournal::extend_last_chunk(std::string_view bytes, bool is_borrowed) 
   const bool is_stored = apply_to_key(store_, keyspace, key, chunk, mutation);
   QUORIS_ASSERT(is_stored);
   if (is_borrowed) return outbox_.emit_with_borrowed_value(mutation);
-  outbox_.emit(mutation);
+  if (bytes.size() < kChunkBytes) return outbox_.emit(mutation);
+  // A full chunk never changes, so the batch needs no copy of its own.
+  if (std::exchange(lent_batch_, outbox_.batches()) != outbox_.batches()) lent_from_ = last_chunk_;
+  mutation.value = find(last_key_);
+  outbox_.emit_with_borrowed_value(mutation);
 }
 
 bool StoredJournal::append(std::string_view bytes, bool outlives_batch) {
@@ -163,6 +172,7 @@ bool StoredJournal::append(std::string_view bytes, bool outlives_batch) {
 }
 
 void StoredJournal::trim(uint64_t offset) {
+  if (lent_batch_ == outbox_.batches()) offset = std::min(offset, lent_from_);
   const uint64_t before = status().first;
   for (; status_.first + kChunkBytes <= std::min(offset, last_chunk_);
        status_.first += kChunkBytes) {

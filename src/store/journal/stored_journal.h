@@ -54,11 +54,12 @@ class StoredJournal {
   void set_header(const JournalHeader& header);
   // Returns true if a chunk became full. `outlives_batch` spares the outbox a copy of the bytes.
   bool append(std::string_view bytes, bool outlives_batch = false);
-  // Removes the chunks that end at or before `offset`.
+  // Removes the chunks that end at or before `offset`, except those that the open batch borrows.
   void trim(uint64_t offset);
 
  private:
   [[nodiscard]] std::string_view find(std::string_view key) const;
+  [[nodiscard]] const Entry* find_entry(std::string_view key) const;
   void load();
   template <class Visit>
   void for_each_part(uint64_t offset, uint64_t bytes_max, const Visit& visit);
@@ -74,6 +75,9 @@ class StoredJournal {
   JournalStatus status_;
   uint64_t last_chunk_ = 0;
   std::string last_key_;
+  // The batch with this number borrows the full chunks from `lent_from_` on.
+  uint64_t lent_batch_ = UINT64_MAX;
+  uint64_t lent_from_ = 0;
 };
 
 }  // namespace quoris::store

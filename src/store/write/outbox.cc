@@ -25,6 +25,7 @@ void Outbox::hand_on_text() {
   for (size_t i = 0; i < units && text_listener_ != nullptr; ++i) {
     text_listener_->on_text(text_.unit(i));
   }
+  if (!keeps_text()) text_.clear();
 }
 
 void Outbox::begin() { ++depth_; }
@@ -57,6 +58,12 @@ void Outbox::truncate(size_t size) {
   for (const Mutation& mutation : open_batch().subspan(size)) batch_bytes_ -= bytes_of(mutation);
   batch_.resize(size);
   if (batch_.empty()) bytes_.clear();
+}
+
+void Outbox::copy_values_of(DbIndex db) {
+  for (Mutation& mutation : batch_) {
+    if (mutation.db == db) mutation.value = bytes_.copy(mutation.value);
+  }
 }
 
 void Outbox::end_turn() {

@@ -33,8 +33,8 @@ class TextListener {
  public:
   virtual ~TextListener() = default;
   // Called for each unit at the end of a batch, which is still open: what the listener emits
-  // becomes part of it, and may borrow the text. The listener must not use a Writer on clients'
-  // keys.
+  // becomes part of it, and may borrow the text if Outbox::keeps_text(). The listener must not use
+  // a Writer on clients' keys.
   virtual void on_text(const TextUnit& unit) = 0;
 };
 
@@ -74,6 +74,9 @@ class Outbox final : public MutationSink {
   // The text of the open batch. It is empty while nothing is rendered.
   [[nodiscard]] CommandText& open_text() { return text_; }
 
+  // Returns false if the text is so large that it is freed before the batch is encoded.
+  [[nodiscard]] bool keeps_text() const { return text_.bytes() <= kLargeItemBytes; }
+
   // How many were handed on so far: a command that leaves this as it was has changed nothing.
   [[nodiscard]] uint64_t batches() const { return batches_; }
 
@@ -110,6 +113,9 @@ class Outbox final : public MutationSink {
     emit_borrowed(mutation);
     batch_.back().key = bytes_.copy(mutation.key);
   }
+
+  // Copies the open batch's values of a keyspace, so that borrowed ones may be freed.
+  void copy_values_of(DbIndex db);
 
   // The encoded form of the complete batch, or null. Whoever has that of a large batch sets it, so
   // that the listeners share one copy. It is reset when the batch ends.
