@@ -60,33 +60,39 @@ void StoredJournal::load() {
              .end = last_chunk_ + find(last_key_).size()};
 }
 
+// Also passes the chunk's version if the part ends a full chunk.
 template <class Visit>
 void StoredJournal::for_each_part(uint64_t offset, uint64_t bytes_max, const Visit& visit) {
   if (offset < status().first || offset > status_.end) return;
   const uint64_t end = offset + std::min(bytes_max, status_.end - offset);
   while (offset < end) {
     const uint64_t within = (offset - status_.first) % kChunkBytes;
-    const std::string_view chunk = find(journal_chunk_key(offset - within));
-    if (chunk.size() <= within) return;  // a replica in the middle of a resync
-    const std::string_view part = chunk.substr(within, end - offset);
-    visit(part);
+    const Entry* const chunk = find_entry(journal_chunk_key(offset - within));
+    // A replica may be in the middle of a resync.
+    if (chunk == nullptr || chunk->string().bytes.size() <= within) return;
+    const std::string_view part = chunk->string().bytes.substr(within, end - offset);
+    visit(part, within + part.size() == kChunkBytes ? chunk->version() : kNoVersion);
     offset += part.size();
   }
 }
 
 std::string StoredJournal::read(uint64_t offset, uint64_t bytes_max) {
   std::string bytes;
-  for_each_part(offset, bytes_max, [&](std::string_view part) {
+  for_each_part(offset, bytes_max, [&](std::string_view part, Version /*final_version*/) {
     if (bytes.empty()) bytes.reserve(std::min(bytes_max, status_.end - offset));
     bytes += part;
   });
   return bytes;
 }
 
+// A version names a full chunk's content, as in anti-entropy. Release 0.4.0 hashes all bytes, so its
+// checksums may differ, and the owner then sends the bytes.
 uint64_t StoredJournal::checksum(uint64_t offset, uint64_t bytes_max) {
   uint64_t sum = 0;
   for_each_part(offset, bytes_max,
-                [&sum](std::string_view part) { sum = hash_bytes(part, {.seed = sum}); });
+                [&sum](std::string_view part, Version final_version) {
+ sum = final_version == kNoVersion ? hash_bytes(part, {.seed = sum}) : mix_bits(sum ^ raw(final_version));
+ });
   return sum;
 }
 

@@ -24,7 +24,10 @@ char* put_line_end(char* at) {
 
 char* put_length_line(char* at, char type, size_t length) {
   *at++ = type;
-  return put_line_end(std::to_chars(at, at + kInt64TextMax, length).ptr);
+  if (length >= 100) return put_line_end(std::to_chars(at, at + kInt64TextMax, length).ptr);
+  if (length >= 10) *at++ = static_cast<char>('0' + length / 10);
+  *at++ = static_cast<char>('0' + length % 10);
+  return put_line_end(at);
 }
 
 bool is_global_command(std::string_view name) {
