@@ -21,6 +21,18 @@ class JournalTrimming {
 
   void note_read(uint64_t offset) { lowest_read_ = std::min(lowest_read_, offset); }
 
+  // Notes that a disk backlog has stored the bytes before `offset`.
+  void note_stored(uint64_t offset) {
+    if (offset < stored_) return;
+    stored_ = offset;
+    storing_until_s_ = seconds_ + 2;
+  }
+
+  // Returns true if a burst could trim bytes that no disk has yet. Stuck disks don't count.
+  [[nodiscard]] bool is_ahead_of_disks(uint64_t end, const Limits& limits) const {
+    return seconds_ < storing_until_s_ && end - stored_ > limits.backlog / 4 + limits.lag / 4;
+  }
+
   // Called after `bytes` were appended, which end at `end`.
   void note_append(uint64_t bytes, uint64_t end, const Limits& limits) {
     if (bytes <= limits.lag / 2) return;
@@ -51,6 +63,8 @@ class JournalTrimming {
   uint64_t lowest_read_ = kNoRead;
   uint64_t earlier_read_ = 0;  // a new owner has not heard from the readers yet
   uint64_t seconds_ = 0;
+  uint64_t stored_ = 0;
+  uint64_t storing_until_s_ = 0;
   uint64_t largest_ = 0;
   uint64_t large_bytes_ = 0;
   uint64_t large_end_ = 0;

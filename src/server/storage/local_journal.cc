@@ -133,6 +133,10 @@ void LocalJournal::trim() {
   stored_->trim(now.header.is_following ? std::min(from, now.header.floor) : from);
 }
 
+bool LocalJournal::is_ahead_of_disks() {
+  return runtime_.values().repl_backlog_disk_size > 0 && trimming_.is_ahead_of_disks(status().end, limits());
+}
+
 // --- requests -----------------------------------------------------------------------------------
 
 JournalAnswer LocalJournal::serve(const JournalRequest& request) {
@@ -197,6 +201,7 @@ JournalOutcome LocalJournal::read(const JournalRequest& request, JournalAnswer& 
   if (!status().continues(request.id, request.offset)) return JournalOutcome::mismatch;
   if (request.offset < status().first) return JournalOutcome::trimmed;
   trimming_.note_read(request.offset);
+  if (!request.is_follower) trimming_.note_stored(request.offset);
   const uint64_t length =
       std::min({request.bytes_max, kJournalReadBytesMax, status().end - request.offset});
   // A replica that lags far behind must not set the reader's pace.

@@ -57,6 +57,9 @@ class LocalJournal final : private store::TextListener {
   // --- at the owner. All REQUIRE: is_owner() -----------------------------------------------------
   [[nodiscard]] JournalAnswer serve(const JournalRequest& request);
 
+  // Returns true if more bytes should wait until a disk backlog has caught up.
+  [[nodiscard]] bool is_ahead_of_disks();
+
   // The following also REQUIRE a journal that is not following.
   // Appends a unit, after a SELECT if it needs one. `outlives_batch` spares a copy of its text.
   void append(const store::TextUnit& unit, bool outlives_batch = false);

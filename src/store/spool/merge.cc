@@ -2,18 +2,21 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/planted.h"
 
 namespace quoris::store {
 
-SpoolRun::SpoolRun(std::vector<std::string_view> chunks) : chunks_(std::move(chunks)) { pop(); }
+SpoolRun::SpoolRun(std::string_view chunk) : SpoolRun(1, [chunk](size_t /*index*/) { return chunk; }) {}
+
+SpoolRun::SpoolRun(size_t chunks, std::function<std::string_view(size_t)> chunk_at) : chunks_(chunks), chunk_at_(std::move(chunk_at)) { pop(); }
 
 void SpoolRun::pop() {
   if (reader_.at_end()) {
-    is_at_end_ = next_chunk_ == chunks_.size();
+    is_at_end_ = next_chunk_ == chunks_;
     if (is_at_end_) return;
-    reader_ = FieldReader(chunks_[next_chunk_++]);
+    reader_ = FieldReader(chunk_at_(next_chunk_++));
   }
   const Version previous = front_.stamp;
   is_at_end_ = is_damaged_ = !reader_.get(front_) || front_.stamp <= previous;

@@ -6,7 +6,6 @@
 #include <functional>
 #include <span>
 #include <string_view>
-#include <vector>
 
 #include "base/field_codec.h"
 #include "store/spool/spool_format.h"
@@ -16,7 +15,9 @@ namespace quoris::store {
 // Reads the entries of consecutive chunks, which must outlive it.
 class SpoolRun {
  public:
-  explicit SpoolRun(std::vector<std::string_view> chunks);
+  explicit SpoolRun(std::string_view chunk);
+  // Looks each chunk up only when it is reached.
+  SpoolRun(size_t chunks, std::function<std::string_view(size_t)> chunk_at);
 
   [[nodiscard]] bool empty() const { return is_at_end_; }
 
@@ -32,7 +33,8 @@ class SpoolRun {
   Version skip_through(Version stamp);
 
  private:
-  std::vector<std::string_view> chunks_;
+  size_t chunks_;
+  std::function<std::string_view(size_t)> chunk_at_;
   size_t next_chunk_ = 0;
   FieldReader reader_{std::string_view()};
   SpoolEntry front_;

@@ -85,7 +85,7 @@ void MergeState::merge(std::span<const SpoolExtract> extracts, MergeTarget& targ
     if (!QUORIS_PLANTED("spools: a full answer does not lower the watermark")) {
       until = std::min(until, extract.until);
     }
-    if (!extract.entries.empty()) runs.emplace_back(std::vector<std::string_view>{extract.entries});
+    if (!extract.entries.empty()) runs.emplace_back(extract.entries);
   }
   merge_runs(runs, until, SIZE_MAX, [&](const SpoolEntry& entry) {
     const size_t index = raw(entry.partition);

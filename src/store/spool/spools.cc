@@ -37,7 +37,7 @@ void trim_spool(SpoolRecords& records, SpoolHeader& header, Version cursor, bool
     const std::string key = spool_chunk_key(header.first);
     const std::string_view chunk = records.find(key);
     if (chunk.size() < kSpoolChunkBytes && !is_thorough) break;
-    SpoolRun run({chunk});
+    SpoolRun run(chunk);
     const Version last = run.skip_through(cursor);
     if (!run.empty() || run.is_damaged()) break;
     header.base = last;
@@ -124,11 +124,9 @@ std::optional<SpoolRun> Spools::seek(SpoolCursor cursor, int64_t now_ms) {
   SpoolRecords records = records_of(cursor.partition, now_ms);
   const SpoolHeader header = open(records);
   if (cursor.stamp < header.base) return std::nullopt;
-  std::vector<std::string_view> chunks;
-  for (uint64_t i = header.first; i < header.end; ++i) {
-    chunks.push_back(records.find(spool_chunk_key(i)));
-  }
-  SpoolRun run(std::move(chunks));
+  SpoolRun run(header.end - header.first, [this, cursor, first = header.first](size_t index) {
+    return records_of(cursor.partition, 0).find(spool_chunk_key(first + index));
+  });
   if (std::max(header.base, run.skip_through(cursor.stamp)) != cursor.stamp || run.is_damaged()) {
     drop(cursor.partition, true, now_ms);
     return std::nullopt;

@@ -73,8 +73,6 @@ class Spools {
 
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
-  [[nodiscard]] bool is_half_full() const { return bytes_ > bytes_max_ / 2; }
-
   [[nodiscard]] bool may_have_full_chunk() const;
 
   // Stamps and appends the entry. At the limit it drops the spool instead, so it never fails.

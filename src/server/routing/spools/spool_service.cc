@@ -12,6 +12,7 @@
 #include "server/runtime/runtime.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
+#include "server/exec/command_memory.h"
 
 namespace quoris::server {
 
@@ -21,6 +22,9 @@ namespace {
 // change for each partition that has had a write.
 constexpr uint64_t kSpoolSweepUs = 50'000;
 constexpr uint64_t kSpoolThoroughSweepUs = 2'000'000;
+
+// The spools take at most this multiple of their budget, because a replica may have less memory.
+constexpr size_t kSpoolOverdraft = 8;
 
 // A SWAPDB at the sequencer rewrites each key while all partitions are locked.
 constexpr size_t kJournalledSwapBytesMax = size_t{8} << 20;
@@ -44,7 +48,7 @@ void SpoolService::run() {
   if (now < sweep_due_us_) return;
   sweep_due_us_ = now + kSpoolSweepUs;
   std::erase_if(begun_, [now](const Begun& one) { return now > one.until_us; });
-  const bool is_pressed = journal.spools().is_half_full();
+  const bool is_pressed = journal.spools().bytes() > own_share(storage_.budget().spools) / 2;
   if (now >= thorough_due_us_ || is_pressed) {
     thorough_due_us_ = now + kSpoolThoroughSweepUs;
     sweep(true);
@@ -60,10 +64,22 @@ void SpoolService::sweep(bool is_thorough) {
     if (runtime_.replication()->is_led_here(PartitionIndex{i})) led.push_back(PartitionIndex{i});
   }
   store::Spools& spools = storage_.journal().spools();
-  // The node also holds replicas of other primaries' spools.
-  spools.set_limit(storage_.budget().spools /
-                   std::max<size_t>(1, runtime_.cluster()->map().replication_in_force));
   spools.sweep(led, is_thorough, runtime_.data_time_ms());
+  spools.set_limit(limit());
+}
+
+// The node also holds replicas of other primaries' spools.
+size_t SpoolService::own_share(uint64_t bytes) const {
+  return bytes / std::max<size_t>(1, runtime_.cluster()->map().replication_in_force);
+}
+
+// A failover stalls the merge for seconds. Meanwhile the spools may exceed their budget, until the
+// node's hidden data takes as much memory as remains free.
+size_t SpoolService::limit() const {
+  const size_t usual = own_share(storage_.budget().spools);
+  if (runtime_.values().memory_limit == 0 || usual > SIZE_MAX / kSpoolOverdraft) return usual;
+  const uint64_t spare = net_growth(available_memory(runtime_, storage_), storage_.hidden_memory());
+  return std::clamp(storage_.journal().spools().bytes() + own_share(spare / 2), usual, usual * kSpoolOverdraft);
 }
 
 bool SpoolService::wants_transaction(bool is_swap, std::span<const std::string_view> arguments) {

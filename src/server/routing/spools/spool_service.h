@@ -70,6 +70,8 @@ class SpoolService {
                                        std::string_view word);
   [[nodiscard]] std::string serve_cut(PartitionIndex partition, std::string_view word);
   void sweep(bool is_thorough);
+  [[nodiscard]] size_t own_share(uint64_t bytes) const;
+  [[nodiscard]] size_t limit() const;
   [[nodiscard]] std::optional<CutOrder> cut_in(const store::Mutation& mutation) const;
   [[nodiscard]] uint64_t now_us() const;
 
