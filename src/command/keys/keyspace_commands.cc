@@ -13,6 +13,7 @@
 #include "store/link_marker_key.h"
 #include "store/render/scopes.h"
 #include "store/write/key_observer.h"
+#include "store/render/partition_flush.h"
 
 namespace quoris::command {
 namespace {
@@ -117,6 +118,7 @@ void flush(DataContext& context, Flushed flushed) {
   const auto lazily = parse_flush_option(context);
   if (!lazily) return context.reply().error(lazily.error());
   const auto step = [&context] { context.breathe(); };
+  const bool is_rendered = store::render_partition_flush(context.store(), context.writer(), flushed == Flushed::all);
   store::Substitution substitution(context.writer());
   if (flushed == Flushed::own_database) {
     context.writer().flush(*lazily, step);
@@ -125,8 +127,9 @@ void flush(DataContext& context, Flushed flushed) {
   } else {
     context.writer().flush_all(*lazily, step);
   }
-  substitution.finish(
-      {flushed == Flushed::all ? "FLUSHALL" : "FLUSHDB", *lazily ? "ASYNC" : "SYNC"});
+  if (store::CommandText* const text = substitution.finish(); text != nullptr && !is_rendered) {
+    text->command({flushed == Flushed::all ? "FLUSHALL" : "FLUSHDB", *lazily ? "ASYNC" : "SYNC"});
+  }
   context.reply().ok();
 }
 

@@ -11,6 +11,8 @@
 #include "base/units.h"
 #include "command/args.h"
 #include "tools/restore/moment.h"
+#include "store/render/partition_flush.h"
+#include <set>
 
 namespace quoris::tools::continuous {
 
@@ -23,6 +25,13 @@ struct JournalFlush {
   std::string what;
 };
 
+// A flush that has reached these partitions one by one.
+struct FlushParts {
+  std::string what = {};
+  std::set<uint64_t> partitions = {};
+  int64_t last_ms = 0;
+};
+
 // What the journal between two bases holds, by one kind of marks.
 struct Findings {
   RecoveryPoint last;
@@ -31,6 +40,7 @@ struct Findings {
   std::optional<JournalFlush> previous_flush = std::nullopt;
   int64_t flush_ms = 0;
   bool has_passed = false;  // the wanted time
+  bool ends_within_flush = false;
   Status status = ok();
 };
 
@@ -53,6 +63,7 @@ class JournalSurvey {
     }
     Findings& found = has_timed_ping_ && !has_plain_ping_ ? by_ping_ : by_arrival_;
     found.status = std::move(status);
+    found.ends_within_flush = is_within_parts();
     return found;
   }
 
@@ -63,9 +74,7 @@ class JournalSurvey {
     std::string flushed;
     for (const auto& words : transaction.commands) {
       if (is(words[0], "SELECT")) database_ = parse_uint64(words.back()).value_or(0);
-      if (is(words[0], "FLUSHALL")) flushed = "all databases";
-      if (is(words[0], "FLUSHDB") && selection_.has(static_cast<DbIndex>(database_)))
-        flushed = fmt::format("database {}", database_);
+      if (std::string what = flushed_by(words[0], words.back()); !what.empty()) flushed = std::move(what);
       if (!is(words[0], "PING")) continue;
       const std::optional<int64_t> time_ms = parse_int64(words.back());
       (time_ms ? has_timed_ping_ : has_plain_ping_) = true;
@@ -79,6 +88,26 @@ class JournalSurvey {
       found->last.offset = transaction.end;
     }
     note_mark(by_arrival_);
+  }
+
+  // Returns what a flush that begins with this command removes, or nothing.
+  std::string flushed_by(std::string_view name, std::string_view last_word) {
+    using command::is;
+    const auto part = is(name, "UNLINK") ? store::parse_flush_marker(last_word) : std::nullopt;
+    const bool is_all = part ? part->is_all : is(name, "FLUSHALL");
+    if (!is_all && !part && !is(name, "FLUSHDB")) return {};
+    if (!is_all && !selection_.has(static_cast<DbIndex>(database_))) return {};
+    std::string what = is_all ? "all databases" : fmt::format("database {}", database_);
+    const bool continues = part && is_within_parts() && parts_.what == what && !parts_.partitions.contains(part->partition);
+    if (!continues) parts_ = {.what = what};
+    if (part) parts_.partitions.insert(part->partition);
+    parts_.last_ms = by_ping_.last.time_ms;
+    return continues ? std::string() : what;
+  }
+
+  [[nodiscard]] bool is_within_parts() const {
+    constexpr int64_t kPauseMaxMs = 10 * kMsPerSecond;
+    return !parts_.partitions.empty() && by_ping_.last.time_ms <= parts_.last_ms + kPauseMaxMs;
   }
 
   // If a clock was set back, the first passage counts, so that no later write is restored.
@@ -98,6 +127,7 @@ class JournalSurvey {
   int64_t until_ms_;
   KeySelection selection_;
   uint64_t database_;
+  FlushParts parts_;
   Findings by_ping_;
   Findings by_arrival_;
   uint64_t last_ping_end_ = 0;
@@ -188,7 +218,8 @@ class PointChooser {
         fmt::format("{}, so a flush after {} may be missing",
                     found.status ? "the backup has a gap" : found.status.error().message,
                     format_time(found.last.time_ms));
-    if (!options_.is_partial) {
+    // The later parts of a large flush cause a gap themselves.
+    if (!options_.is_partial && !(found.status && found.ends_within_flush)) {
       return Error{Errc::not_found, what +
                                         ". Restore that time with --until alone, or look for an "
                                         "earlier flush with --partial"};
