@@ -11,9 +11,9 @@
 #include "command/keys/databases.h"
 #include "command/scan_options.h"
 #include "store/link_marker_key.h"
+#include "store/render/partition_flush.h"
 #include "store/render/scopes.h"
 #include "store/write/key_observer.h"
-#include "store/render/partition_flush.h"
 
 namespace quoris::command {
 namespace {
@@ -118,7 +118,8 @@ void flush(DataContext& context, Flushed flushed) {
   const auto lazily = parse_flush_option(context);
   if (!lazily) return context.reply().error(lazily.error());
   const auto step = [&context] { context.breathe(); };
-  const bool is_rendered = store::render_partition_flush(context.store(), context.writer(), flushed == Flushed::all);
+  const bool is_rendered =
+      store::render_partition_flush(context.store(), context.writer(), flushed == Flushed::all);
   store::Substitution substitution(context.writer());
   if (flushed == Flushed::own_database) {
     context.writer().flush(*lazily, step);

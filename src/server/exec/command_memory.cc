@@ -6,9 +6,9 @@
 
 #include "base/units.h"
 #include "server/connection/session.h"
+#include "server/connection/transaction.h"
 #include "server/exec/exec.h"
 #include "server/exec/rights/rights.h"
-#include "server/connection/transaction.h"
 
 namespace quoris::server {
 namespace {
@@ -42,7 +42,8 @@ uint64_t peak_of_text(Storage& storage, uint64_t bytes) {
   return bytes * (raw(storage.store().partitions()) > 1 ? kSpooledTextCopies : kTextCopies);
 }
 
-uint64_t written_bytes(const command::Command& command, std::span<const std::string_view> arguments) {
+uint64_t written_bytes(const command::Command& command,
+                       std::span<const std::string_view> arguments) {
   if (command.spec->handler == nullptr || !command.may_change_data()) return 0;
   uint64_t bytes = 0;
   for (const std::string_view argument : arguments) bytes += argument.size();
@@ -96,7 +97,8 @@ bool CommandMemory::make_room(const MemoryNeed& need) {
 
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
   const auto fits = [this](const MemoryNeed& one) {
-    return has_room(peak_of(one)) || evict_for(one, keys_named_by(parts_.command, parts_.arguments), may_evict(one));
+    return has_room(peak_of(one)) ||
+           evict_for(one, keys_named_by(parts_.command, parts_.arguments), may_evict(one));
   };
   if (const store::CommandText* const text = parts_.storage.outbox().text();
       text != nullptr && need.logged > 0) {
@@ -163,7 +165,8 @@ void CommandMemory::make_room_for_text(const Transaction& transaction) {
   transaction.for_each([&](const command::Command& command, auto arguments) {
     named.merge(keys_named_by(command, arguments));
   });
-  static_cast<void>(evict_for(need_of_journalled_write(parts_.storage, bytes), named, may_evict_now()));
+  static_cast<void>(
+      evict_for(need_of_journalled_write(parts_.storage, bytes), named, may_evict_now()));
 }
 
 // --- replies -------------------------------------------------------------------------------------
@@ -206,7 +209,8 @@ bool CommandMemory::may_evict_now() const {
   if (session != nullptr && session->tracking() != nullptr && session->tracking()->is_no_loop) {
     return false;
   }
-  return parts_.runtime.values().maxmemory != 0 && !parts_.exec.undo().is_active() && parts_.runtime.gate().allows(GateAction::evict);
+  return parts_.runtime.values().maxmemory != 0 && !parts_.exec.undo().is_active() &&
+         parts_.runtime.gate().allows(GateAction::evict);
 }
 
 // A key must not vanish in the middle of a transaction or script, or while SORT reads patterns.
@@ -234,7 +238,8 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
 }
 
 // Spares the `named` keys. Unless eviction `is_allowed`, it only frees deleted values.
-bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string_view>& named, bool is_allowed) {
+bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string_view>& named,
+                              bool is_allowed) {
   constexpr size_t kElementsPerStep = 1000;
   constexpr size_t kEvictionsPerBatch = 256;
   Runtime& runtime = parts_.runtime;
@@ -256,8 +261,7 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
     return storage.owns(db) &&
            runtime.layout().partition_of(db) == runtime.layout().partition_of(parts_.caller.db);
   };
-  rule->is_locked = [&storage, &named](
-                        DbIndex db, std::string_view key) {
+  rule->is_locked = [&storage, &named](DbIndex db, std::string_view key) {
     return named.contains(key) || storage.is_locked(db, key);
   };
   // A command that does not know its result yet may still be refused. It must not empty the cache.

@@ -88,7 +88,8 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] bool may_evict_now() const;
   [[nodiscard]] bool may_evict(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t evictable_bytes(const store::EvictionRule& rule) const;
-  [[nodiscard]] bool evict_for(const MemoryNeed& need, const std::set<std::string_view>& named, bool is_allowed);
+  [[nodiscard]] bool evict_for(const MemoryNeed& need, const std::set<std::string_view>& named,
+                               bool is_allowed);
 
   Parts parts_;
   uint64_t changes_before_;

@@ -53,8 +53,13 @@ TransactionGuard::TransactionGuard(const Parts& parts)
   if (parts.caller.policy.is_replayed) return;
   if (parts.storage.outbox().text() != nullptr) [[unlikely]] {
     constexpr std::string_view kExec = "EXEC";
-    CommandMemory({parts.runtime, parts.storage, parts.exec, parts.caller,
-                   *parts.runtime.commands().find(kExec), {&kExec, 1}, parts.reply})
+    CommandMemory({parts.runtime,
+                   parts.storage,
+                   parts.exec,
+                   parts.caller,
+                   *parts.runtime.commands().find(kExec),
+                   {&kExec, 1},
+                   parts.reply})
         .make_room_for_text(parts.transaction);
   }
   const Method method = plan();

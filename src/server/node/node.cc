@@ -14,6 +14,7 @@
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/rows/rows.h"
 #include "server/exec/command_memory.h"
+#include "server/interop/followers/final_sync.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/journal/disk_backlog.h"
@@ -23,7 +24,6 @@
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/storage/local_journal.h"
-#include "server/interop/followers/final_sync.h"
 
 namespace quoris::server {
 namespace {

@@ -4,10 +4,10 @@
 #include "base/fault_point.h"
 #include "cluster/member/member.h"
 #include "server/admin/cluster/cluster_admin.h"
+#include "server/interop/followers/final_sync.h"
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/disk_space.h"
-#include "server/interop/followers/final_sync.h"
 
 namespace quoris::server {
 

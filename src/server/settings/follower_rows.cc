@@ -32,8 +32,9 @@ constexpr SettingRow kFollowerRows[] = {
      .alias = "slave-announce-ip",
      .group = SettingGroup::data,
      .kind = Text{.field = &V::replica_announce_ip, .rule = Text::Rule::line},
-     .help = "Name or address at which the `replicaof` source reaches this site, such as that of "
-             "a load balancer. It applies from the link's next connection. Empty: `announce-host`."},
+     .help =
+         "Name or address at which the `replicaof` source reaches this site, such as that of "
+         "a load balancer. It applies from the link's next connection. Empty: `announce-host`."},
     {.name = "replica-announce-port",
      .alias = "slave-announce-port",
      .group = SettingGroup::data,

@@ -127,14 +127,17 @@ JournalTrimming::Limits LocalJournal::limits() const {
   return {.backlog = storage_.budget().backlog, .lag = storage_.budget().journal_lag};
 }
 
-void LocalJournal::trim() {
-  const store::JournalStatus& now = status();
-  const uint64_t from = trimming_.keep_from(now.end, limits());
-  stored_->trim(now.header.is_following ? std::min(from, now.header.floor) : from);
+void LocalJournal::trim() { erase_before(trimming_.keep_from(status().end, limits())); }
+
+void LocalJournal::erase_before(uint64_t offset) {
+  const Change change(*this);
+  const store::JournalHeader& header = status().header;
+  stored_->trim(header.is_following ? std::min(offset, header.floor) : offset);
 }
 
 bool LocalJournal::is_ahead_of_disks() {
-  return runtime_.values().repl_backlog_disk_size > 0 && trimming_.is_ahead_of_disks(status().end, limits());
+  return runtime_.values().repl_backlog_disk_size > 0 &&
+         trimming_.is_ahead_of_disks(status().end, limits());
 }
 
 // --- requests -----------------------------------------------------------------------------------

@@ -60,6 +60,9 @@ class LocalJournal final : private store::TextListener {
   // Returns true if more bytes should wait until a disk backlog has caught up.
   [[nodiscard]] bool is_ahead_of_disks();
 
+  // Trims the bytes before `offset`, although they would fit into the backlog.
+  void erase_before(uint64_t offset);
+
   // The following also REQUIRE a journal that is not following.
   // Appends a unit, after a SELECT if it needs one. `outlives_batch` spares a copy of its text.
   void append(const store::TextUnit& unit, bool outlives_batch = false);

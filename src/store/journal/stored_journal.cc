@@ -89,10 +89,10 @@ std::string StoredJournal::read(uint64_t offset, uint64_t bytes_max) {
 // checksums may differ, and the owner then sends the bytes.
 uint64_t StoredJournal::checksum(uint64_t offset, uint64_t bytes_max) {
   uint64_t sum = 0;
-  for_each_part(offset, bytes_max,
-                [&sum](std::string_view part, Version final_version) {
- sum = final_version == kNoVersion ? hash_bytes(part, {.seed = sum}) : mix_bits(sum ^ raw(final_version));
- });
+  for_each_part(offset, bytes_max, [&sum](std::string_view part, Version final_version) {
+    sum = final_version == kNoVersion ? hash_bytes(part, {.seed = sum})
+                                      : mix_bits(sum ^ raw(final_version));
+  });
   return sum;
 }
 
@@ -142,13 +142,12 @@ void StoredJournal::extend_last_chunk(std::string_view bytes, bool is_borrowed) 
   Keyspace& keyspace = store_.db(db_);
   const HashedKey key = keyspace.hashed(last_key_);
   Entry* chunk = keyspace.find(key);
-  Mutation mutation{
-      .kind = chunk == nullptr ? MutationKind::put_string : MutationKind::append,
-      .db = db_,
-      .base_version = chunk == nullptr ? kNoVersion : chunk->version(),
-      .version = store_.versions().next(now_ms_),
-      .key = last_key_,
-      .value = bytes};
+  Mutation mutation{.kind = chunk == nullptr ? MutationKind::put_string : MutationKind::append,
+                    .db = db_,
+                    .base_version = chunk == nullptr ? kNoVersion : chunk->version(),
+                    .version = store_.versions().next(now_ms_),
+                    .key = last_key_,
+                    .value = bytes};
   const bool is_stored = apply_to_key(store_, keyspace, key, chunk, mutation);
   QUORIS_ASSERT(is_stored);
   if (is_borrowed) return outbox_.emit_with_borrowed_value(mutation);

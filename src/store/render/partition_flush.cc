@@ -52,7 +52,8 @@ bool render_partition_flush(Store& store, const Writer& writer, bool is_all) {
   const auto unlink = [text](DbIndex db, std::string_view key) {
     if (key != kLinkMarkerKey && text->begin_effect(db)) text->command({"UNLINK", key});
   };
-  unlink(writer.db(), std::string(flush_marker_prefix(is_all)) + std::to_string(raw(layout.partition_of(writer.db()))));
+  unlink(writer.db(), std::string(flush_marker_prefix(is_all)) +
+                          std::to_string(raw(layout.partition_of(writer.db()))));
   for (const DbIndex db : flushed) {
     store.db(db).for_each([&](const Entry& entry) {
       unlink(db, entry.key());

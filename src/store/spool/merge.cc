@@ -8,9 +8,13 @@
 
 namespace quoris::store {
 
-SpoolRun::SpoolRun(std::string_view chunk) : SpoolRun(1, [chunk](size_t /*index*/) { return chunk; }) {}
+SpoolRun::SpoolRun(std::string_view chunk)
+    : SpoolRun(1, [chunk](size_t /*index*/) { return chunk; }) {}
 
-SpoolRun::SpoolRun(size_t chunks, std::function<std::string_view(size_t)> chunk_at) : chunks_(chunks), chunk_at_(std::move(chunk_at)) { pop(); }
+SpoolRun::SpoolRun(size_t chunks, std::function<std::string_view(size_t)> chunk_at)
+    : chunks_(chunks), chunk_at_(std::move(chunk_at)) {
+  pop();
+}
 
 void SpoolRun::pop() {
   if (reader_.at_end()) {

@@ -4,15 +4,15 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "base/text.h"
 #include "base/units.h"
 #include "command/args.h"
-#include "tools/restore/moment.h"
 #include "store/render/partition_flush.h"
-#include <set>
+#include "tools/restore/moment.h"
 
 namespace quoris::tools::continuous {
 
@@ -74,7 +74,8 @@ class JournalSurvey {
     std::string flushed;
     for (const auto& words : transaction.commands) {
       if (is(words[0], "SELECT")) database_ = parse_uint64(words.back()).value_or(0);
-      if (std::string what = flushed_by(words[0], words.back()); !what.empty()) flushed = std::move(what);
+      if (std::string what = flushed_by(words[0], words.back()); !what.empty())
+        flushed = std::move(what);
       if (!is(words[0], "PING")) continue;
       const std::optional<int64_t> time_ms = parse_int64(words.back());
       (time_ms ? has_timed_ping_ : has_plain_ping_) = true;
@@ -98,7 +99,8 @@ class JournalSurvey {
     if (!is_all && !part && !is(name, "FLUSHDB")) return {};
     if (!is_all && !selection_.has(static_cast<DbIndex>(database_))) return {};
     std::string what = is_all ? "all databases" : fmt::format("database {}", database_);
-    const bool continues = part && is_within_parts() && parts_.what == what && !parts_.partitions.contains(part->partition);
+    const bool continues = part && is_within_parts() && parts_.what == what &&
+                           !parts_.partitions.contains(part->partition);
     if (!continues) parts_ = {.what = what};
     if (part) parts_.partitions.insert(part->partition);
     parts_.last_ms = by_ping_.last.time_ms;

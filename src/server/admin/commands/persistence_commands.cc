@@ -1,10 +1,15 @@
 #include "server/admin/commands/persistence_commands.h"
 
+#include <algorithm>
 #include <memory>
 
+#include "base/planted.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/modules.h"
+#include "server/interop/followers/followers.h"
+#include "server/interop/journal/disk_backlog.h"
+#include "server/storage/local_journal.h"
 
 namespace quoris::server {
 namespace {
@@ -28,6 +33,21 @@ bool begin_or_schedule(Saving& saving, Saving::Kind kind) {
   return false;
 }
 
+// The journal holds deleted values too, both in snapshots and in its own files.
+void erase_acknowledged_journal(Modules& node) {
+  uint64_t offset = UINT64_MAX;
+  for (const FollowerStatus& follower : node.followers->list()) {
+    if (QUORIS_PLANTED("journal: SAVE erases what a follower lacks")) break;
+    offset = std::min(offset, follower.acknowledged);
+  }
+  node.disk_backlog->erase_before(offset);
+  LocalJournal& journal = node.storage.journal();
+  if (journal.status().is_on() && journal.is_owner() &&
+      node.runtime.gate().allows(GateAction::maintain)) {
+    journal.erase_before(offset);
+  }
+}
+
 }  // namespace
 
 // Redis serves nobody while it saves; here only the caller waits.
@@ -36,6 +56,7 @@ void handle_save(NodeContext& context) {
   Modules& node = context.node();
   Saving& saving = node.storage.durability().saving();
   if (saving.is_running()) return context.reply().error(errors::kSaveInProgress);
+  if (node.runtime.values().restore_retention_s == 0) erase_acknowledged_journal(node);
   // Lives as long as the client waits for this: it may be unblocked, and wait for something else.
   const auto failed = std::make_shared<bool>(false);
   Clients& clients = node.connections.clients();

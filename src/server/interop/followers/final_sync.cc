@@ -35,11 +35,13 @@ FinalSync::FinalSync(const Parts& parts, std::function<void()> done)
     : parts_(parts),
       done_(std::move(done)),
       deadline_ns_(parts.runtime.env().clock.monotonic_ns() +
-                   static_cast<uint64_t>(parts.runtime.values().shutdown_timeout_s) * kNsPerSecond) {
+                   static_cast<uint64_t>(parts.runtime.values().shutdown_timeout_s) *
+                       kNsPerSecond) {
   const member::Member* const cluster = parts.runtime.cluster();
   const bool is_alone = cluster == nullptr || cluster->map().members.size() == 1;
-  parts.runtime.gate().set(GateReason::final_sync,
-                           is_alone && !QUORIS_PLANTED("journal: writes go on after the final sync"));
+  parts.runtime.gate().set(
+      GateReason::final_sync,
+      is_alone && !QUORIS_PLANTED("journal: writes go on after the final sync"));
   parts.runtime.log().write(LogLevel::notice,
                             "waiting up to {} s for followers to catch up (shutdown-timeout)",
                             parts.runtime.values().shutdown_timeout_s);
@@ -74,7 +76,8 @@ void FinalSync::give_up(std::string_view why) {
 }
 
 void FinalSync::ask_for_end() {
-  const bool has_spools = parts_.runtime.replication() != nullptr && parts_.runtime.partitions() > 1 &&
+  const bool has_spools = parts_.runtime.replication() != nullptr &&
+                          parts_.runtime.partitions() > 1 &&
                           parts_.storage.journal().map_generation() != 0;
   if (!has_spools || QUORIS_PLANTED("spools: the final sync ignores unmerged writes")) {
     return parts_.journal.submit({}, journal_callback(self_, &FinalSync::on_status));

@@ -12,8 +12,8 @@
 #include "server/interop/followers/full_copies.h"
 #include "server/interop/followers/full_copy.h"
 #include "server/interop/followers/journal_callback.h"
-#include "server/runtime/runtime.h"
 #include "server/routing/client_address.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
@@ -251,8 +251,9 @@ void Follower::check_addresses() {
       source_identity(cluster, session_) == handshake_.identity) {
     return;
   }
-  parts_.runtime.log().write(LogLevel::notice,
-                             "closing follower {}, so that it reconnects and learns the members' new addresses", name());
+  parts_.runtime.log().write(
+      LogLevel::notice,
+      "closing follower {}, so that it reconnects and learns the members' new addresses", name());
   session_.close_after_reply();
 }
 

@@ -161,6 +161,12 @@ void DiskBacklog::remove_all() {
           .done = [this](const Status& /*status*/) { is_removing_ = false; }});
 }
 
+void DiskBacklog::erase_before(uint64_t offset) {
+  if (!can_shrink() || jobs_.size() >= kJobsMax) return;
+  submit({.work = [offset](Files& files) { return files.remove_before(offset); },
+          .done = [](const Status& /*status*/) {}});
+}
+
 // The reserve has room for a snapshot and a full sync, and exceeds that of the retained files.
 std::function<Status(DiskBacklog::Files&)> DiskBacklog::room_for(uint64_t bytes) const {
   return [&disk = runtime_.env().disk, directory = storage_.durability().directory()->path(),

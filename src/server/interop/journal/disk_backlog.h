@@ -35,6 +35,9 @@ class DiskBacklog final : private ExpendableFiles {
   // Called when the node begins to serve a cluster's data.
   void serve(NodeQueries& queries) { queries_ = &queries; }
 
+  // Removes the files that hold only bytes before `offset`, except the newest.
+  void erase_before(uint64_t offset);
+
   void tick();
   void answer(const member::Notification& query);
   void report_tables(TableSizes& tables) const;

@@ -8,11 +8,11 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
+#include "server/exec/command_memory.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
-#include "server/exec/command_memory.h"
 
 namespace quoris::server {
 
@@ -79,7 +79,8 @@ size_t SpoolService::limit() const {
   const size_t usual = own_share(storage_.budget().spools);
   if (runtime_.values().memory_limit == 0 || usual > SIZE_MAX / kSpoolOverdraft) return usual;
   const uint64_t spare = net_growth(available_memory(runtime_, storage_), storage_.hidden_memory());
-  return std::clamp(storage_.journal().spools().bytes() + own_share(spare / 2), usual, usual * kSpoolOverdraft);
+  return std::clamp(storage_.journal().spools().bytes() + own_share(spare / 2), usual,
+                    usual * kSpoolOverdraft);
 }
 
 bool SpoolService::wants_transaction(bool is_swap, std::span<const std::string_view> arguments) {
