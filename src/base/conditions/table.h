@@ -72,6 +72,8 @@ enum class Condition : uint8_t {
   source_link_down,
   standby_lagging,
   source_data_skipped,
+  sentinel_locked_out,
+  standby_has_subscribers,
   follower_silent,
   follower_lagging,
 

@@ -17,15 +17,18 @@ inline constexpr uint64_t kJournalReadBytesMax = uint64_t{16} << 20;
 struct JournalRequest {
   // Only append new values.
   enum class Action : uint8_t {
+    // Returns a note in `bytes`: the missing data if `generation` is set, and otherwise the
+    // unportable commands if `bytes_max` is set. Release 0.4.0 returns none.
     status = 1,
     // Returns up to `bytes_max` bytes from `offset` on, which may end inside a command. They belong
     // to the answer's id, which may be a successor of `id`.
     read = 2,
     // Starts the journal unless there is one. Refused while a source is followed without a journal.
     start = 3,
-    // Removes the journal.
+    // Removes the journal, but not the note of missing data.
     stop = 4,
     // Replaces any journal with an empty one that follows a source from `id` and `offset` on.
+    // `bytes` becomes the note of missing data.
     reset = 5,
     // Keeps the bytes, and follows a source from their end, which must be `offset`. If `id` is not
     // the current id, it replaces that, and the current one becomes a former id.
@@ -36,6 +39,11 @@ struct JournalRequest {
     // Ends following: takes a new id, keeps the current one as a former id, and renders writes.
     // Does nothing unless the journal is following. REQUIRES: all of its bytes are applied.
     promote = 8,
+    // Stores `bytes` as the note of missing data. Release 0.4.0 answers this action and the next
+    // with `mismatch`.
+    note_missing = 9,
+    // Records that the follower whose address is `bytes` has loaded a snapshot at `id` and `offset`.
+    note_full_sync = 10,
   };
 
   Action action = Action::status;

@@ -11,6 +11,8 @@
 #include "cluster/member/replication.h"
 #include "server/runtime/random_hex.h"
 #include "server/storage/storage.h"
+#include "base/field_codec.h"
+#include "store/journal/unportable_commands.h"
 
 namespace quoris::server {
 
@@ -91,6 +93,7 @@ void LocalJournal::append(const store::TextUnit& unit, bool outlives_batch) {
   const bool needs_select = !is_ping && header.database != unit.first_db;
   const std::optional<DbIndex> selected = is_ping ? std::nullopt : std::optional(unit.last_db);
   if (header.database != selected || unit.unportable > 0) [[unlikely]] {
+    if (unit.unportable > 0) note_unportable(unit);
     store::JournalHeader next = header;
     next.database = selected;
     next.unportable += unit.unportable;
@@ -162,6 +165,8 @@ JournalOutcome LocalJournal::run(const JournalRequest& request, JournalAnswer& a
   const store::JournalStatus& now = status();
   switch (request.action) {
     case Action::status:
+      if (request.bytes_max > 0) answer.bytes = stored_->note(store::JournalNote::unportable);
+      if (request.generation) answer.bytes = missing_data();
       return JournalOutcome::done;
     case Action::read:
       return read(request, answer);
@@ -173,7 +178,7 @@ JournalOutcome LocalJournal::run(const JournalRequest& request, JournalAnswer& a
                            status().header.id);
       return JournalOutcome::done;
     case Action::stop:
-      stored_->remove();
+      stop();
       return JournalOutcome::done;
     case Action::reset:
       if (request.id.empty()) break;
@@ -183,7 +188,13 @@ JournalOutcome LocalJournal::run(const JournalRequest& request, JournalAnswer& a
              .database = request.database,
              .cluster = cluster_id()},
             request.offset);
+      [[fallthrough]];
+    case Action::note_missing:
+      if (!QUORIS_PLANTED("roles: missing data is not stored"))
+        stored_->set_note(store::JournalNote::missing_data, request.bytes);
       return JournalOutcome::done;
+    case Action::note_full_sync:
+      return note_full_sync(request);
     case Action::follow:
       return follow(request);
     case Action::append:
@@ -260,6 +271,35 @@ JournalOutcome LocalJournal::store_received(const JournalRequest& request) {
   return JournalOutcome::done;
 }
 
+// --- notes --------------------------------------------------------------------------------------
+
+std::string LocalJournal::missing_data() const {
+  return std::string(stored_ ? stored_->note(store::JournalNote::missing_data) : "");
+}
+
+void LocalJournal::stop() {
+  const std::string missing = missing_data();
+  stored_->remove();
+  stored_->set_note(store::JournalNote::missing_data, missing);
+}
+
+void LocalJournal::note_unportable(const store::TextUnit& unit) {
+  constexpr auto kNote = store::JournalNote::unportable;
+  auto known = store::UnportableCommands::decode(stored_->note(kNote), status());
+  known.count += unit.unportable;
+  known.add_commands(unit.text, status().end);
+  stored_->set_note(kNote, encode_fields(known));
+}
+
+JournalOutcome LocalJournal::note_full_sync(const JournalRequest& request) {
+  if (!status().continues(request.id, request.offset)) return JournalOutcome::mismatch;
+  constexpr auto kNote = store::JournalNote::unportable;
+  auto known = store::UnportableCommands::decode(stored_->note(kNote), status());
+  known.add_full_sync(request.bytes, request.offset);
+  stored_->set_note(kNote, encode_fields(known));
+  return JournalOutcome::done;
+}
+
 // --- ids ----------------------------------------------------------------------------------------
 
 std::string LocalJournal::new_id() {
@@ -294,6 +334,10 @@ void LocalJournal::replace_id(store::JournalHeader& header, std::string id) {
 void LocalJournal::reset(const store::JournalHeader& header, uint64_t offset) {
   const Change change(*this);
   stored_->reset(header, offset);
+  // All followers need a full sync now, so the commands counted so far no longer matter.
+  if (header.unportable > 0) {
+    stored_->set_note(store::JournalNote::unportable, encode_fields(store::UnportableCommands{.count = header.unportable}));
+  }
   trimming_ = {};
 }
 
@@ -318,6 +362,10 @@ void LocalJournal::renew() {
 
 void LocalJournal::promote(bool keeps_history) {
   store::JournalHeader header = status().header;
+  if (const std::string missing = missing_data(); !missing.empty()) {
+    runtime_.log().write(LogLevel::warning, "this site now takes writes, although it lacks data of its former source: {}", missing);
+    keeps_history = false;
+  }
   if (!keeps_history) return reset(new_header(), status().end);
   const Change change(*this);
   replace_id(header, new_id());
@@ -332,9 +380,11 @@ void LocalJournal::promote(bool keeps_history) {
 // A standalone node applies a source's bytes in the change that stores them. A cluster may have
 // stored more than it has applied.
 void LocalJournal::promote_if_orphaned() {
-  if (!status().header.is_following || runtime_.upstream().is_active()) return;
-  const bool is_standalone = runtime_.cluster() == nullptr;
-  if (!is_standalone || runtime_.values().replicaof.host.empty()) promote(is_standalone);
+  if (status().header.is_following && !has_source()) promote(runtime_.cluster() == nullptr);
+}
+
+bool LocalJournal::has_source() const {
+  return runtime_.upstream().is_active() || (runtime_.cluster() == nullptr && !runtime_.values().replicaof.host.empty());
 }
 
 void LocalJournal::resume(member::Continuity continuity) {
@@ -342,7 +392,7 @@ void LocalJournal::resume(member::Continuity continuity) {
   const Change change(*this);
   trimming_ = {};
   idle_seconds_ = 0;
-  if (continuity == Continuity::damaged) return stored_->remove();
+  if (continuity == Continuity::damaged) return has_source() ? stop() : stored_->remove();
   promote_if_orphaned();
   // A source's id names the same bytes, however many of them are lost here.
   if (!status().is_on() || status().header.is_following) return;
@@ -371,7 +421,7 @@ void LocalJournal::on_recovered() {
   }
   if (runtime_.cluster() != nullptr) {
     stored_.emplace(store, storage_.outbox(), runtime_.layout().records(PartitionIndex{0}));
-    if (stored_->status().is_on()) store.need_format(store::DataFormat::journal);
+    if (stored_->status().is_on() || !missing_data().empty()) store.need_format(store::DataFormat::journal);
   }
   update_rendering();
 }
@@ -458,7 +508,13 @@ void LocalJournal::update_map() {
 // --- timers and reports -------------------------------------------------------------------------
 
 void LocalJournal::on_second() {
-  if (!status().is_on() || !is_owner() || !runtime_.gate().allows(GateAction::maintain)) return;
+  const bool has_obsolete_note = !status().is_on() && !has_source() && storage_.store().has_needed(store::DataFormat::journal) && !missing_data().empty();
+  if (!status().is_on() && !has_obsolete_note) return;
+  if (!is_owner() || !runtime_.gate().allows(GateAction::maintain)) return;
+  if (has_obsolete_note) {
+    static_cast<void>(serve({.action = JournalRequest::Action::note_missing}));
+    return storage_.outbox().end_turn();
+  }
   trimming_.age();
   idle_seconds_ = runtime_.upstream().is_active() ? 0 : idle_seconds_ + 1;
   const int64_t ttl_s = runtime_.values().repl_backlog_ttl_s;

@@ -35,6 +35,9 @@ class LocalJournal final : private store::TextListener {
   // Is off on a node without a replica of partition 0. The content changes with the journal.
   [[nodiscard]] const store::JournalStatus& status();
 
+  // Returns what this replica knows to be missing of the source's data, or an empty string.
+  [[nodiscard]] std::string missing_data() const;
+
   [[nodiscard]] bool is_owner() const;
 
   // Returns true if there is a journal, according to the local replica or the cluster map.
@@ -98,6 +101,10 @@ class LocalJournal final : private store::TextListener {
   void resume(member::Continuity continuity);
   void promote(bool keeps_history);
   void promote_if_orphaned();
+  [[nodiscard]] bool has_source() const;
+  void stop();
+  void note_unportable(const store::TextUnit& unit);
+  [[nodiscard]] JournalOutcome note_full_sync(const JournalRequest& request);
   void replace_id(store::JournalHeader& header, std::string id);
   void begin_generation(store::JournalHeader& header);
   void read_map();

@@ -29,6 +29,10 @@ std::string journal_chunk_key(uint64_t offset) {
   return key;
 }
 
+std::string_view journal_note_key(JournalNote kind) {
+  return kind == JournalNote::missing_data ? "journal missing" : "journal unportable";
+}
+
 }  // namespace
 
 const Entry* StoredJournal::find_entry(std::string_view key) const {
@@ -114,6 +118,14 @@ void StoredJournal::write_bounds() {
 
 void StoredJournal::set_header(const JournalHeader& header) {
   write(MutationKind::put_string, kJournalHeaderKey, encode_fields(header));
+}
+
+std::string_view StoredJournal::note(JournalNote kind) const { return find(journal_note_key(kind)); }
+
+void StoredJournal::set_note(JournalNote kind, std::string_view value) {
+  if (note(kind) == value) return;
+  store_.need_format(DataFormat::journal);
+  write(value.empty() ? MutationKind::remove : MutationKind::put_string, journal_note_key(kind), value);
 }
 
 void StoredJournal::reset(const JournalHeader& header, uint64_t offset) {

@@ -3,6 +3,7 @@
 //   "journal"         the JournalHeader
 //   "j"               the offsets at which the first and the last chunk begin (two varints)
 //   "j" + offset      a chunk, named by its first offset (a varint)
+//   "journal ..."     the notes, which release 0.4.0 ignores, and removes with the journal
 //
 // All chunks but the last have kChunkBytes. The last is never full, and absent while it is empty.
 // So most appends are a single mutation. The keys are part of data format 10.
@@ -26,6 +27,11 @@ namespace quoris::store {
   return record.starts_with('j');
 }
 
+enum class JournalNote : uint8_t {
+  missing_data,  // what a standby lacks of its source's data, as text; may exist without a journal
+  unportable,    // UnportableCommands
+};
+
 class StoredJournal {
  public:
   // A chunk and its key fill one allocation of 64 KiB.
@@ -42,6 +48,9 @@ class StoredJournal {
   // Returns a checksum of what read() would return.
   [[nodiscard]] uint64_t checksum(uint64_t offset, uint64_t bytes_max);
 
+  // Returns an empty string if there is no such note. The view lasts until the next change.
+  [[nodiscard]] std::string_view note(JournalNote kind) const;
+
   // --- changes. All REQUIRE an open batch of the outbox ------------------------------------------
   // Sets the time for the versions of the following changes.
   void set_time(int64_t now_ms) { now_ms_ = now_ms; }
@@ -49,6 +58,8 @@ class StoredJournal {
   // Replaces any journal with an empty one that begins at `offset`.
   void reset(const JournalHeader& header, uint64_t offset);
   void remove();
+  // An empty value removes the note, as reset() and remove() do.
+  void set_note(JournalNote kind, std::string_view value);
 
   // The following REQUIRE status().is_on().
   void set_header(const JournalHeader& header);

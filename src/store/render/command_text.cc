@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/large_bytes.h"
 #include "base/text.h"
+#include "store/journal/unportable_commands.h"
 
 namespace quoris::store {
 
@@ -32,14 +33,6 @@ char* put_length_line(char* at, char type, size_t length) {
 
 bool is_global_command(std::string_view name) {
   return name == "FLUSHDB" || name == "FLUSHALL" || name == "SWAPDB";
-}
-
-bool is_unportable_command(std::string_view name) {
-  static constexpr auto kNewer =
-      std::to_array<std::string_view>({"EVAL", "HPEXPIREAT", "XCFGSET", "XIDMPRECORD", "XNACK"});
-  // The commands of modules have a dot. EVAL only ever wraps a newer command.
-  return std::ranges::find(name, '.') != name.end() ||
-         std::ranges::find(kNewer, name) != kNewer.end();
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "server/routing/merging.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/local_journal.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 
@@ -59,6 +60,7 @@ void await_promoted_map(Modules& node, SessionId client, uint64_t began_ns,
         [&node, client, done] { fence_partitions(node, client, done); });
   }
   if (!source->is_promoting) {
+    if (std::string error = node.replicaof.missing_data_error(); !error.empty()) return done(std::move(error));
     return done(
         std::string(is_loading_from_source(map) ? kPromotionWhileLoading : kPromotionCancelled));
   }
@@ -115,11 +117,16 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
   Modules& node = context.node();
   // Shared by the step and the reply, which both outlive this call.
   const auto was_followed = std::make_shared<bool>(false);
-  const auto step = [&node, address, was_followed](
+  const auto is_refused = std::make_shared<bool>(false);
+  const bool is_sentinel = is_foreign_sentinel(context.session());
+  const auto step = [&node, address, was_followed, is_refused, is_sentinel](
                         const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
     const member::Member& cluster = *node.runtime.cluster();
     const std::string name(kSourceSetting);
     const std::optional<SourceSetting> present = source_in(map);
+    // This node may have learned of a promotion only from the refusal of its first proposal.
+    *is_refused = is_sentinel && !may_sentinel_repoint(present);
+    if (*is_refused) return std::nullopt;
     const SourceStatus link = node.replicaof.status();
     const bool is_stopped = present && (present->is_stopped || link.needs_operator);
     *was_followed = present && present->address == address && !is_stopped &&
@@ -144,7 +151,8 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
         present ? present->was_demoted : node.storage.journal().map_generation() != 0;
     return claim_link(map, wanted, cluster.number(), cluster.boot());
   };
-  change_map(context, {step}, [was_followed](resp::ReplyWriter& reply) {
+  change_map(context, {step}, [was_followed, is_refused](resp::ReplyWriter& reply) {
+    if (*is_refused) return reply.error(kNotManagedBySentinel);
     reply.raw(*was_followed ? kAlreadyConnectedReply : "+OK\r\n");
   });
 }

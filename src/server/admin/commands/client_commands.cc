@@ -13,6 +13,7 @@
 #include "server/admin/modules.h"
 #include "server/exec/client_list.h"
 #include "server/exec/node_context.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 namespace {
@@ -168,6 +169,7 @@ void handle_client_list(NodeContext& context) {
 }
 
 void handle_client_kill(NodeContext& context) {
+  if (answer_foreign_sentinel(context)) return;
   const bool old_form = context.count() == 3;
   const auto filter = old_form ? ClientFilter::of_address(context.argument(2))
                                : ClientFilter::parse(context.arguments().subspan(2),

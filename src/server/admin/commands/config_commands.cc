@@ -15,6 +15,7 @@
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/settings/config_file.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 namespace {
@@ -154,6 +155,7 @@ void handle_config_resetstat(NodeContext& context) {
 }
 
 void handle_config_rewrite(NodeContext& context) {
+  if (answer_foreign_sentinel(context)) return;
   Modules& node = context.node();
   const std::string& path = node.runtime.settings().config_file();
   if (path.empty()) {

@@ -9,6 +9,7 @@
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/settings/versions.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 namespace {
@@ -87,6 +88,7 @@ void write_hello(NodeContext& context) {
 }  // namespace
 
 void handle_ping(NodeContext& context) {
+  if (answer_foreign_sentinel(context)) return;
   const Session& session = context.session();
   if (context.count() > 2) {
     context.reply().error(errors::wrong_arity("ping"));

@@ -12,10 +12,12 @@
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/monitoring/status_report.h"
 #include "server/exec/node_context.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 
 void handle_info(NodeContext& context) {
+  if (answer_foreign_sentinel(context)) return;
   Modules& node = context.node();
   const auto names = context.arguments().subspan(1);
   const ClientPort port = context.session().port;

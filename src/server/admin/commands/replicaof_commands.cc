@@ -19,6 +19,7 @@
 #include "server/interop/jobs/migration.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/interop/replicaof/source_link.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 
@@ -29,6 +30,8 @@ namespace errors = command::errors;
 }  // namespace
 
 void handle_replicaof(NodeContext& context) {
+  if (context.argument(1).find_first_of("/@") != std::string_view::npos) context.redact(1);  // a URL
+  if (answer_foreign_sentinel(context)) return;
   Modules& node = context.node();
   const SettingRow& row = *find_setting("replicaof");
   const bool ends =
@@ -40,6 +43,9 @@ void handle_replicaof(NodeContext& context) {
   if (node.failover->is_waiting()) return context.reply().error(kReplicaofDuringFailover);
   if (ends && !is_forced && node.runtime.is_copying_source()) {
     return context.reply().error(kPromotionWhileLoading);
+  }
+  if (const std::string error = node.replicaof.missing_data_error(); ends && !is_forced && !error.empty()) {
+    return context.reply().error(error);
   }
   const std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));
   SettingValues wanted;
@@ -68,6 +74,7 @@ void handle_replicaof(NodeContext& context) {
     return context.reply().error("ERR the role can't be stored: " + stored.error().message);
   static_cast<void>(node.runtime.settings().take_over(row, ends ? std::string() : source));
   replica.look();
+  node.failover->notice_demotion();
   context.reply().ok();
 }
 

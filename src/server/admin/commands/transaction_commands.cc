@@ -8,6 +8,7 @@
 #include "server/exec/node_context.h"
 #include "server/exec/transaction_guard.h"
 #include "server/exec/watching.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 namespace {
@@ -45,6 +46,7 @@ void run_queue(Modules& node, Session& session, resp::ReplyWriter& reply) {
 }  // namespace
 
 void handle_multi(NodeContext& context) {
+  if (answer_foreign_sentinel(context)) return;
   Session& session = context.session();
   if (session.in_multi()) {
     context.reply().error(errors::kNestedMulti);
@@ -68,6 +70,7 @@ void handle_discard(NodeContext& context) {
 }
 
 void handle_exec(NodeContext& context) {
+  if (answer_foreign_sentinel(context)) return;
   Session& session = context.session();
   resp::ReplyWriter& reply = context.reply();
   if (!session.in_multi()) {

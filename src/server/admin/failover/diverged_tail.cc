@@ -111,28 +111,41 @@ void DivergedTail::locate() {
   }
   const std::optional<uint64_t> common = common_history_end(status_, *peer);
   if (!common) return copy_retained();
-  start_ = position_ = *common;
+  start_ = position_ = window_ = *common;
   stage_ = start_ == status_.end ? Stage::done : Stage::database;
 }
 
-// Reads windows before the tail, newest first. The first write after a PING selects its database,
-// so this ends within a second's worth of writes.
+// Parses ever longer windows that end at the tail. The first write after a PING selects its
+// database, so this ends within a second's worth of writes.
 void DivergedTail::look_back() {
-  const uint64_t lowest = position_ > status_.first + kTailOverlapBytes ? status_.first : 0;
-  window_ = std::max(lowest, position_ - std::min(position_, kTailWindowBytes));
-  read(window_ + pending_.size(), position_, &DivergedTail::on_earlier_bytes);
+  if (position_ == start_) {
+    const uint64_t length = std::max(kTailWindowBytes, 2 * (start_ - window_));
+    const uint64_t lowest = window_ > status_.first ? status_.first : 0;
+    position_ = window_ = std::max(lowest, start_ - std::min(start_, length));
+    scanner_ = {};
+    knows_database_ = false;
+  }
+  read(position_, start_, &DivergedTail::on_earlier_bytes);
 }
 
 void DivergedTail::on_earlier_bytes(const JournalAnswer& answer) {
-  pending_ += answer.bytes;
-  if (!answer.bytes.empty() && window_ + pending_.size() < position_) return;
-  const std::string text = std::exchange(pending_, {}).substr(0, position_ - window_);
-  const size_t at = text.rfind(kTailSelect);
-  if (at != std::string::npos) select_ = two_word_command(std::string_view(text).substr(at));
-  const bool is_found = at != std::string::npos || text.find(kTailPing) != std::string::npos;
-  const bool ends = is_found || answer.bytes.empty() || window_ == 0;
-  position_ = ends ? start_ : window_ + kTailOverlapBytes;
-  if (ends) stage_ = Stage::copy;
+  using Found = store::CommandScanner::Found;
+  std::string_view bytes = std::string_view(answer.bytes).substr(0, start_ - position_);
+  position_ += bytes.size();
+  while (!bytes.empty()) {
+    const Found found = scanner_.next(bytes);
+    if (found == Found::garbage) knows_database_ = false;  // the window began inside a value
+    const std::string_view number = scanner_.argument();
+    const bool is_select = scanner_.name() == "SELECT";
+    if (found != Found::command || number.empty() || !(is_select || scanner_.name() == "PING")) continue;
+    knows_database_ = true;
+    select_ = is_select ? fmt::format("{}${}\r\n{}\r\n", kTailSelect, number.size(), number) : "";
+  }
+  if (!answer.bytes.empty() && position_ < start_) return;
+  const bool is_found = knows_database_ && position_ == start_ && scanner_.is_between_commands();
+  if (!is_found) select_.clear();
+  position_ = start_;
+  if (is_found || answer.bytes.empty() || window_ == 0) stage_ = Stage::copy;
 }
 
 void DivergedTail::copy_retained() {

@@ -18,6 +18,7 @@
 #include "server/admin/failover/peer_probe.h"
 #include "server/runtime/source_setting.h"
 #include "server/storage/journal_protocol.h"
+#include "store/journal/command_scanner.h"
 
 namespace quoris::server {
 
@@ -61,8 +62,10 @@ class DivergedTail {
   store::JournalStatus status_;
   uint64_t start_ = 0;
   bool is_exact_ = true;
-  uint64_t position_ = 0;  // of the next read; while looking back, the end of the window
-  uint64_t window_ = 0;    // the start of that window
+  uint64_t position_ = 0;  // of the next read
+  uint64_t window_ = 0;  // while looking back: where the scan up to `start_` began
+  store::CommandScanner scanner_;
+  bool knows_database_ = false;
   std::string pending_;
   std::string select_;  // the command that selects the database at `start_`
   std::string temporary_;

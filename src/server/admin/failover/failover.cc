@@ -34,27 +34,28 @@ void Failover::begin_turn() {
   if (std::exchange(seen_, map.version) == map.version) return;
   const std::optional<SwitchoverSetting> setting = switchover_in(map);
   apply(setting ? setting->phase : Switchover::none);
+  notice_demotion();
 }
 
 void Failover::apply(Switchover phase) {
   if (node_.runtime.switchover() == phase) return;
   node_.runtime.set_switchover(phase);
   if (phase != Switchover::none) return;
-  if (node_.runtime.upstream().is_active()) release_blocked_clients();
+  notice_demotion();
   node_.connections.client_pause().retry_postponed();
 }
 
-// They would wait for ever. As in Redis, the closed connection makes them look for the master.
-void Failover::release_blocked_clients() {
-  Clients& clients = node_.connections.clients();
-  for (Session* session : clients.all()) {
-    if (!session->is_blocked() || session->blocked().is_for_work || session->is_follower) continue;
-    session->blocked().is_last = true;
-    clients.interrupt(*session, UnblockReason::demoted);
-  }
+void Failover::notice_demotion() {
+  const bool was_following = std::exchange(is_following_, node_.runtime.upstream().is_active());
+  if (was_following || !is_following_) return;
+  has_followed_ = true;
+  if (!QUORIS_PLANTED("roles: clients keep waiting at a demoted site")) stranded_.release();
 }
 
 void Failover::tick() {
+  stranded_.tick();
+  sentinels_.tick();
+  notice_demotion();
   const std::optional<SourceSetting>& source = node_.runtime.upstream().source;
   if (tail_ && !(source && source->is_same_link(tail_->source()))) tail_.reset();
   if (node_.runtime.cluster() != nullptr) return abort_if_abandoned();
@@ -119,7 +120,9 @@ Status Failover::set_role(const std::optional<SourceSetting>& source) {
 
 Status Failover::note_replicaof(const std::optional<SourceSetting>& source) {
   tail_.reset();
-  return keeps_role() ? role_file_.store(source) : ok();
+  // Without a stored role, the node would obey Sentinel again after a restart.
+  const bool leaves_sentinel = !source && is_following_ && sentinels_.know_this_node();
+  return keeps_role() || leaves_sentinel ? role_file_.store(source) : ok();
 }
 
 bool Failover::keeps_role() const {

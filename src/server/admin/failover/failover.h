@@ -10,6 +10,8 @@
 #include "server/admin/failover/diverged_tail.h"
 #include "server/admin/failover/role_file.h"
 #include "server/admin/failover/switchover_attempt.h"
+#include "server/admin/failover/stranded_clients.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 
@@ -46,6 +48,18 @@ class Failover {
   // Records REPLICAOF on a standalone node, if its role is kept across restarts.
   [[nodiscard]] Status note_replicaof(const std::optional<SourceSetting>& source);
 
+  // Releases the waiting clients if the site has begun to follow since the last call.
+  void notice_demotion();
+
+  // Returns true if a standalone node's role survives a restart.
+  [[nodiscard]] bool keeps_role() const;
+
+  [[nodiscard]] bool has_followed() const { return has_followed_ || role_file_.exists(); }
+
+  [[nodiscard]] ForeignSentinels& sentinels() { return sentinels_; }
+
+  [[nodiscard]] StrandedClients& stranded_clients() { return stranded_; }
+
   void note_config_rewrite() { role_file_.note_config_rewrite(); }
 
   void write_state(InfoWriter& out) const;
@@ -54,18 +68,20 @@ class Failover {
 
  private:
   void apply(Switchover phase);
-  void release_blocked_clients();
   void abort_if_abandoned();
-  [[nodiscard]] bool keeps_role() const;
   [[nodiscard]] bool may_discard_history();
 
   Modules& node_;
   RoleFile role_file_;
+  ForeignSentinels sentinels_{node_};
+  StrandedClients stranded_{node_};
   std::unique_ptr<SwitchoverAttempt> attempt_;
   std::unique_ptr<DivergedTail> tail_;
   std::string problem_;  // why this node's last attempt was aborted
   LogIndex seen_{0};
   bool is_aborting_ = false;
+  bool is_following_ = false;
+  bool has_followed_ = false;
 };
 
 }  // namespace quoris::server

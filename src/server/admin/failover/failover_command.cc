@@ -1,9 +1,11 @@
 #include "server/admin/failover/failover_command.h"
 
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/planted.h"
 #include "base/text.h"
@@ -17,6 +19,11 @@
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
 #include "server/interop/followers/followers.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
+#include "server/admin/failover/target_check.h"
+#include "server/interop/jobs/job.h"
+#include "server/interop/journal/journal_client.h"
+#include "base/weak_self.h"
 
 namespace quoris::server {
 
@@ -57,16 +64,23 @@ std::string parse_failover(NodeContext& context, FailoverArguments& parsed) {
   return {};
 }
 
+std::string failover_role_error(Modules& node) {
+  // Outside a turn, the map may be ahead of the node's state.
+  const member::Member* const cluster = node.runtime.cluster();
+  if (node.failover->is_waiting() || node.failover->is_handing_over() || (cluster != nullptr && switchover_in(cluster->map()))) {
+    return "ERR FAILOVER already in progress.";
+  }
+  if (node.runtime.upstream().is_active() || (cluster != nullptr && source_in(cluster->map()))) {
+    return "ERR FAILOVER is not valid when server is a replica.";
+  }
+  return {};
+}
+
 // Fills in the targets. Returns an error, or an empty string.
 std::string admit_failover(Modules& node, FailoverArguments& parsed) {
   constexpr const char* kNoFollowers = "ERR FAILOVER requires connected replicas.";
   FailoverRequest& request = parsed.request;
-  if (node.failover->is_waiting() || node.failover->is_handing_over()) {
-    return "ERR FAILOVER already in progress.";
-  }
-  if (node.runtime.upstream().is_active()) {
-    return "ERR FAILOVER is not valid when server is a replica.";
-  }
+  if (std::string error = failover_role_error(node); !error.empty()) return error;
   const auto followers = node.followers->list();
   if (followers.empty()) return kNoFollowers;
   if (request.is_forced && (request.timeout_ms == 0 || !parsed.host)) {
@@ -118,9 +132,50 @@ void abort_failover(NodeContext& context) {
   });
 }
 
+// Checks the targets before any write is paused, and then begins the switchover with the fit ones.
+class CheckedFailover final : public Job {
+ public:
+  CheckedFailover(NodeContext& context, FailoverRequest request)
+      : Job(context.node().runtime, context.node().connections, context.session()),
+        node_(context.node()), request_(std::move(request)) {
+    for (const HostPort& target : std::exchange(request_.targets, {})) checks_.emplace_back(node_, target);
+    later(0, [this] { poll(); });
+  }
+
+ private:
+  static constexpr uint64_t kPollUs = 2'000;
+
+  void poll() {
+    if (client() == nullptr) return finish({});
+    for (; !checks_.empty(); checks_.pop_front()) {
+      const std::optional<std::string> result = checks_.front().result();
+      if (!result) return later(kPollUs, [this] { poll(); });
+      objection_ = *result;
+      if (objection_.empty()) request_.targets.push_back(checks_.front().target());
+    }
+    if (request_.targets.empty()) return answer(objection_);
+    if (const std::string error = failover_role_error(node_); !error.empty()) return finish("-" + error + "\r\n");
+    node_.failover->begin(request_, [self = self_.ref()](const std::string& problem) {
+      if (CheckedFailover* const job = self.get()) job->answer(problem);
+    });
+    if (runtime().cluster() == nullptr) answer({});
+  }
+
+  void answer(const std::string& problem) {
+    finish(problem.empty() ? "+OK\r\n" : "-ERR FAILOVER can't begin: " + problem + "\r\n");
+  }
+
+  Modules& node_;
+  FailoverRequest request_;
+  std::list<TargetCheck> checks_;
+  std::string objection_;
+  WeakSelf<CheckedFailover> self_{*this};
+};
+
 }  // namespace
 
 void handle_failover(NodeContext& context) {
+  if (answer_foreign_sentinel(context)) return;
   if (context.count() == 2 && command::is(context.argument(1), "ABORT")) {
     return abort_failover(context);
   }
@@ -130,8 +185,11 @@ void handle_failover(NodeContext& context) {
   if (error.empty()) error = admit_failover(node, parsed);
   if (!error.empty()) return context.reply().error(error);
   if (node.runtime.cluster() != nullptr && !may_query_members(context)) return;
-  node.runtime.log().write(LogLevel::warning, "FAILOVER requested by client {}: pausing writes",
+  node.runtime.log().write(LogLevel::warning, "FAILOVER requested by client {}",
                            context.session().stream().peer_address());
+  if (!parsed.request.is_forced && context.may_block() && node.journal.last_status().header.unportable > 0) {
+    return node.jobs.add(std::make_unique<CheckedFailover>(context, parsed.request));
+  }
   if (node.runtime.cluster() == nullptr) {
     node.failover->begin(parsed.request);
     return context.reply().ok();

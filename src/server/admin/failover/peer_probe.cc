@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <initializer_list>
 #include <utility>
 
 #include "base/text.h"
@@ -52,16 +51,16 @@ std::string format_former_ids(const std::vector<store::FormerJournalId>& ids) {
   return text;
 }
 
-PeerProbe::PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failover) {
+PeerProbe::PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failover, const Words& command) {
   Transport* const transport = runtime.edge().transport();
   if (transport == nullptr) {
     state_ = PeerState{.contact = PeerState::Contact::unreachable};
     return;
   }
   OuterClient::Request request{.to = address, .timeout_ms = kPeerProbeTimeoutMs, .commands = {}};
-  const auto add = [&request](std::initializer_list<std::string_view> words) {
+  const auto add = [&request](const Words& words) {
     request.commands += fmt::format("*{}\r\n", words.size());
-    for (const std::string_view word : words) {
+    for (const std::string& word : words) {
       request.commands += fmt::format("${}\r\n{}\r\n", word.size(), word);
     }
     return request.count++;
@@ -75,6 +74,7 @@ PeerProbe::PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failo
   const size_t ping = add({"PING"});
   const size_t info = add({"INFO", "replication"});
   const size_t nodes = add({"REPLCONF", "quoris", "1"});
+  const size_t extra = command.empty() ? 0 : add(command);
   if (tests_failover) add({"PSYNC", "test", "1", "FAILOVER"});
   const auto on_end = [=, this](const OuterClient::Outcome& outcome) {
     PeerState& state = state_.emplace();
@@ -86,6 +86,7 @@ PeerProbe::PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failo
     }
     if (!outcome.is_whole) return;
     state.contact = PeerState::Contact::answered;
+    if (extra != 0) state.reply = answers[extra];
     read_peer_info(answers[info].text, state);
     state.is_quoris = answers[nodes].text.starts_with("QUORIS");
     state.other_nodes = source_addresses(answers[nodes].text, address);

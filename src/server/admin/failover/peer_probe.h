@@ -31,13 +31,16 @@ struct PeerState {
   std::string id{};
   std::optional<uint64_t> applied_offset{};
   std::vector<store::FormerJournalId> former_ids{};
+  resp::Value reply{};  // to the caller's command
 };
 
 class PeerProbe {
  public:
+  using Words = std::vector<std::string>;
+
   // With `tests_failover` it also sends PSYNC FAILOVER with an id that no server has. The error
   // shows whether the real request would be accepted.
-  PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failover);
+  PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failover, const Words& command = {});
 
   // Returns nothing until the probe has ended.
   [[nodiscard]] const std::optional<PeerState>& state() const { return state_; }

@@ -72,18 +72,27 @@ class PromotionRequest final : public Job {
     }
     if (followed->is_promoting && (is_current || is_promoted || has_begun_)) return poll();
     const member::Member* const cluster = runtime().cluster();
+    const std::string missing = node_.replicaof.missing_data_error();
     std::string_view error;
     if (cluster != nullptr ? is_loading_from_source(cluster->map())
                            : runtime().is_copying_source()) {
       error = kPromotionWhileLoading;
+    } else if (!missing.empty()) {
+      error = missing;
+    } else if (node_.replicaof.is_source_monitored()) {
+      error = "ERR Sentinel monitors the source, and would promote another replica. Send SENTINEL REMOVE to every Sentinel, and wait five seconds";
     } else if (followed->is_stopped || node_.replicaof.status().needs_operator) {
       error = "ERR this replica has stopped following; see its master_link_problem";
     } else if (!is_current || followed->handover_id == id_) {
       error = kFailoverIdMismatch;
     }
+    former_source_ = followed->address;
     const bool is_behind = next_byte_ > 0 && status.end < static_cast<uint64_t>(next_byte_ - 1);
     if (error.empty()) return is_behind && now_ns() < began_ns_ + kCatchUpNs ? poll() : promote();
-    return has_begun_ ? poll() : refuse(error);
+    if (has_begun_) return poll();
+    // Redis answers its FAILOVER with OK, and only logs this.
+    if (is_current) runtime().log().write(LogLevel::warning, "FAILOVER: not taking over: {}", error);
+    refuse(error);
   }
 
   void promote() {
@@ -105,12 +114,16 @@ class PromotionRequest final : public Job {
   void serve() {
     Session* const session = client();
     finish({});
-    if (session != nullptr) node_.followers->add(*session, id_, next_byte_);
+    if (session == nullptr) return;
+    if (has_begun_ && !node_.followers->handshake(*session).is_quoris)
+      node_.failover->stranded_clients().release_at(former_source_);
+    node_.followers->add(*session, id_, next_byte_);
   }
 
   Modules& node_;
   std::string id_;
   int64_t next_byte_;
+  HostPort former_source_;
   uint64_t began_ns_ = now_ns();
   bool has_begun_ = false;
   WeakSelf<PromotionRequest> self_{*this};

@@ -81,6 +81,7 @@ void SwitchoverAttempt::check() {
   std::vector<Target> usable;
   for (Target& target : targets_) {
     problem = probe(target);
+    if (problem.empty()) problem = objection_to(target).value_or("");
     if (problem.empty()) usable.push_back(std::move(target));
   }
   targets_ = std::move(usable);
@@ -101,7 +102,8 @@ void SwitchoverAttempt::advance() {
   if (stage_ == Stage::drained) return enter(Switchover::sealed, Stage::sealing);
   if (stage_ == Stage::sealing && phase == Switchover::sealed) return read_end();
   if (stage_ != Stage::catching_up) return;
-  for (const Target& target : targets_) {
+  for (Target& target : targets_) {
+    if (objection_to(target) != std::string()) continue;
     if (has_caught_up(target) || (is_forced_ && is_overdue())) return demote(target);
   }
 }
@@ -182,6 +184,13 @@ std::string SwitchoverAttempt::probe(Target& target) {
   if (state->contact == PeerState::Contact::unreachable) return address + " is unreachable";
   if (state->contact == PeerState::Contact::answered) target.state = state;
   return {};
+}
+
+std::optional<std::string> SwitchoverAttempt::objection_to(Target& target) {
+  if (is_forced_ || (target.state && target.state->is_quoris)) return "";
+  if (stage_ != Stage::catching_up || !target.state) return std::nullopt;
+  if (!target.check) target.check = std::make_unique<TargetCheck>(node_, target.address);
+  return target.check->result();
 }
 
 // Redis acknowledges once a second, so its INFO tells first. Quoris acknowledges at once,

@@ -16,6 +16,7 @@
 #include "base/weak_self.h"
 #include "server/admin/failover/peer_probe.h"
 #include "server/runtime/runtime.h"
+#include "server/admin/failover/target_check.h"
 
 namespace quoris::server {
 
@@ -47,6 +48,7 @@ class SwitchoverAttempt {
     std::unique_ptr<PeerProbe> probe{};
     std::optional<PeerState> state{};  // set once it is known to accept PSYNC FAILOVER
     uint64_t next_probe_ms = 0;
+    std::unique_ptr<TargetCheck> check{};  // begins once the journal is sealed
   };
 
   [[nodiscard]] uint64_t elapsed_ms() const;
@@ -59,6 +61,8 @@ class SwitchoverAttempt {
   void read_end();
   // Returns why the target can't take over, or an empty string.
   [[nodiscard]] std::string probe(Target& target);
+  // Returns TargetCheck::result() for the sealed journal.
+  [[nodiscard]] std::optional<std::string> objection_to(Target& target);
   [[nodiscard]] bool has_caught_up(const Target& target) const;
   void demote(const Target& target);
 

@@ -15,6 +15,7 @@
 #include "server/exec/min_replicas.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
+#include "base/text.h"
 
 namespace quoris::server {
 namespace {
@@ -125,12 +126,27 @@ bool is_site_empty(Modules& node) {
          });
 }
 
+// The stream of Redis carries messages, but that of Quoris does not.
+void find_deaf_subscribers(Modules& node, RaisedConditions& found) {
+  const std::optional<SourceSetting>& source = node.runtime.upstream().source;
+  if (!source || !source->is_guarded) return;
+  size_t count = 0;
+  for (const Session* session : node.connections.clients().all()) {
+    if (session->is_subscribed()) ++count;
+  }
+  if (count == 0) return;
+  found.raise(Condition::standby_has_subscribers,
+              fmt::format("messages published at the source don't reach {} here", counted(count, "subscriber")));
+}
+
 void find_source_faults(Modules& node, RaisedConditions& found) {
   const member::Member* const cluster = node.runtime.cluster();
   if (node.runtime.is_copying_source() ||
       (cluster != nullptr && is_loading_from_source(cluster->map()))) {
     found.raise(Condition::loading, "a full sync is loading the source's data");
   }
+  if (node.failover->sentinels().are_locked_out()) found.raise(Condition::sentinel_locked_out);
+  find_deaf_subscribers(node, found);
   if (!node.replicaof.knows_status()) return;
   const SourceStatus link = node.replicaof.status();
   const auto raise_with_problem = [&](Condition condition) {
@@ -150,9 +166,9 @@ void find_source_faults(Modules& node, RaisedConditions& found) {
     found.raise(Condition::standby_lagging,
                 fmt::format("the standby is {} s behind", link.lag_ms / 1'000));
   }
-  if (link.not_taken > 0) {
+  if (!link.missing_data.empty()) {
     found.raise(Condition::source_data_skipped,
-                fmt::format("data of the source was skipped ({})", link.not_taken_kinds));
+                fmt::format("data of the source was skipped ({})", link.missing_data));
   }
 }
 

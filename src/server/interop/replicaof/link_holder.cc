@@ -35,7 +35,7 @@ LinkHolder::LinkHolder(const LinkParts& parts, SourceSetting& source, HolderMemo
       memory_(memory),
       may_resume_(may_resume),
       stream_(parts, {.on_progress = [this] { advance(); },
-                      .on_lost = [this](const std::string& why) { copy_anew(why); }}),
+                      .on_lost = [this](const std::string& why) { copy_anew(why); }}, memory.missing_data),
       address_(source.address),
       peer_{.is_quoris = source.is_guarded, .addresses = source.other_addresses},
       has_diverged_(source.is_stopped),
@@ -52,10 +52,15 @@ void LinkHolder::make_replayer() {
     leave_out(fmt::format("a command that failed with {}", error.substr(0, error.find(' '))),
               first_words, true);
   };
+  const auto on_lost = [this](const std::string& why) {
+    if (runtime_.cluster() == nullptr && replayer_->is_streaming())
+      note_missing("writes that were applied only in part");
+    copy_anew(why);
+  };
   replayer_ = std::make_unique<Replayer>(
       parts_, source_, stream_,
       Applier::Events{.on_progress = [this] { advance(); },
-                      .on_lost = [this](const std::string& why) { copy_anew(why); },
+                      .on_lost = on_lost,
                       .on_refused = on_refused},
       [this](const std::string& kind, std::string_view name) { leave_out(kind, name, false); });
 }
@@ -186,7 +191,13 @@ void LinkHolder::copy_anew(const std::string& why) {
                        format_host_port(source_.address), why);
 }
 
+void LinkHolder::note_missing(const std::string& what) {
+  if (memory_.missing_data.empty()) stream_.note_missing(what);
+}
+
 void LinkHolder::leave_out(const std::string& kind, std::string_view name, bool has_run) {
+  // The stream of Quoris halts before a command that can't run, which leaves no gap.
+  if (has_run || !peer_.is_quoris || !replayer_->is_streaming()) note_missing(kind);
   if (peer_.is_quoris && replayer_->is_streaming()) {
     // In a cluster later commands are in flight. Applying all that is stored leaves no holes.
     if (!has_run || runtime_.cluster() == nullptr) replayer_->halt();
@@ -266,6 +277,7 @@ void LinkHolder::end_snapshot(const StreamPlace& place, const rdb::FileReader& s
           : fmt::format(". Data that could not be applied was skipped and is missing here (count "
                         "by kind: {}). Copy that data another way if you need it",
                         left_out_.counts()));
+  if (left_out_.total() == left_out_before_) memory_.missing_data.clear();
   runtime_.set_copying_source(false);
   unmark_loaded_node(runtime_, parts_.storage);
   // Without a journal, a standalone node can't resume on this data after a restart either.
@@ -308,6 +320,7 @@ void LinkHolder::take_piece(StreamPiece&& piece) {
   if (end_ != End::none || !stop_reason_.empty()) return;
   const uint64_t end = stream_.received().offset + piece.bytes.size();
   if (piece.time_ms != 0) pings_.emplace_back(end, piece.time_ms);
+  if (piece.has_sentinel_hello) memory_.sentinel_hello_ns = now_ns();
   if (piece.asks_for_ack) asked_at_ = end;
   stream_.add(std::move(piece));
   replayer_->play();
@@ -380,7 +393,8 @@ SourceStatus LinkHolder::status() const {
           .stored_offset =
               source_.is_fenced() && stream_.journal().is_on() ? stream_.stored() : applied,
           .source_time_ms = memory_.source_time_ms,
-          .needs_operator = !stop_reason_.empty()};
+          .needs_operator = !stop_reason_.empty(),
+.missing_data = memory_.missing_data};
 }
 
 }  // namespace quoris::server

@@ -33,6 +33,8 @@ struct HolderMemory {
   uint64_t full_syncs = 0;
   uint64_t copies = 0;         // for FullCopyId
   int64_t source_time_ms = 0;  // see SourceStatus
+  std::string missing_data{};  // the same
+  std::optional<uint64_t> sentinel_hello_ns{};  // when the stream last had one
 };
 
 class LinkHolder final : private SourceLink::Taker {
@@ -72,7 +74,7 @@ class LinkHolder final : private SourceLink::Taker {
 
   [[nodiscard]] bool has_room_for_stream() override { return stream_.has_room(); }
 
-  [[nodiscard]] bool is_through() override { return replayer_->is_idle(); }
+  [[nodiscard]] bool is_through() override { return replayer_->is_idle() && !stream_.is_noting(); }
 
   void note_major_version(uint64_t version) override;
   [[nodiscard]] std::string objection_to(const StreamPlace& offer, bool is_full) override;
@@ -100,6 +102,7 @@ class LinkHolder final : private SourceLink::Taker {
   void acknowledge();
   void copy_anew(const std::string& why);
   void leave_out(const std::string& kind, std::string_view name, bool has_run);
+  void note_missing(const std::string& what);
   void stop(std::string_view why);
   void update_loading_flag();
   [[nodiscard]] bool is_flagged() const;

@@ -30,6 +30,8 @@ void LinkHolder::advance_stage() {
 
 void LinkHolder::open() {
   stage_ = Stage::following;
+  // Release 0.4.0 has stored only this flag.
+  if (has_diverged_ && memory_.missing_data.empty()) memory_.missing_data = "a failed command or key";
   if (!may_resume_ || replayer_->is_incomplete()) return;
   if (has_own_journal()) return open_own_journal();
   const store::JournalStatus& journal = stream_.journal();
@@ -112,7 +114,7 @@ void LinkHolder::reopen() {
 
 // Every step may be repeated by the next holder.
 void LinkHolder::promote() {
-  if (replayer_->is_incomplete() || replayer_->may_have_holes()) {
+  if (replayer_->is_incomplete() || replayer_->may_have_holes() || !memory_.missing_data.empty()) {
     SourceSetting withdrawn = source_;
     withdrawn.is_promoting = false;
     return propose_setting(format_source(withdrawn));
@@ -128,8 +130,7 @@ void LinkHolder::promote() {
   replayer_->halt();
   const uint64_t end = stream_.stored();
   const bool is_exact = replayer_->is_streaming() && replayer_->offset() == end &&
-                        !replayer_->has_passed(end) && !replayer_->has_lost_writes() &&
-                        !has_diverged_;
+                        !replayer_->has_passed(end) && !replayer_->has_lost_writes();
   if (is_exact || has_own_journal()) return stream_.promote();
   if (!stream_.journal().is_on()) return;
   runtime_.log().write(LogLevel::warning,

@@ -115,6 +115,8 @@ void Replayer::add_probe(const LinkMarker& marker) {
 // The first checkpoint after a snapshot also opens the partitions to readers.
 void Replayer::add_checkpoint() {
   if (!sequencer_ || !is_streaming_ || is_halted_) return;
+  // Until a gap is stored, the next holder must come across it again.
+  if (stream_.is_noting()) return;
   const std::optional<LinkCheckpoint> reached = sequencer_->common_checkpoint();
   if (reached && !is_incomplete()) stream_.release(reached->offset);
   const LinkCheckpoint checkpoint{

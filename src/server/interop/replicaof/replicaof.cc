@@ -15,6 +15,7 @@
 #include "server/stats/info_writer.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
+#include "base/units.h"
 
 namespace quoris::server {
 
@@ -66,6 +67,7 @@ void Replicaof::look() {
   holder_.reset();
   source_ = std::move(now);
   may_resume_ = true;
+  if (!keeps_link()) memory_->missing_data.clear();
   if (!keeps_link() || source_->is_fenced()) runtime_.set_copying_source(false);
   update_gate();
   if (source_) return;
@@ -197,10 +199,26 @@ SourceStatus Replicaof::status() const {
   SourceStatus status{.generation = generation(), .full_syncs = memory_->full_syncs};
   if (holder_) status = holder_->status();
   if (!keeps_link()) status = reports_.status();
+  // The holder may not have read the journal yet.
+  if (runtime_.cluster() == nullptr && !status.is_up() && runtime_.gate().allows(GateAction::read_store)) {
+    status.missing_data = memory_->missing_data.empty() ? storage_.journal().missing_data() : memory_->missing_data;
+  }
   if (status.source_time_ms != 0) {
     status.lag_ms = std::max<int64_t>(runtime_.now_ms() - status.source_time_ms, 0);
   }
   return status;
+}
+
+std::string Replicaof::missing_data_error() const {
+  const std::string missing = status().missing_data;
+  if (missing.empty()) return {};
+  return fmt::format("ERR this replica lacks data of its source ({}). Accept the loss with REPLICAOF NO ONE FORCE", missing);
+}
+
+bool Replicaof::is_source_monitored() const {
+  constexpr uint64_t kHelloLifeNs = 5 * kNsPerSecond;  // each Sentinel sends one every two seconds
+  const std::optional<uint64_t>& hello_ns = memory_->sentinel_hello_ns;
+  return holder_ && hello_ns && runtime_.env().clock.monotonic_ns() < *hello_ns + kHelloLifeNs;
 }
 
 void Replicaof::write_info(InfoWriter& out) const {
@@ -209,7 +227,7 @@ void Replicaof::write_info(InfoWriter& out) const {
   status().write_info(out);
   out.add("slave_priority", 0);  // a Sentinel of the source must never promote this node
   out.add("slave_read_only", runtime_.values().replica_read_only ? 1 : 0);
-  out.add("replica_announced", 1);
+  out.add("replica_announced", 0);  // nor offer it to applications
 }
 
 void Replicaof::write_more_info(InfoWriter& out) const {
@@ -223,6 +241,7 @@ void Replicaof::write_more_info(InfoWriter& out) const {
   out.add(Aliased{"master_full_syncs", "master_full_copies"}, link.full_syncs);
   out.add("master_not_taken", link.not_taken);
   out.add("master_not_taken_kinds", link.not_taken_kinds);
+  out.add("master_missing_data", link.missing_data);
   out.add("slave_stored_repl_offset", link.stored_offset);
   out.add("master_last_applied_time_ms", link.source_time_ms);
   out.add("master_lag_ms", link.lag_ms);

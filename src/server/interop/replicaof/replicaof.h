@@ -104,6 +104,12 @@ class Replicaof {
   // The link's status, whichever node holds it.
   [[nodiscard]] SourceStatus status() const;
 
+  // Returns the error for a promotion without FORCE if data is missing, or an empty string.
+  [[nodiscard]] std::string missing_data_error() const;
+
+  // Returns true if this node's link has had a Sentinel's hello message within five seconds.
+  [[nodiscard]] bool is_source_monitored() const;
+
   [[nodiscard]] bool knows_status() const { return keeps_link() || reports_.are_expected(); }
 
   void on_report(std::string_view report) { reports_.receive(report); }

@@ -51,7 +51,7 @@ void SourceReports::publish(SourceStatus status) {
   last_ = std::move(status);
   last_ns_ = now_ns;
   const member::Notification report{
-      .kind = member::Notification::Kind::link_status, .subject = {}, .text = encode_fields(last_)};
+      .kind = member::Notification::Kind::link_status, .subject = {}, .text = encode_fields(last_) + encode_fields(last_.missing_data)};
   const member::Member& cluster = *runtime_.cluster();
   for (const topology::Member& peer : cluster.map().members) {
     if (peer.number == cluster.number() || peer.state == topology::MemberState::down) continue;
@@ -61,8 +61,9 @@ void SourceReports::publish(SourceStatus status) {
 
 void SourceReports::receive(std::string_view report) {
   SourceStatus status;
-  if (!FieldReader(report).get(status) || status.generation < runtime_.upstream().generation())
-    return;
+  FieldReader reader(report);
+  if (!reader.get(status) || status.generation < runtime_.upstream().generation()) return;
+  if (!reader.get(status.missing_data)) status.missing_data = status.not_taken_kinds;  // 0.4.0
   last_ = std::move(status);
   last_ns_ = runtime_.env().clock.monotonic_ns();
 }

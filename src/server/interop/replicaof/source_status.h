@@ -33,6 +33,8 @@ struct SourceStatus {
   int64_t source_time_ms = 0;   // of the last applied PING; 0: unknown, as with Redis
   int64_t lag_ms = -1;          // since that time; -1: unknown. Each node computes it.
   bool needs_operator = false;  // the link has stopped, and `problem` names the remedy
+  // The first thing that the site lacks of the source's data. Reports have it behind kFields.
+  std::string missing_data{};
 
   [[nodiscard]] bool is_up() const { return phase == Phase::up; }
 

@@ -32,9 +32,10 @@ DbIndex stream_database(uint64_t database) {
   return static_cast<DbIndex>(std::min<uint64_t>(database, UINT16_MAX));
 }
 
-StoredStream::StoredStream(const LinkParts& parts, Events events)
+StoredStream::StoredStream(const LinkParts& parts, Events events, std::string& missing)
     : parts_(parts),
       events_(std::move(events)),
+missing_(missing),
       generation_(parts.runtime.upstream().generation()),
       retry_(parts.runtime, [this] {
         send();
@@ -83,12 +84,25 @@ void StoredStream::discard() {
 
 void StoredStream::promote() { enqueue(Action::promote); }
 
+void StoredStream::note_missing(std::string what) {
+  missing_ = std::move(what);
+  if (parts_.runtime.cluster() != nullptr || id_.empty() || !can_store_stream(parts_))
+    return enqueue(Action::note_missing);
+  // A standalone node is applying the stream, so this joins the change that passes the gap.
+  static_cast<void>(parts_.storage.journal().serve({.action = Action::note_missing, .bytes = missing_}));
+}
+
+bool StoredStream::is_noting() const {
+  return std::ranges::count(changes_, Action::note_missing, &JournalRequest::action) > 0;
+}
+
 void StoredStream::enqueue(Action action) {
   changes_.push_back({.action = action,
                       .id = received_.replication_id,
                       .offset = received_.offset,
                       .generation = generation_,
                       .database = stream_database(received_.database)});
+  if (action == Action::reset || action == Action::note_missing) changes_.back().bytes = missing_;
   if (action != Action::append) send();
 }
 
@@ -150,6 +164,7 @@ void StoredStream::on_answer(JournalAnswer&& answer) {
       answer.outcome == JournalOutcome::unavailable || answer.outcome == JournalOutcome::fenced;
   if (has_failed_) return retry_.set(kStreamRetryUs);
   journal_ = std::move(answer.status);
+  if (action == Action::status && !answer.bytes.empty()) missing_ = std::move(answer.bytes);
   complete();
   send();
   events_.on_progress();

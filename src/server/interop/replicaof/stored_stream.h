@@ -41,7 +41,9 @@ class StoredStream {
     std::function<void(const std::string& why)> on_lost;
   };
 
-  StoredStream(const LinkParts& parts, Events events);
+  // `missing` says what the site lacks of the source's data. It outlives this, because a site may
+  // have no journal. open() reads it from the journal, and restart() writes it there.
+  StoredStream(const LinkParts& parts, Events events, std::string& missing);
 
   // --- the journal
   // Reads the journal's status, after which no earlier holder can change it.
@@ -62,6 +64,10 @@ class StoredStream {
   void discard();
   // Makes the journal this site's own, with its history. REQUIRES: all of it is applied.
   void promote();
+  // Sets and stores `missing`. May be called within a turn.
+  void note_missing(std::string what);
+  // Returns true until that note is committed.
+  [[nodiscard]] bool is_noting() const;
 
   [[nodiscard]] bool is_idle() const { return changes_.empty(); }
 
@@ -106,6 +112,7 @@ class StoredStream {
 
   LinkParts parts_;
   Events events_;
+  std::string& missing_;
   uint64_t generation_;
   store::JournalStatus journal_;
   std::deque<JournalRequest> changes_;

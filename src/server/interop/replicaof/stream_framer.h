@@ -20,6 +20,7 @@ struct StreamPiece {
   std::optional<uint64_t> database{};  // of its last SELECT
   int64_t time_ms = 0;                 // of its last PING that has a time; else 0
   bool asks_for_ack = false;
+  bool has_sentinel_hello = false;
 };
 
 class StreamFramer {
@@ -35,7 +36,7 @@ class StreamFramer {
 
  private:
   enum class Scan : uint8_t { done, incomplete, damaged };
-  enum class Name : uint8_t { other, multi, exec, select, ping, replconf };
+  enum class Name : uint8_t { other, multi, exec, select, ping, replconf, publish };
 
   [[nodiscard]] Scan scan_length(char type, size_t& at, uint64_t& length) const;
   [[nodiscard]] Scan scan_command(size_t bulk_max);

@@ -1,0 +1,60 @@
+// ForeignSentinels: how a node treats the Redis Sentinels that monitor its present or former source.
+//
+// Sentinel takes a follower for one of its replicas. It sends SLAVEOF, CONFIG REWRITE and CLIENT
+// KILL in one MULTI, ignores the replies, and watches INFO. Its failover waits for every replica
+// that answers PING. So a node either obeys at once, or refuses and then fails that Sentinel's PINGs.
+//
+// The MULTI opens no transaction: a cluster can't change its map inside EXEC, and a full or stale
+// standby would refuse it. docs/replicaof.md, "Beside Redis Sentinel".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string_view>
+
+#include "base/ids.h"
+#include "server/runtime/source_setting.h"
+
+namespace quoris::server {
+
+class NodeContext;
+class Session;
+struct Modules;
+
+inline constexpr std::string_view kNotManagedBySentinel =
+    "ERR Sentinel can only repoint a Quoris site that follows Redis or Valkey";
+
+[[nodiscard]] bool is_foreign_sentinel(const Session& session);
+
+[[nodiscard]] bool may_sentinel_repoint(const std::optional<SourceSetting>& source);
+
+// Called first by the handlers of the commands that Sentinel sends. Returns true if it has replied.
+[[nodiscard]] bool answer_foreign_sentinel(NodeContext& context);
+
+class ForeignSentinels {
+ public:
+  explicit ForeignSentinels(Modules& node) : node_(node) {}
+
+  // REQUIRES: the command is a Sentinel's.
+  [[nodiscard]] bool answer(NodeContext& context);
+
+  void tick();
+
+  // Returns true if a Sentinel knows this node, or is about to.
+  [[nodiscard]] bool know_this_node() const;
+
+  // Returns true if Sentinels monitor the source, but none has logged in here.
+  [[nodiscard]] bool are_locked_out() const;
+
+ private:
+  [[nodiscard]] bool obeys() const;
+  void refuse(NodeContext& context);
+
+  Modules& node_;
+  std::set<SessionId> refused_;  // tick() drops the closed ones
+  bool has_connected_ = false;
+  uint64_t awaited_since_ns_ = 0;
+};
+
+}  // namespace quoris::server
