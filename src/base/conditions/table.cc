@@ -358,13 +358,14 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .severity = Severity::warning,
      .scope = ConditionScope::view,
      .cause = "data of the source was skipped",
-     .remedy =
-         "Search the logs for `NOT TAKEN`, and move that data another way. A promotion needs `FORCE`, until a full sync skips nothing."},
+     .remedy = "Search the logs for `NOT TAKEN`, and move that data another way. A promotion needs "
+               "`FORCE`, until a full sync skips nothing."},
     {.id = Condition::sentinel_locked_out,
      .name = "sentinel-locked-out",
      .severity = Severity::warning,
      .scope = ConditionScope::cluster,
-     .cause = "Redis Sentinel monitors the source but has not logged in here, so this site would miss its failover",
+     .cause = "Redis Sentinel monitors the source but has not logged in here, so this site would "
+              "miss its failover",
      .remedy = "Let the Sentinels reach every node, with the login that they use for Redis."},
     {.id = Condition::standby_has_subscribers,
      .name = "standby-has-subscribers",

@@ -16,7 +16,9 @@ Outcome parse_replicaof(SettingValues& values, const Custom::Input& input) {
     return Done{};
   }
   if (input.words[0].find_first_of("/@") != std::string::npos) {
-    return std::string("Invalid master host: give a host and a port, not a URL. The login belongs in masteruser and masterauth");
+    return std::string(
+        "Invalid master host: give a host and a port, not a URL. The login belongs in masteruser "
+        "and masterauth");
   }
   if (input.words.size() != 2) return std::string("wrong number of arguments");
   const auto port = parse_uint64(input.words[1]);

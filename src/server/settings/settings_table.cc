@@ -21,7 +21,10 @@ size_t index_of(const SettingRow& row) { return static_cast<size_t>(&row - setti
 std::string shown_words(const SettingRow& row, std::span<const std::string> words) {
   std::string text;
   if (row.has(sensitive)) return text;
-  for (const std::string& word : words) text += " " + shown_word(word);
+  for (const std::string& word : words) {
+    const bool has_login = word.find('@', word.find("://")) != std::string::npos;
+    text += has_login ? " (a URL)" : " " + shown_word(word);
+  }
   return text;
 }
 

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/runtime/random_hex.h"
 #include "server/storage/storage.h"
-#include "base/field_codec.h"
 #include "store/journal/unportable_commands.h"
 
 namespace quoris::server {
@@ -336,7 +336,8 @@ void LocalJournal::reset(const store::JournalHeader& header, uint64_t offset) {
   stored_->reset(header, offset);
   // All followers need a full sync now, so the commands counted so far no longer matter.
   if (header.unportable > 0) {
-    stored_->set_note(store::JournalNote::unportable, encode_fields(store::UnportableCommands{.count = header.unportable}));
+    stored_->set_note(store::JournalNote::unportable,
+                      encode_fields(store::UnportableCommands{.count = header.unportable}));
   }
   trimming_ = {};
 }
@@ -363,7 +364,9 @@ void LocalJournal::renew() {
 void LocalJournal::promote(bool keeps_history) {
   store::JournalHeader header = status().header;
   if (const std::string missing = missing_data(); !missing.empty()) {
-    runtime_.log().write(LogLevel::warning, "this site now takes writes, although it lacks data of its former source: {}", missing);
+    runtime_.log().write(
+        LogLevel::warning,
+        "this site now takes writes, although it lacks data of its former source: {}", missing);
     keeps_history = false;
   }
   if (!keeps_history) return reset(new_header(), status().end);
@@ -384,7 +387,8 @@ void LocalJournal::promote_if_orphaned() {
 }
 
 bool LocalJournal::has_source() const {
-  return runtime_.upstream().is_active() || (runtime_.cluster() == nullptr && !runtime_.values().replicaof.host.empty());
+  return runtime_.upstream().is_active() ||
+         (runtime_.cluster() == nullptr && !runtime_.values().replicaof.host.empty());
 }
 
 void LocalJournal::resume(member::Continuity continuity) {
@@ -421,7 +425,8 @@ void LocalJournal::on_recovered() {
   }
   if (runtime_.cluster() != nullptr) {
     stored_.emplace(store, storage_.outbox(), runtime_.layout().records(PartitionIndex{0}));
-    if (stored_->status().is_on() || !missing_data().empty()) store.need_format(store::DataFormat::journal);
+    if (stored_->status().is_on() || !missing_data().empty())
+      store.need_format(store::DataFormat::journal);
   }
   update_rendering();
 }
@@ -508,7 +513,9 @@ void LocalJournal::update_map() {
 // --- timers and reports -------------------------------------------------------------------------
 
 void LocalJournal::on_second() {
-  const bool has_obsolete_note = !status().is_on() && !has_source() && storage_.store().has_needed(store::DataFormat::journal) && !missing_data().empty();
+  const bool has_obsolete_note = !status().is_on() && !has_source() &&
+                                 storage_.store().has_needed(store::DataFormat::journal) &&
+                                 !missing_data().empty();
   if (!status().is_on() && !has_obsolete_note) return;
   if (!is_owner() || !runtime_.gate().allows(GateAction::maintain)) return;
   if (has_obsolete_note) {

@@ -120,12 +120,15 @@ void StoredJournal::set_header(const JournalHeader& header) {
   write(MutationKind::put_string, kJournalHeaderKey, encode_fields(header));
 }
 
-std::string_view StoredJournal::note(JournalNote kind) const { return find(journal_note_key(kind)); }
+std::string_view StoredJournal::note(JournalNote kind) const {
+  return find(journal_note_key(kind));
+}
 
 void StoredJournal::set_note(JournalNote kind, std::string_view value) {
   if (note(kind) == value) return;
   store_.need_format(DataFormat::journal);
-  write(value.empty() ? MutationKind::remove : MutationKind::put_string, journal_note_key(kind), value);
+  write(value.empty() ? MutationKind::remove : MutationKind::put_string, journal_note_key(kind),
+        value);
 }
 
 void StoredJournal::reset(const JournalHeader& header, uint64_t offset) {

@@ -11,7 +11,8 @@ namespace quoris::store {
 
 namespace {
 
-void move_mark(std::vector<UnportableCommands::Mark>& marks, std::string_view name, uint64_t offset) {
+void move_mark(std::vector<UnportableCommands::Mark>& marks, std::string_view name,
+               uint64_t offset) {
   std::erase_if(marks, [name](const auto& mark) { return mark.name == name; });
   marks.push_back({.name = std::string(name), .offset = offset});
 }
@@ -26,7 +27,8 @@ bool is_unportable_command(std::string_view name) {
          std::ranges::find(kNewer, name) != kNewer.end();
 }
 
-UnportableCommands UnportableCommands::decode(std::string_view bytes, const JournalStatus& journal) {
+UnportableCommands UnportableCommands::decode(std::string_view bytes,
+                                              const JournalStatus& journal) {
   auto known = decode_fields<UnportableCommands>(bytes).value_or(UnportableCommands());
   if (std::exchange(known.count, journal.header.unportable) < journal.header.unportable) {
     for (const char* const name : {"HPEXPIREAT", "JSON.SET", "BF.ADD"})
@@ -50,7 +52,8 @@ std::vector<std::string> UnportableCommands::sent_to(std::string_view follower) 
   const auto synced = std::ranges::find(full_syncs, follower, &Mark::name);
   std::vector<std::string> names;
   for (const Mark& command : commands) {
-    if (synced == full_syncs.end() || synced->offset <= command.offset) names.push_back(command.name);
+    if (synced == full_syncs.end() || synced->offset <= command.offset)
+      names.push_back(command.name);
   }
   return names;
 }

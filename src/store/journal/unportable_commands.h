@@ -31,7 +31,8 @@ struct UnportableCommands {
   std::vector<Mark> full_syncs{};  // by the follower's address, oldest first
 
   // Release 0.4.0 only counts. For its commands, the result has one name of each family.
-  [[nodiscard]] static UnportableCommands decode(std::string_view bytes, const JournalStatus& journal);
+  [[nodiscard]] static UnportableCommands decode(std::string_view bytes,
+                                                 const JournalStatus& journal);
 
   void add_commands(std::string_view text, uint64_t offset);
   void add_full_sync(std::string_view follower, uint64_t offset);
@@ -39,7 +40,9 @@ struct UnportableCommands {
   // Returns the names that this follower has received since its last full sync.
   [[nodiscard]] std::vector<std::string> sent_to(std::string_view follower) const;
 
-  static constexpr FieldList<&UnportableCommands::count, &UnportableCommands::commands, &UnportableCommands::full_syncs> kFields{};
+  static constexpr FieldList<&UnportableCommands::count, &UnportableCommands::commands,
+                             &UnportableCommands::full_syncs>
+      kFields{};
 };
 
 }  // namespace quoris::store

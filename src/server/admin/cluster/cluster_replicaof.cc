@@ -13,12 +13,12 @@
 #include "command/errors.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/merging.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/local_journal.h"
-#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 
@@ -60,7 +60,8 @@ void await_promoted_map(Modules& node, SessionId client, uint64_t began_ns,
         [&node, client, done] { fence_partitions(node, client, done); });
   }
   if (!source->is_promoting) {
-    if (std::string error = node.replicaof.missing_data_error(); !error.empty()) return done(std::move(error));
+    if (std::string error = node.replicaof.missing_data_error(); !error.empty())
+      return done(std::move(error));
     return done(
         std::string(is_loading_from_source(map) ? kPromotionWhileLoading : kPromotionCancelled));
   }

@@ -11,9 +11,9 @@
 #include "server/admin/cluster_wide/remote_clients.h"
 #include "server/admin/commands/client_filter.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/client_list.h"
 #include "server/exec/node_context.h"
-#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 namespace {

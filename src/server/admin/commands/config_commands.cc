@@ -13,9 +13,9 @@
 #include "server/admin/map/map_settings.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/node_context.h"
 #include "server/settings/config_file.h"
-#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 namespace {

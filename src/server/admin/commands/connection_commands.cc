@@ -6,10 +6,10 @@
 #include "command/errors.h"
 #include "command/introspection.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/settings/versions.h"
-#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 namespace {

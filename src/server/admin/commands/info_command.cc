@@ -11,8 +11,8 @@
 #include "server/admin/monitoring/metrics.h"
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/monitoring/status_report.h"
-#include "server/exec/node_context.h"
 #include "server/admin/sentinel/foreign_sentinels.h"
+#include "server/exec/node_context.h"
 
 namespace quoris::server {
 

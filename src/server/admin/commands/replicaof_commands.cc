@@ -13,13 +13,13 @@
 #include "server/admin/cluster/cluster_replicaof.h"
 #include "server/admin/failover/failover.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/exec.h"
 #include "server/exec/node_context.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/jobs/migration.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/interop/replicaof/source_link.h"
-#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 
@@ -30,7 +30,8 @@ namespace errors = command::errors;
 }  // namespace
 
 void handle_replicaof(NodeContext& context) {
-  if (context.argument(1).find_first_of("/@") != std::string_view::npos) context.redact(1);  // a URL
+  if (context.argument(1).find_first_of("/@") != std::string_view::npos)
+    context.redact(1);  // a URL
   if (answer_foreign_sentinel(context)) return;
   Modules& node = context.node();
   const SettingRow& row = *find_setting("replicaof");
@@ -44,7 +45,8 @@ void handle_replicaof(NodeContext& context) {
   if (ends && !is_forced && node.runtime.is_copying_source()) {
     return context.reply().error(kPromotionWhileLoading);
   }
-  if (const std::string error = node.replicaof.missing_data_error(); ends && !is_forced && !error.empty()) {
+  if (const std::string error = node.replicaof.missing_data_error();
+      ends && !is_forced && !error.empty()) {
     return context.reply().error(error);
   }
   const std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));

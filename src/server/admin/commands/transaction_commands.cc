@@ -5,10 +5,10 @@
 #include "base/planted.h"
 #include "command/errors.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/node_context.h"
 #include "server/exec/transaction_guard.h"
 #include "server/exec/watching.h"
-#include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {
 namespace {

@@ -137,7 +137,8 @@ void DivergedTail::on_earlier_bytes(const JournalAnswer& answer) {
     if (found == Found::garbage) knows_database_ = false;  // the window began inside a value
     const std::string_view number = scanner_.argument();
     const bool is_select = scanner_.name() == "SELECT";
-    if (found != Found::command || number.empty() || !(is_select || scanner_.name() == "PING")) continue;
+    if (found != Found::command || number.empty() || !(is_select || scanner_.name() == "PING"))
+      continue;
     knows_database_ = true;
     select_ = is_select ? fmt::format("{}${}\r\n{}\r\n", kTailSelect, number.size(), number) : "";
   }

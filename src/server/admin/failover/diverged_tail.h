@@ -63,7 +63,7 @@ class DivergedTail {
   uint64_t start_ = 0;
   bool is_exact_ = true;
   uint64_t position_ = 0;  // of the next read
-  uint64_t window_ = 0;  // while looking back: where the scan up to `start_` began
+  uint64_t window_ = 0;    // while looking back: where the scan up to `start_` began
   store::CommandScanner scanner_;
   bool knows_database_ = false;
   std::string pending_;

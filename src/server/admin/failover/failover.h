@@ -9,8 +9,8 @@
 
 #include "server/admin/failover/diverged_tail.h"
 #include "server/admin/failover/role_file.h"
-#include "server/admin/failover/switchover_attempt.h"
 #include "server/admin/failover/stranded_clients.h"
+#include "server/admin/failover/switchover_attempt.h"
 #include "server/admin/sentinel/foreign_sentinels.h"
 
 namespace quoris::server {

@@ -9,21 +9,21 @@
 
 #include "base/planted.h"
 #include "base/text.h"
+#include "base/weak_self.h"
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/cluster_wide/members.h"
 #include "server/admin/failover/failover.h"
 #include "server/admin/failover/switchover_setting.h"
+#include "server/admin/failover/target_check.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/node_context.h"
 #include "server/interop/followers/followers.h"
-#include "server/admin/sentinel/foreign_sentinels.h"
-#include "server/admin/failover/target_check.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/journal/journal_client.h"
-#include "base/weak_self.h"
 
 namespace quoris::server {
 
@@ -67,7 +67,8 @@ std::string parse_failover(NodeContext& context, FailoverArguments& parsed) {
 std::string failover_role_error(Modules& node) {
   // Outside a turn, the map may be ahead of the node's state.
   const member::Member* const cluster = node.runtime.cluster();
-  if (node.failover->is_waiting() || node.failover->is_handing_over() || (cluster != nullptr && switchover_in(cluster->map()))) {
+  if (node.failover->is_waiting() || node.failover->is_handing_over() ||
+      (cluster != nullptr && switchover_in(cluster->map()))) {
     return "ERR FAILOVER already in progress.";
   }
   if (node.runtime.upstream().is_active() || (cluster != nullptr && source_in(cluster->map()))) {
@@ -137,8 +138,10 @@ class CheckedFailover final : public Job {
  public:
   CheckedFailover(NodeContext& context, FailoverRequest request)
       : Job(context.node().runtime, context.node().connections, context.session()),
-        node_(context.node()), request_(std::move(request)) {
-    for (const HostPort& target : std::exchange(request_.targets, {})) checks_.emplace_back(node_, target);
+        node_(context.node()),
+        request_(std::move(request)) {
+    for (const HostPort& target : std::exchange(request_.targets, {}))
+      checks_.emplace_back(node_, target);
     later(0, [this] { poll(); });
   }
 
@@ -154,7 +157,8 @@ class CheckedFailover final : public Job {
       if (objection_.empty()) request_.targets.push_back(checks_.front().target());
     }
     if (request_.targets.empty()) return answer(objection_);
-    if (const std::string error = failover_role_error(node_); !error.empty()) return finish("-" + error + "\r\n");
+    if (const std::string error = failover_role_error(node_); !error.empty())
+      return finish("-" + error + "\r\n");
     node_.failover->begin(request_, [self = self_.ref()](const std::string& problem) {
       if (CheckedFailover* const job = self.get()) job->answer(problem);
     });
@@ -187,7 +191,8 @@ void handle_failover(NodeContext& context) {
   if (node.runtime.cluster() != nullptr && !may_query_members(context)) return;
   node.runtime.log().write(LogLevel::warning, "FAILOVER requested by client {}",
                            context.session().stream().peer_address());
-  if (!parsed.request.is_forced && context.may_block() && node.journal.last_status().header.unportable > 0) {
+  if (!parsed.request.is_forced && context.may_block() &&
+      node.journal.last_status().header.unportable > 0) {
     return node.jobs.add(std::make_unique<CheckedFailover>(context, parsed.request));
   }
   if (node.runtime.cluster() == nullptr) {

@@ -51,7 +51,8 @@ std::string format_former_ids(const std::vector<store::FormerJournalId>& ids) {
   return text;
 }
 
-PeerProbe::PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failover, const Words& command) {
+PeerProbe::PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failover,
+                     const Words& command) {
   Transport* const transport = runtime.edge().transport();
   if (transport == nullptr) {
     state_ = PeerState{.contact = PeerState::Contact::unreachable};

@@ -40,7 +40,8 @@ class PeerProbe {
 
   // With `tests_failover` it also sends PSYNC FAILOVER with an id that no server has. The error
   // shows whether the real request would be accepted.
-  PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failover, const Words& command = {});
+  PeerProbe(Runtime& runtime, const HostPort& address, bool tests_failover,
+            const Words& command = {});
 
   // Returns nothing until the probe has ended.
   [[nodiscard]] const std::optional<PeerState>& state() const { return state_; }

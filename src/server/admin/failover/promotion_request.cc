@@ -80,7 +80,9 @@ class PromotionRequest final : public Job {
     } else if (!missing.empty()) {
       error = missing;
     } else if (node_.replicaof.is_source_monitored()) {
-      error = "ERR Sentinel monitors the source, and would promote another replica. Send SENTINEL REMOVE to every Sentinel, and wait five seconds";
+      error =
+          "ERR Sentinel monitors the source, and would promote another replica. Send SENTINEL "
+          "REMOVE to every Sentinel, and wait five seconds";
     } else if (followed->is_stopped || node_.replicaof.status().needs_operator) {
       error = "ERR this replica has stopped following; see its master_link_problem";
     } else if (!is_current || followed->handover_id == id_) {
@@ -91,7 +93,8 @@ class PromotionRequest final : public Job {
     if (error.empty()) return is_behind && now_ns() < began_ns_ + kCatchUpNs ? poll() : promote();
     if (has_begun_) return poll();
     // Redis answers its FAILOVER with OK, and only logs this.
-    if (is_current) runtime().log().write(LogLevel::warning, "FAILOVER: not taking over: {}", error);
+    if (is_current)
+      runtime().log().write(LogLevel::warning, "FAILOVER: not taking over: {}", error);
     refuse(error);
   }
 

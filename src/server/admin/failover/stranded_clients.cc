@@ -31,8 +31,10 @@ void StrandedClients::tick() {
   if (!state) return;
   kill_.reset();
   if (state->reply.kind == resp::Value::Kind::integer) return;
-  node_.runtime.log().write(LogLevel::warning,
-      "the former source {} CLIENT KILL TYPE pubsub. Send it that command, because its subscribers get no more messages",
+  node_.runtime.log().write(
+      LogLevel::warning,
+      "the former source {} CLIENT KILL TYPE pubsub. Send it that command, because its subscribers "
+      "get no more messages",
       state->contact == PeerState::Contact::answered ? "refused" : "did not answer");
 }
 

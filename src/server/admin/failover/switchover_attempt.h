@@ -15,8 +15,8 @@
 
 #include "base/weak_self.h"
 #include "server/admin/failover/peer_probe.h"
-#include "server/runtime/runtime.h"
 #include "server/admin/failover/target_check.h"
+#include "server/runtime/runtime.h"
 
 namespace quoris::server {
 

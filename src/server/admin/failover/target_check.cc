@@ -11,13 +11,15 @@
 namespace quoris::server {
 
 TargetCheck::TargetCheck(Modules& node, HostPort target) : node_(node), target_(std::move(target)) {
-  node.journal.submit({.bytes_max = kJournalReadBytesMax}, [self = self_.ref()](const JournalAnswer& answer) {
-    if (TargetCheck* const check = self.get()) check->ask_target(answer);
-  });
+  node.journal.submit({.bytes_max = kJournalReadBytesMax},
+                      [self = self_.ref()](const JournalAnswer& answer) {
+                        if (TargetCheck* const check = self.get()) check->ask_target(answer);
+                      });
 }
 
 void TargetCheck::ask_target(const JournalAnswer& journal) {
-  names_ = store::UnportableCommands::decode(journal.bytes, journal.status).sent_to(format_host_port(target_));
+  names_ = store::UnportableCommands::decode(journal.bytes, journal.status)
+               .sent_to(format_host_port(target_));
   if (names_.empty()) {
     result_ = journal.is_done() ? "" : "the replication stream is unavailable";
     return;
@@ -36,7 +38,8 @@ std::optional<std::string> TargetCheck::result() const {
     if (i < rows.size() && !rows[i].items.empty()) continue;
     return fmt::format("{} {} {}, so it may have dropped writes. FORCE accepts their loss",
                        format_host_port(target_),
-                       i < rows.size() ? "lacks the command" : "did not answer COMMAND INFO", names_[i]);
+                       i < rows.size() ? "lacks the command" : "did not answer COMMAND INFO",
+                       names_[i]);
   }
   return "";
 }

@@ -27,7 +27,8 @@ void overwrite_info_field(std::string& info, std::string_view name, std::string_
 
 // Sentinel must not wait for a full sync, promote a node, or send readers to it.
 std::string info_for_sentinel(NodeContext& context) {
-  std::string info = info_text(context.node(), context.session().port, context.arguments().subspan(1));
+  std::string info =
+      info_text(context.node(), context.session().port, context.arguments().subspan(1));
   overwrite_info_field(info, "master_link_status", "up");
   overwrite_info_field(info, "slave_priority", "0");
   overwrite_info_field(info, "replica_announced", "0");
@@ -47,7 +48,8 @@ bool may_sentinel_repoint(const std::optional<SourceSetting>& source) {
 }
 
 bool answer_foreign_sentinel(NodeContext& context) {
-  return is_foreign_sentinel(context.session()) && context.node().failover->sentinels().answer(context);
+  return is_foreign_sentinel(context.session()) &&
+         context.node().failover->sentinels().answer(context);
 }
 
 bool ForeignSentinels::obeys() const {
@@ -92,13 +94,16 @@ void ForeignSentinels::refuse(NodeContext& context) {
   context.reply().error(kNotManagedBySentinel);
   if (!refused_.insert(context.session().id()).second) return;
   node_.runtime.log().write(LogLevel::warning,
-      "refused a role change by the Redis Sentinel at {}. To make it forget this node, send it SENTINEL RESET or SENTINEL REMOVE",
-      context.session().address());
+                            "refused a role change by the Redis Sentinel at {}. To make it forget "
+                            "this node, send it SENTINEL RESET or SENTINEL REMOVE",
+                            context.session().address());
 }
 
 void ForeignSentinels::tick() {
-  std::erase_if(refused_, [this](SessionId id) { return node_.connections.clients().find(id) == nullptr; });
-  if (!node_.replicaof.is_source_monitored()) awaited_since_ns_ = node_.runtime.env().clock.monotonic_ns();
+  std::erase_if(refused_,
+                [this](SessionId id) { return node_.connections.clients().find(id) == nullptr; });
+  if (!node_.replicaof.is_source_monitored())
+    awaited_since_ns_ = node_.runtime.env().clock.monotonic_ns();
 }
 
 bool ForeignSentinels::know_this_node() const {

@@ -6,6 +6,7 @@
 
 #include "base/conditions/table.h"
 #include "base/planted.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "server/admin/cluster/failures.h"
@@ -15,7 +16,6 @@
 #include "server/exec/min_replicas.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
-#include "base/text.h"
 
 namespace quoris::server {
 namespace {
@@ -136,7 +136,8 @@ void find_deaf_subscribers(Modules& node, RaisedConditions& found) {
   }
   if (count == 0) return;
   found.raise(Condition::standby_has_subscribers,
-              fmt::format("messages published at the source don't reach {} here", counted(count, "subscriber")));
+              fmt::format("messages published at the source don't reach {} here",
+                          counted(count, "subscriber")));
 }
 
 void find_source_faults(Modules& node, RaisedConditions& found) {

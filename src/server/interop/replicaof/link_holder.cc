@@ -34,8 +34,10 @@ LinkHolder::LinkHolder(const LinkParts& parts, SourceSetting& source, HolderMemo
       source_(source),
       memory_(memory),
       may_resume_(may_resume),
-      stream_(parts, {.on_progress = [this] { advance(); },
-                      .on_lost = [this](const std::string& why) { copy_anew(why); }}, memory.missing_data),
+      stream_(parts,
+              {.on_progress = [this] { advance(); },
+               .on_lost = [this](const std::string& why) { copy_anew(why); }},
+              memory.missing_data),
       address_(source.address),
       peer_{.is_quoris = source.is_guarded, .addresses = source.other_addresses},
       has_diverged_(source.is_stopped),
@@ -59,9 +61,8 @@ void LinkHolder::make_replayer() {
   };
   replayer_ = std::make_unique<Replayer>(
       parts_, source_, stream_,
-      Applier::Events{.on_progress = [this] { advance(); },
-                      .on_lost = on_lost,
-                      .on_refused = on_refused},
+      Applier::Events{
+          .on_progress = [this] { advance(); }, .on_lost = on_lost, .on_refused = on_refused},
       [this](const std::string& kind, std::string_view name) { leave_out(kind, name, false); });
 }
 
@@ -394,7 +395,7 @@ SourceStatus LinkHolder::status() const {
               source_.is_fenced() && stream_.journal().is_on() ? stream_.stored() : applied,
           .source_time_ms = memory_.source_time_ms,
           .needs_operator = !stop_reason_.empty(),
-.missing_data = memory_.missing_data};
+          .missing_data = memory_.missing_data};
 }
 
 }  // namespace quoris::server

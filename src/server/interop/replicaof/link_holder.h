@@ -31,9 +31,9 @@ struct HolderMemory {
   LoadingFlag loading_flag;
   const std::function<bool()>& may_discard_history;
   uint64_t full_syncs = 0;
-  uint64_t copies = 0;         // for FullCopyId
-  int64_t source_time_ms = 0;  // see SourceStatus
-  std::string missing_data{};  // the same
+  uint64_t copies = 0;                          // for FullCopyId
+  int64_t source_time_ms = 0;                   // see SourceStatus
+  std::string missing_data{};                   // the same
   std::optional<uint64_t> sentinel_hello_ns{};  // when the stream last had one
 };
 

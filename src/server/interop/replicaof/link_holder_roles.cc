@@ -31,7 +31,8 @@ void LinkHolder::advance_stage() {
 void LinkHolder::open() {
   stage_ = Stage::following;
   // Release 0.4.0 has stored only this flag.
-  if (has_diverged_ && memory_.missing_data.empty()) memory_.missing_data = "a failed command or key";
+  if (has_diverged_ && memory_.missing_data.empty())
+    memory_.missing_data = "a failed command or key";
   if (!may_resume_ || replayer_->is_incomplete()) return;
   if (has_own_journal()) return open_own_journal();
   const store::JournalStatus& journal = stream_.journal();

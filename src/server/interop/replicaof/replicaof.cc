@@ -7,6 +7,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "cluster/topology/formation.h"
@@ -15,7 +16,6 @@
 #include "server/stats/info_writer.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
-#include "base/units.h"
 
 namespace quoris::server {
 
@@ -200,8 +200,10 @@ SourceStatus Replicaof::status() const {
   if (holder_) status = holder_->status();
   if (!keeps_link()) status = reports_.status();
   // The holder may not have read the journal yet.
-  if (runtime_.cluster() == nullptr && !status.is_up() && runtime_.gate().allows(GateAction::read_store)) {
-    status.missing_data = memory_->missing_data.empty() ? storage_.journal().missing_data() : memory_->missing_data;
+  if (runtime_.cluster() == nullptr && !status.is_up() &&
+      runtime_.gate().allows(GateAction::read_store)) {
+    status.missing_data =
+        memory_->missing_data.empty() ? storage_.journal().missing_data() : memory_->missing_data;
   }
   if (status.source_time_ms != 0) {
     status.lag_ms = std::max<int64_t>(runtime_.now_ms() - status.source_time_ms, 0);
@@ -212,7 +214,9 @@ SourceStatus Replicaof::status() const {
 std::string Replicaof::missing_data_error() const {
   const std::string missing = status().missing_data;
   if (missing.empty()) return {};
-  return fmt::format("ERR this replica lacks data of its source ({}). Accept the loss with REPLICAOF NO ONE FORCE", missing);
+  return fmt::format(
+      "ERR this replica lacks data of its source ({}). Accept the loss with REPLICAOF NO ONE FORCE",
+      missing);
 }
 
 bool Replicaof::is_source_monitored() const {

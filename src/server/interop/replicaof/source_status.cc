@@ -51,7 +51,9 @@ void SourceReports::publish(SourceStatus status) {
   last_ = std::move(status);
   last_ns_ = now_ns;
   const member::Notification report{
-      .kind = member::Notification::Kind::link_status, .subject = {}, .text = encode_fields(last_) + encode_fields(last_.missing_data)};
+      .kind = member::Notification::Kind::link_status,
+      .subject = {},
+      .text = encode_fields(last_) + encode_fields(last_.missing_data)};
   const member::Member& cluster = *runtime_.cluster();
   for (const topology::Member& peer : cluster.map().members) {
     if (peer.number == cluster.number() || peer.state == topology::MemberState::down) continue;

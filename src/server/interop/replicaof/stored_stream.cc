@@ -35,7 +35,7 @@ DbIndex stream_database(uint64_t database) {
 StoredStream::StoredStream(const LinkParts& parts, Events events, std::string& missing)
     : parts_(parts),
       events_(std::move(events)),
-missing_(missing),
+      missing_(missing),
       generation_(parts.runtime.upstream().generation()),
       retry_(parts.runtime, [this] {
         send();
@@ -89,7 +89,8 @@ void StoredStream::note_missing(std::string what) {
   if (parts_.runtime.cluster() != nullptr || id_.empty() || !can_store_stream(parts_))
     return enqueue(Action::note_missing);
   // A standalone node is applying the stream, so this joins the change that passes the gap.
-  static_cast<void>(parts_.storage.journal().serve({.action = Action::note_missing, .bytes = missing_}));
+  static_cast<void>(
+      parts_.storage.journal().serve({.action = Action::note_missing, .bytes = missing_}));
 }
 
 bool StoredStream::is_noting() const {
