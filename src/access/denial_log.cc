@@ -31,6 +31,8 @@ void DenialLog::note(DenialEntry entry, size_t max) {
       entries_.begin() + static_cast<std::ptrdiff_t>(std::min(entries_.size(), kLookedAt));
   const auto known = std::find_if(entries_.begin(), end,
                                   [&](const DenialEntry& each) { return is_same(each, entry); });
+  entry.id = known != end ? known->id : next_id_++;
+  entry.created_ms = known != end ? known->created_ms : entry.changed_ms;
   if (known != end) {
     entry.count += known->count;
     bytes_ -= bytes_of(*known);

@@ -19,6 +19,8 @@ struct DenialEntry {
   std::string user;
   int64_t changed_ms = 0;  // when it was refused last
   std::string client;      // who was refused last, as in CLIENT LIST
+  uint64_t id = 0;         // set by the log, like the next field
+  int64_t created_ms = 0;
 };
 
 class DenialLog {
@@ -39,6 +41,7 @@ class DenialLog {
  private:
   std::deque<DenialEntry> entries_;
   size_t bytes_ = 0;  // of all of them
+  uint64_t next_id_ = 0;
 };
 
 }  // namespace quoris::access

@@ -91,6 +91,7 @@ void Engine::forget_old() {
     by_sha1_.erase(oldest.sha1);
     by_body_.erase(oldest.body);
     run_.pop_back();
+    ++evicted_;
   }
 }
 

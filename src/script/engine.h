@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 #include "base/attachment.h"
 #include "base/result.h"
@@ -80,6 +81,9 @@ class Engine {
   // Counts the scripts that were run but not loaded.
   [[nodiscard]] size_t run_count() const { return run_.size(); }
 
+  // Returns the number of scripts evicted since the last call.
+  [[nodiscard]] uint64_t take_evicted() { return std::exchange(evicted_, 0); }
+
   // Bytes of the interpreter, and of the scripts' texts.
   [[nodiscard]] uint64_t& random_state() { return interpreter_.random_state(); }
 
@@ -100,6 +104,7 @@ class Engine {
   Index by_sha1_;
   Index by_body_;
   size_t text_memory_ = 0;
+  uint64_t evicted_ = 0;
 };
 
 }  // namespace quoris::script

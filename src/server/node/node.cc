@@ -217,6 +217,7 @@ void Node::note_turn() {
   storage_.resident_memory().end_turn();
   const uint64_t cpu = runtime_.env().clock.thread_cpu_ns();
   runtime_.stats().turn_cpu.record(cpu - last_turn_cpu_ns_);
+  runtime_.stats().turn_cpu_ns += cpu - last_turn_cpu_ns_;
   last_turn_cpu_ns_ = cpu;
   ++runtime_.stats().turns;
 }
@@ -271,6 +272,8 @@ void Node::tick() {
   stats.ops_rate.sample(stats.commands_processed, now);
   stats.input_rate.sample(stats.input_bytes, now);
   stats.output_rate.sample(stats.output_bytes, now);
+  stats.turn_rate.sample(stats.turns, now);
+  stats.turn_cpu_rate.sample(stats.turn_cpu_ns / kNsPerUs, now);
   runtime_.hot_keys().tick(runtime_.env().clock.monotonic_ns() / kNsPerMs);
   storage_.resident_memory().tick();
   storage_.note_memory();

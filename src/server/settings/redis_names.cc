@@ -163,7 +163,7 @@ constexpr std::string_view kValkey[] = {
 static_assert(std::ranges::is_sorted(kValkey));
 
 // Fixed after the start, in Redis too.
-constexpr std::string_view kFixed[] = {
+constexpr std::string_view kFixed[] = {"aof-rewrite-cpulist", "bgsave-cpulist", "bio-cpulist", "server-cpulist",
     "always-show-logo",
     "aof_rewrite_cpulist",
     "appenddirname",
@@ -242,7 +242,7 @@ ConfigSet config_set_in_redis(std::string_view name) {
   if (known == "dbfilename") return ConfigSet::refuses_protected;
   if (std::ranges::find(kFixed, known) != std::end(kFixed)) return ConfigSet::refuses_fixed;
   const bool is_file_only = std::ranges::find(kFileOnly, known) != std::end(kFileOnly) ||
-                            !std::ranges::binary_search(kRedisOnly, known);
+                            std::ranges::binary_search(kValkey, known);
   return is_file_only ? ConfigSet::does_not_know : ConfigSet::takes;
 }
 

@@ -119,6 +119,8 @@ struct NodeStats {
   uint64_t output_buffer_limit_disconnections = 0;
   uint64_t evicted_clients = 0;
   uint64_t turns = 0;  // turns of the loop in which something was executed
+  uint64_t turn_cpu_ns = 0;
+  uint64_t evicted_scripts = 0;
   uint64_t expire_cycles = 0;
   uint64_t expire_cycle_cpu_ns = 0;
   uint64_t expire_time_cap_reached = 0;  // slices that ended before all that was due was removed
@@ -139,6 +141,8 @@ struct NodeStats {
   InstantaneousRate ops_rate;
   InstantaneousRate input_rate;
   InstantaneousRate output_rate;
+  InstantaneousRate turn_rate;
+  InstantaneousRate turn_cpu_rate;  // in microseconds
 
   // Thread CPU nanoseconds of whole turns of the loop (read, parse, execute, write).
   Histogram turn_cpu;

@@ -31,7 +31,7 @@ void reply_selector(resp::ReplyWriter& reply, const access::Selector& selector) 
 }
 
 void reply_denial(resp::ReplyWriter& reply, const access::DenialEntry& entry, int64_t now_ms) {
-  reply.map(7);
+  reply.map(10);
   reply.bulk("count");
   reply.integer(static_cast<int64_t>(entry.count));
   reply.bulk("reason");
@@ -46,6 +46,12 @@ void reply_denial(resp::ReplyWriter& reply, const access::DenialEntry& entry, in
   reply.number(static_cast<double>(now_ms - entry.changed_ms) / 1000);
   reply.bulk("client-info");
   reply.bulk(entry.client);
+  reply.bulk("entry-id");
+  reply.integer(static_cast<int64_t>(entry.id));
+  reply.bulk("timestamp-created");
+  reply.integer(entry.created_ms);
+  reply.bulk("timestamp-last-updated");
+  reply.integer(entry.changed_ms);
 }
 
 }  // namespace

@@ -61,8 +61,12 @@ class Claim {
   void note_change() { ++changes_; }
 
   void finish(const store::HashedKey& key, store::Entry& entry) {
+    const bool makes_consumer = !is_known_;
+    if (makes_consumer && !takes_) {
+      records_.consumer(context_.argument(3), context_.now_ms(), store::kNeverActive);
+      ++changes_;
+    }
     if (changes_ == 0) return;
-    const bool makes_consumer = takes_ && !is_known_;
     store::change_stream(
         context_.writer(), key, &entry,
         {.records = records_,

@@ -270,12 +270,12 @@ bool has_claimable(DataContext& context, const StreamValue& stream, const ReadRe
   return found;
 }
 
-// A read that finds nothing resets its consumer's idle time. Only with CLAIM it creates a consumer.
+// A read that finds nothing creates its consumer, or resets its idle time.
 void note_empty_read(DataContext& context, const store::HashedKey& key, store::Entry& entry,
                      const ReadRequest& request) {
   const StreamGroup& group = *store::stream_in(entry).find_group(request.group);
   note_poll(context, group, request.consumer);
-  if (!request.claim_idle_ms || group.find(request.consumer) != nullptr) return;
+  if (group.find(request.consumer) != nullptr) return;
   StreamRecords records;
   records.in_group(request.group);
   record_sighting(context, group, request.consumer, records);
