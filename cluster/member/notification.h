@@ -49,6 +49,9 @@ struct Notification {
     filter_lease = 41,      // see src/server/routing/message_filter.h
     // `text` lists the followers that the sender serves. Needs Feature::journal.
     followers = 46,
+    // See src/server/routing/turns/protocol.h. These need Feature::wait_turns.
+    turn_report = 64,
+    turn_offer = 65,
     // Asks for bytes of the node's disk backlog. Needs Feature::journal.
     backlog_read = 51,
     // `text` is the DiskLevel of the member `subject`. Needs Feature::disk_levels.

@@ -54,6 +54,7 @@ Release first_release_with(Feature feature) {
     case Feature::declarations:
     case Feature::bundles:
     case Feature::healing:
+    case Feature::wait_turns:
     case Feature::disk_levels:
     case Feature::key_moves:
       return {.major_number = 0, .minor_number = 5};

@@ -31,6 +31,7 @@ enum class Feature : uint8_t {
   handover_requests,  // the primary of the only partition hands over when the map asks for it
   swap_records,       // SWAPDB replicates a record instead of the keys
   declarations,       // the cluster adopts the settings that its members are started with
+  wait_turns,         // primaries order the blocked clients of all nodes
   disk_levels,        // members notify each other of full disks
   bundles,            // a forwarded pipeline is one request
   splitting,          // one partition can split into the cluster's capacity

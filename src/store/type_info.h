@@ -31,6 +31,8 @@ struct TypeInfo {
   DataFormat format = DataFormat::modules;
   // Clients can block on such a key, and are woken when it is replaced or removed.
   bool has_waiters = false;
+  // Returns true if the consumer group has at least `count` elements to read. Needs `has_waiters`.
+  bool (*has_unread)(const Entry& entry, std::string_view group, uint64_t count) = nullptr;
 
   // Returns an empty large value.
   std::unique_ptr<RecordValue> (*create)() = nullptr;

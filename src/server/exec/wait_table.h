@@ -67,6 +67,11 @@ struct KeyWait {
   }
 };
 
+struct BlockingKeys {
+  size_t all = 0;
+  size_t of_groups = 0;  // the deletion of such a key unblocks a client
+};
+
 // `Wait` extends KeyWait. `Owner::end(id, reply, reason)` writes the reply when the wait ends, and
 // `Owner::forget(id)` then calls take(), as it does when the client disconnects.
 template <class Wait>
@@ -98,6 +103,21 @@ class WaitTable {
   [[nodiscard]] Wait& at(SessionId id) { return waits_.at(id); }
 
   [[nodiscard]] const std::map<SessionId, Wait>& all() const { return waits_; }
+
+  [[nodiscard]] BlockingKeys blocking_keys() const {
+    BlockingKeys keys;
+    const WaitKey* last = nullptr;
+    for (const auto& [key, queue] : index_.queues()) {
+      if (last == nullptr || last->db != key.db || last->name != key.name) ++keys.all;
+      last = &key;
+      if (key.type != store::Type::stream) continue;
+      bool has_group = false;
+      queue.for_each(
+          [&](SessionId id) { has_group = has_group || !waits_.at(id).again.group().empty(); });
+      if (has_group) ++keys.of_groups;
+    }
+    return keys;
+  }
 
   [[nodiscard]] const WaitIndex& index() const { return index_; }
 

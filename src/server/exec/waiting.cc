@@ -7,6 +7,9 @@
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/collections/list/list_value.h"
+#include "store/collections/zset/zset_value.h"
+#include "store/type_info.h"
 
 namespace quoris::server {
 void Waiting::add(Session& session, const command::Command& command,
@@ -63,6 +66,21 @@ bool Waiting::is_filled(WaitKeyView key) const {
   store::Keyspace& keyspace = storage_.store().db(key.db);
   const store::Entry* entry = keyspace.find(keyspace.hashed(key.name));
   return entry != nullptr && entry->type() == key.type && !entry->is_expired(runtime_.now_ms());
+}
+
+bool Waiting::has_elements(WaitKeyView key, std::string_view group, uint64_t count) const {
+  if (storage_.store().find(key.db) == nullptr || !is_filled(key)) return false;
+  // At the sequencer the entry may be a placeholder. A Writer then has its value fetched.
+  store::Writer writer = storage_.writer(key.db, {}, store::ExpiredKeys::hide);
+  const store::Entry* const found =
+      writer.find_for_read(writer.keyspace().hashed(key.name),
+                           store::LookupFlags::no_stats | store::LookupFlags::no_touch);
+  if (found == nullptr) return false;
+  const store::Entry& entry = *found;
+  if (key.type == store::Type::list) return store::ListView(entry).size() >= count;
+  if (key.type == store::Type::zset) return store::ZsetView(entry).size() >= count;
+  const store::TypeInfo* const info = store::find_type_info(key.type);
+  return info != nullptr && info->has_unread != nullptr && info->has_unread(entry, group, count);
 }
 
 void Waiting::serve() {

@@ -65,6 +65,10 @@ class Waiting final : public store::KeyWaiters {
 
   // Returns true if the key holds the awaited type. `key.db` is a keyspace.
   [[nodiscard]] bool is_filled(WaitKeyView key) const;
+  // The same, if it also has `count` elements. Those of a stream must be unread by the group.
+  [[nodiscard]] bool has_elements(WaitKeyView key, std::string_view group, uint64_t count) const;
+
+  [[nodiscard]] BlockingKeys blocking_keys() const { return waiters_.blocking_keys(); }
 
   // Serves the waiting XREADGROUP CLAIM commands for which an entry is now idle long enough.
   // Call it periodically. REQUIRES: no command runs, and writes are allowed.

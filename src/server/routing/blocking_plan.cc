@@ -42,7 +42,8 @@ BlockingPlan::BlockingPlan(RemoteWaits& waits, Session& session, PartitionIndex 
       first_{{.ticket = ++waits.last_ticket_, .db = session.db, .request = {command, arguments}},
              partition},
       ticket_(first_.ticket),
-      is_muted_(session.muted()) {}
+      is_muted_(session.muted()),
+      partitions_(waits.runtime_.partitions()) {}
 
 Step BlockingPlan::start(const PlanContext& context) {
   const bool reads_streams = first_.request.command->spec->group == command::CommandGroup::stream;
@@ -73,8 +74,12 @@ Step BlockingPlan::next(const PlanContext& context, Responses responses) {
     return leave(responses.empty() ? "" : responses.front().reply);
   }
   if (!responses.empty()) return on_attempt(context, responses.front());
+  if (deferred_in_) return send_deferred(context, *deferred_in_);
   const BlockingAnswer* const shared = first_.pool->shared_answer;
-  return shared == nullptr ? attempt(context) : block(*shared);
+  if (shared == nullptr) return attempt(context);
+  first_.arrival = waits_.arbiter_.newest() + 1;
+  waits_.arbiter_.observe(first_.arrival);
+  return block(*shared);
 }
 
 Step BlockingPlan::leave(std::string reply) {
@@ -108,6 +113,8 @@ void BlockingPlan::note_late() {
 }
 
 void BlockingPlan::cancel() {
+  waits_.reporter_.end_attempt(first_.partition, ticket_);
+  end_deferral();
   if (is_blocked_ || first_.pool == nullptr || last_ticket_ == 0) return;
   waits_.pools_.end_attempt(*first_.pool, nullptr, last_ticket_);
 }
@@ -119,9 +126,15 @@ Step BlockingPlan::attempt(const PlanContext& context) {
 
 Step BlockingPlan::send_attempt(const PlanContext& context) {
   last_ticket_ = waits_.last_ticket_;
+  std::optional<TurnRequest> turn;
+  if (deferred_in_) {
+    turn = waits_.reporter_.for_deferred(*deferred_in_, {ticket_, first_.arrival});
+  } else if (!first_.is_read() && !session_.policy.has_fixed_routes) {
+    turn = waits_.reporter_.begin_attempt(first_.partition, ticket_);
+  }
   return step::SendPop{Request::of(
       context.levels, first_.partition, first_.is_read(),
-      waits_.encode(session_, std::nullopt, first_.arguments(), next_deadline_ms(first_)))};
+      waits_.encode(session_, std::nullopt, first_.arguments(), turn, next_deadline_ms(first_)))};
 }
 
 Step BlockingPlan::on_attempt(const PlanContext& context, const Response& response) {
@@ -131,17 +144,46 @@ Step BlockingPlan::on_attempt(const PlanContext& context, const Response& respon
     cancel();
     return step::Reply{response.reply};
   }
+  waits_.reporter_.end_attempt(first_.partition, ticket_);
+  if (!reader.at_end() && !reader.get(first_.again)) first_.again = {};
+  if (TurnAnswer turn; !reader.at_end() && reader.get(turn)) {
+    first_.arrival = turn.arrival;
+    waits_.arbiter_.observe(turn.arrival);
+    if (turn.deferred_in) {
+      end_deferral();
+      backlog_ = turn.backlog;
+      // An offer may have overtaken this answer. The primary repeats it after a report.
+      waits_.reporter_.report_later(*turn.deferred_in);
+      return defer(deferred_in_.emplace(*turn.deferred_in));
+    }
+  }
   if (answer.is_late()) {
     if (session_.left_at_ms != 0) return leave({});
     note_late();
     return send_attempt(context);
   }
   delay_ms_ = 0;
-  if (!reader.at_end() && !reader.get(first_.again)) first_.again = {};
+  end_deferral();
   WorkerPools::Pool* const pool = first_.pool;
   Step result = answer.waits ? block(answer) : step::Reply{std::move(answer.reply)};
   if (pool != nullptr) waits_.pools_.end_attempt(*pool, &answer, last_ticket_);
   return result;
+}
+
+Step BlockingPlan::defer(const TurnQueue& queue) {
+  if (!queued_us_) queued_us_ = waits_.pools_.now_us();
+  return step::Suspend{waits_.reporter_.defer(queue, {ticket_, first_.arrival}, backlog_)};
+}
+
+Step BlockingPlan::send_deferred(const PlanContext& context, const TurnQueue& queue) {
+  if (waits_.runtime_.gate().holds(GateAction::retry_blocked)) return defer(queue);
+  if (partitions_ != waits_.runtime_.partitions()) first_.partition = waits_.partition_of(first_);
+  return send_attempt(context);
+}
+
+void BlockingPlan::end_deferral() {
+  if (deferred_in_) waits_.reporter_.end_deferral(*deferred_in_, ticket_);
+  deferred_in_.reset();
 }
 
 Step BlockingPlan::block(BlockingAnswer answer) {
@@ -186,11 +228,16 @@ Step BlockingPlan::retry(const PlanContext& context, Wait& wait,
   const bool has_all_keys = wait.is_sequenced && !has_met_other_type_;
   const PartitionIndex partition =
       wait.is_sequenced ? wait.partition : PartitionIndex{raw(runtime.database_of(wait.asked))};
+  std::optional<TurnRequest> turn;
+  if (!wait.is_reader()) {
+    turn = waits_.reporter_.for_retry(wait.turn_queue(wait.asked), {ticket_, wait.arrival},
+                                      wait.is_stalled);
+  }
   return step::SendPop{
       Request::of(context.levels, partition, wait.is_read(),
                   waits_.encode(session_, WaitKeyView{wait.db, wait.asked, wait.type},
                                 has_all_keys ? wait.arguments() : wait.arguments_for(wait.asked),
-                                next_deadline_ms(wait))),
+                                turn, next_deadline_ms(wait))),
       waits_.is_serving_ ? &wait.is_served : nullptr};
 }
 

@@ -4,6 +4,8 @@
 // RemoteWaits has a filled key for it. A timeout waits for a retry that is in flight, because an
 // element that was taken for the client would be lost otherwise.
 //
+// An attempt that would overtake earlier clients is deferred, and sent again (turns/reporter.h).
+//
 // A client may hang up while its pop is delayed. So a pop has a deadline, and takes nothing from a
 // key that was written later. It is then sent again, if its client is still there.
 //
@@ -34,6 +36,9 @@ class BlockingPlan final : public Plan {
   [[nodiscard]] Step attempt(const PlanContext& context);
   [[nodiscard]] Step send_attempt(const PlanContext& context);
   [[nodiscard]] Step on_attempt(const PlanContext& context, const Response& response);
+  [[nodiscard]] Step defer(const TurnQueue& queue);
+  [[nodiscard]] Step send_deferred(const PlanContext& context, const TurnQueue& queue);
+  void end_deferral();
   [[nodiscard]] Step leave(std::string reply);
   // Returns the deadline for the request that is sent next, or 0 for none.
   [[nodiscard]] int64_t next_deadline_ms(const Wait& wait);
@@ -53,6 +58,9 @@ class BlockingPlan final : public Plan {
   bool is_blocked_ = false;
   bool is_refused_ = false;          // the ACL has refused the retry, which ends in the next turn
   bool has_met_other_type_ = false;  // in a retry with all keys; further retries name only one
+  std::optional<TurnQueue> deferred_in_;
+  uint64_t backlog_ = 0;
+  size_t partitions_;  // when the command was routed
   uint64_t sent_us_ = 0;
   int64_t delay_ms_ = 0;  // allowed for the next request, because the last one was late
   std::optional<uint64_t> queued_us_;

@@ -23,6 +23,7 @@
 #include "server/routing/shared_data.h"
 #include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
+#include "server/routing/turns/request_turn.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
@@ -55,10 +56,11 @@ class NotingBlocker final : public command::Blocker {
     waits_.note_interest(node_, db_, request.keys);
   }
 
-  // Returns the BlockingAnswer, followed by the WaitAgain if there is one.
-  [[nodiscard]] std::string encoded() const {
+  // Returns the BlockingAnswer, followed by the WaitAgain and the TurnAnswer if there are any.
+  [[nodiscard]] std::string encoded(const std::optional<TurnAnswer>& turn) const {
     std::string bytes = encode_fields(answer_);
-    if (again_.is_set()) append_fields(bytes, again_);
+    if (again_.is_set() || turn) append_fields(bytes, again_);
+    if (turn) append_fields(bytes, *turn);
     return bytes;
   }
 
@@ -496,22 +498,24 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   caller.retries_blocked_command = awaited != 0;
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
+  const std::string_view key = awaited != 0 ? request.word() : std::string_view();
+  RequestTurn turn(shared_.router().waits().arbiter(), runtime_.commands(), request, requester,
+                   awaited != 0);
+  bool may_run = turn.begin(caller.db);
   if (awaited != 0) {
     // The client stays blocked unless the key holds the awaited type. Stream reads always rerun.
     arguments_.clear();
-    const std::string_view key = request.word();
     const auto type = static_cast<store::Type>(awaited - 1);
-    if (type != store::Type::stream && !exec_.waiting().is_filled({caller.db, key, type})) {
-      blocker.wait({.keys = {&key, 1}, .type = type});
-      reply = encode_fields(answer);
-      return;
-    }
+    may_run = may_run &&
+              (type == store::Type::stream || exec_.waiting().is_filled({caller.db, key, type}));
+    if (!may_run) blocker.wait({.keys = {&key, 1}, .type = type});
   }
-  if (!is_late_pop(request, caller.db, static_cast<int64_t>(sender >> kPopDeadlineShift))) {
+  if (may_run &&
+      !is_late_pop(request, caller.db, static_cast<int64_t>(sender >> kPopDeadlineShift))) {
     run_command(request, caller, writer);
   }
   bytes.copy_to(answer.reply);
-  reply = blocker.encoded();
+  reply = blocker.encoded(turn.end(answer));
 }
 
 void Executor::read_watched(RemoteRequestReader& request, DbIndex db, WatchedKeys& watched) {

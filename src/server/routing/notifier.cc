@@ -35,6 +35,10 @@ void Notifier::receive(ClusterObserver& observer) {
             static_cast<DbIndex>(parse_uint64(notification.text).value_or(0)),
             notification.subject);
         break;
+      case Notification::Kind::turn_report:
+      case Notification::Kind::turn_offer:
+        shared_.router().waits().receive(notification);
+        break;
       case Notification::Kind::question:
       case Notification::Kind::question_in_database:
         observer.on_explain(notification);

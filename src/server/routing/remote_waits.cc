@@ -21,13 +21,17 @@ namespace quoris::server {
 
 std::string RemoteWaits::encode(const Session& session, std::optional<WaitKeyView> key,
                                 std::span<const std::string_view> words,
-                                int64_t deadline_ms) const {
+                                const std::optional<TurnRequest>& turn, int64_t deadline_ms) const {
   RemoteRequestWriter content(RemoteRequestKind::blocking, session);
   content.number(static_cast<uint64_t>(deadline_ms) << kPopDeadlineShift |
                  raw(runtime_.cluster()->number()));
   content.number(key ? raw(key->type) + uint64_t{1} : 0);
   if (key) content.word(key->name);
   content.words(words);
+  if (turn && reporter_.is_supported()) {
+    content.number(1);
+    content.word(encode_fields(*turn));
+  }
   return content.take();
 }
 
@@ -92,11 +96,13 @@ void RemoteWaits::on_fork() {
   registrations_ = {};
   watched_.clear();
   if (QUORIS_PLANTED("fork: blocked commands keep their partition")) return;
-  for (const auto& [id, wait] : waits_.all()) {
-    const std::optional<Slot> slot = only_slot_of(*wait.request.command, wait.arguments());
-    waits_.at(id).partition = slot ? topology::partition_of(*slot, runtime_.partitions())
-                                   : member::sequencer_of(runtime_.partitions());
-  }
+  for (const auto& [id, wait] : waits_.all()) waits_.at(id).partition = partition_of(wait);
+}
+
+PartitionIndex RemoteWaits::partition_of(const Wait& wait) const {
+  const std::optional<Slot> slot = only_slot_of(*wait.request.command, wait.arguments());
+  return slot ? topology::partition_of(*slot, runtime_.partitions())
+              : member::sequencer_of(runtime_.partitions());
 }
 
 void RemoteWaits::fail_all() {
@@ -175,8 +181,9 @@ void RemoteWaits::watch(WaitKeyView key) {
   watched_.insert(polled);
   Session& session = *connections_.clients().find(waits_.index().next(key)->session);
   const PartitionIndex partition{raw(runtime_.database_of(key.name))};
-  Request request = Request::of({.read = Level::one, .write = Level::one}, partition, true,
-                                encode(session, key, {}));
+  Request request =
+      Request::of({.read = Level::one, .write = Level::one}, partition, true,
+                  encode(session, key, {}, reporter_.for_poll({key.db, polled.name, key.type})));
   request.counted.reset();
   request.is_ordered = false;
   const auto ended = [this, polled = std::move(polled)](member::Outcome outcome,
@@ -249,6 +256,7 @@ void RemoteWaits::update_stalled(Wait& wait, member::Outcome outcome) {
   if (outcome != member::Outcome::unavailable && !wait.is_sequenced) return;
   if (std::exchange(wait.is_stalled, true)) return;
   if (wait.is_sequenced) stall_transactions_behind(wait);
+  reporter_.report_later(wait.turn_queue(wait.asked));
   wake_queue(wait.asked, wait.queue, wait.ticket);
   for (const std::string& key : wait.filled) wake_queue(key, wait.queue, wait.ticket);
 }
@@ -275,6 +283,13 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
     wait.for_each_key([&](std::string_view key) {
       if (std::erase(wait.filled, key) > 0) keys.emplace_back(key);
     });
+    for (const std::string& key : keys) {
+      // A pop at its key's primary has reported the next client itself.
+      const TurnQueue turns = wait.turn_queue(key);
+      if (wait.is_sequenced || key != wait.asked || reporter_.has_deferred(turns)) {
+        reporter_.report_later(turns);
+      }
+    }
   }
   connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
   // Wake the next clients, because the keys may hold more elements.
@@ -285,6 +300,17 @@ void RemoteWaits::forget(SessionId id) {
   const Wait wait = waits_.take(id);
   if (wait.pool != nullptr) pools_.unblock(*wait.pool);
   if (wait.is_reader()) return;
+  // Idle workers with many keys leave and return all the time, so they report only when asked.
+  constexpr size_t kReportedKeysMax = 8;
+  if (!spans_partitions(wait) && wait.positions.size() <= kReportedKeysMax) {
+    wait.for_each_key([&](std::string_view key) {
+      if (!waits_.index().next({wait.db, key, wait.type})) {
+        reporter_.report_later(wait.turn_queue(key));
+      }
+    });
+  }
+  if (wait.is_in_flight) reporter_.report_later(wait.turn_queue(wait.asked));
+  for (const std::string& key : wait.filled) reporter_.report_later(wait.turn_queue(key));
   // Pass this client's pending wake-ups on to the next client in the queue.
   const NodeNumber self = runtime_.cluster()->number();
   if (wait.is_in_flight) shared_.notifier().notify_key_ready(self, wait.db, wait.asked);
@@ -296,6 +322,25 @@ void RemoteWaits::end(SessionId id, resp::ReplyWriter& reply, UnblockReason reas
   if (reason == UnblockReason::ready) return reply.raw(waits_.at(id).reply);
   if (reason != UnblockReason::isolated) return write_unserved(reply, reason);
   reply.error(router_.cut_off_error(*connections_.clients().find(id)));
+}
+
+// --- turns --------------------------------------------------------------------------------------
+
+void RemoteWaits::receive(const member::Notification& notification) {
+  if (notification.kind == member::Notification::Kind::turn_offer) {
+    if (const auto offer = decode_fields<TurnOffer>(notification.text)) reporter_.on_offer(*offer);
+    return;
+  }
+  const auto report = decode_fields<TurnReport>(notification.text);
+  if (report && raw(report->queue.database) < runtime_.layout().databases()) {
+    arbiter_.update(*report, TurnArbiter::Source::notification);
+  }
+}
+
+void RemoteWaits::flush() {
+  reporter_.send_reports();
+  arbiter_.send_offers();
+  update_listener();
 }
 
 // --- on the primary -----------------------------------------------------------------------------
@@ -339,13 +384,14 @@ void RemoteWaits::serve_key(const WaitKey& key) {
 
 void RemoteWaits::update_listener() {
   const bool has_own = runtime_.partitions() == 1 && !waits_.all().empty();
-  exec_.set_remote_waiters(has_own || registrations_.size() > 0 ? this : nullptr);
+  exec_.set_remote_waiters(has_own || registrations_.size() + arbiter_.size() > 0 ? this : nullptr);
 }
 
 void RemoteWaits::note_interest(NodeNumber node, DbIndex db,
                                 std::span<const std::string_view> keys) {
   if (exec_.sequenced() != nullptr) return;
-  const size_t memory_max = wait_registrations_limit(runtime_.values());
+  const size_t limit = wait_registrations_limit(runtime_.values());
+  const size_t memory_max = limit - std::min(limit, arbiter_.memory());
   for (const std::string_view key : keys) registrations_.add(db, key, node, memory_max);
   exec_.set_remote_waiters(this);
 }
@@ -354,7 +400,9 @@ void RemoteWaits::age_registrations() {
   pop_delay_ms_ /= 2;
   if (QUORIS_PLANTED("age: abandoned waits stay registered")) return;
   // A registration outlasts two polls, even if it was made just before this call.
-  registrations_.age(2 + 2 * member::timing().blocked_poll_interval_us / kUsPerSecond);
+  const uint64_t ttl_seconds = 2 + 2 * member::timing().blocked_poll_interval_us / kUsPerSecond;
+  registrations_.age(ttl_seconds);
+  arbiter_.age(ttl_seconds);
   update_listener();
 }
 
@@ -363,6 +411,7 @@ void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
   std::set<NodeNumber> nodes = registrations_.take(db, key);
   update_listener();
   const DbIndex database = runtime_.layout().number_of(db);
+  arbiter_.key_filled(database, key);
   if (serves_in_place()) {
     nodes.erase(runtime_.cluster()->number());
     wake(database, key);

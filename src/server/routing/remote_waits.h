@@ -4,7 +4,8 @@
 //
 // Clients that would take the same elements form a queue. Only its head retries, so they are served
 // in the order of their arrival at this node. A client whose retry has failed is *stalled* until a
-// retry is answered: the next client retries beside it.
+// retry is answered: the next client retries beside it. The primary decides between the heads of
+// different nodes (turns/arbiter.h).
 //
 // The primary of the only partition needs no notification for its own clients. Like a standalone
 // node, it serves them right after the command that fills their key. Only their replies wait.
@@ -30,11 +31,14 @@
 
 #include "base/hash.h"
 #include "base/table_sizes.h"
+#include "cluster/member/notification.h"
 #include "command/table.h"
 #include "server/connection/session.h"
 #include "server/exec/wait_table.h"
 #include "server/routing/plan.h"
 #include "server/routing/remote_request.h"
+#include "server/routing/turns/arbiter.h"
+#include "server/routing/turns/reporter.h"
 #include "server/routing/wait_registrations.h"
 #include "server/routing/worker_pools.h"
 
@@ -55,7 +59,8 @@ class RemoteWaits final : public store::KeyWaiters {
         exec_(exec),
         shared_(shared),
         router_(router),
-        pools_(runtime) {}
+        pools_(runtime),
+        arbiter_(runtime, exec, shared, registrations_) {}
 
   // --- on the client's node ---------------------------------------------------------------------
   // Handles a primary's notification that the key was filled.
@@ -75,6 +80,18 @@ class RemoteWaits final : public store::KeyWaiters {
   // Routes the blocked commands anew. Call resume() afterwards.
   void on_fork();
 
+  [[nodiscard]] BlockingKeys blocking_keys() const { return waits_.blocking_keys(); }
+
+  // --- turns ------------------------------------------------------------------------------------
+  void receive(const member::Notification& notification);
+
+  [[nodiscard]] bool has_work() const { return reporter_.has_work() || arbiter_.has_work(); }
+
+  // Sends the pending reports and offers. REQUIRES: no command runs.
+  void flush();
+
+  [[nodiscard]] TurnArbiter& arbiter() { return arbiter_; }
+
   // --- on the primary ---------------------------------------------------------------------------
   void note_interest(NodeNumber node, DbIndex db, std::span<const std::string_view> keys);
   void key_filled(DbIndex db, std::string_view key) override;
@@ -82,18 +99,23 @@ class RemoteWaits final : public store::KeyWaiters {
   // Called once a second.
   void age_registrations();
 
-  [[nodiscard]] size_t registration_memory() const { return registrations_.memory(); }
+  [[nodiscard]] size_t registration_memory() const {
+    return registrations_.memory() + arbiter_.memory();
+  }
 
   void report_tables(TableSizes& tables) const {
     tables.add("blocked_commands", waits_.all().size());
     tables.add("blocked_keys", waits_.index().queues().size());
     tables.add("polled_keys", watched_.size());
     tables.add("wait_registrations", registrations_.size());
+    tables.add("turn_queues", arbiter_.size());
+    reporter_.report_tables(tables);
     pools_.report_tables(tables);
   }
 
  private:
   friend class BlockingPlan;
+  friend class TurnReporter;
 
   // Identifies a queue of blocked clients among the queues of one key.
   struct QueueId {
@@ -108,6 +130,7 @@ class RemoteWaits final : public store::KeyWaiters {
   struct Wait : KeyWait {
     PartitionIndex partition{0};
     QueueId queue{};
+    Arrival arrival = kEarliestArrival;
     std::vector<std::string> filled{};  // keys to retry, in the order in which they were filled
     WorkerPools::Pool* pool = nullptr;
     bool is_in_flight = false;
@@ -128,6 +151,10 @@ class RemoteWaits final : public store::KeyWaiters {
 
     void note_filled(std::string_view key);
 
+    [[nodiscard]] TurnQueue turn_queue(std::string_view key) const {
+      return {db, std::string(key), type, queue.group};
+    }
+
     // Makes the plan retry, unless it is doing so already. Never unblocks the client itself.
     void retry() {
       if (resume) std::exchange(resume, nullptr)();
@@ -144,6 +171,7 @@ class RemoteWaits final : public store::KeyWaiters {
   // Encodes a first attempt, or a retry for a key. A retry without words is a poll.
   [[nodiscard]] std::string encode(const Session& session, std::optional<WaitKeyView> key,
                                    std::span<const std::string_view> words,
+                                   const std::optional<TurnRequest>& turn,
                                    int64_t deadline_ms = 0) const;
   // Returns true if this node is the primary of the only partition.
   [[nodiscard]] bool serves_in_place() const;
@@ -152,6 +180,7 @@ class RemoteWaits final : public store::KeyWaiters {
   void update_listener();
   // Returns the keys of a pop across slots that come before its first filled key.
   [[nodiscard]] std::vector<std::string_view> keys_with_priority(const Wait& wait) const;
+  [[nodiscard]] PartitionIndex partition_of(const Wait& wait) const;
   [[nodiscard]] bool spans_partitions(const Wait& wait) const;
   // Returns true if the wait's retries run at the sequencer.
   [[nodiscard]] bool retries_at_sequencer(const Wait& wait) const;
@@ -185,6 +214,8 @@ class RemoteWaits final : public store::KeyWaiters {
   int64_t pop_delay_ms_ = 0;  // how long the late pops of the last seconds have taken
   std::array<bool, 2> is_poll_scheduled_{};  // indexed by `claims_only`
   WaitRegistrations registrations_;
+  TurnArbiter arbiter_;
+  TurnReporter reporter_{*this};
 };
 
 }  // namespace quoris::server

@@ -62,7 +62,9 @@ class Router final : public CommandRouter {
 
   [[nodiscard]] const Driver& driver() const { return driver_; }
 
-  [[nodiscard]] bool has_work() const { return driver_.has_work() || reader_.has_work(); }
+  [[nodiscard]] bool has_work() const {
+    return driver_.has_work() || reader_.has_work() || waits_.has_work();
+  }
 
   [[nodiscard]] RemoteWaits& waits() { return waits_; }
 

@@ -77,6 +77,7 @@ void SharedData::run() {
   subscribers_.send_changes();
   message_filter_.end_turn();
   scripts_.send_changes();
+  if (router_.waits().has_work()) router_.waits().flush();
   spools_->run();
   replication_.run();
 }

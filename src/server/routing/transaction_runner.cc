@@ -117,6 +117,9 @@ std::string TransactionRunner::link_state(PartitionIndex partition) {
 std::vector<uint64_t> TransactionRunner::watch_tokens(PartitionIndex partition,
                                                       const Footprint& keys) {
   std::vector<uint64_t> tokens;
+  for (const Footprint::Key& key : keys.keys) {
+    shared_.router().waits().arbiter().add_tokens(key.database, key.name, tokens);
+  }
   const AbsentWatches& watches = exec_.absent_watches();
   if (watches.size() == 0 || !watches.is_supported()) return tokens;
   for (const Footprint::Key& key : keys.keys) {

@@ -163,7 +163,11 @@ constexpr std::string_view kValkey[] = {
 static_assert(std::ranges::is_sorted(kValkey));
 
 // Fixed after the start, in Redis too.
-constexpr std::string_view kFixed[] = {"aof-rewrite-cpulist", "bgsave-cpulist", "bio-cpulist", "server-cpulist",
+constexpr std::string_view kFixed[] = {
+    "aof-rewrite-cpulist",
+    "bgsave-cpulist",
+    "bio-cpulist",
+    "server-cpulist",
     "always-show-logo",
     "aof_rewrite_cpulist",
     "appenddirname",

@@ -45,6 +45,18 @@ void render_stream(const store::Entry& entry, Breath& breath, CommandSink& out) 
   commands->finish();
 }
 
+bool has_unread(const store::Entry& entry, std::string_view name, uint64_t count) {
+  const store::StreamValue& stream = store::stream_in(entry);
+  const store::StreamGroup* const group = stream.find_group(name);
+  if (group == nullptr || stream.size() < count || group->last_id >= stream.last_entry_id()) {
+    return false;
+  }
+  if (count <= 1) return true;
+  stream.forward(store::next_id(group->last_id), store::kStreamIdMax,
+                 [&count](const store::StreamEntry& /*unread*/) { return --count > 0; });
+  return count == 0;
+}
+
 constexpr TypeModule kStreamModule = {
     .info = {.type = store::Type::stream,
              .name = "stream",
@@ -52,6 +64,7 @@ constexpr TypeModule kStreamModule = {
              .event_class = store::EventClass::stream,
              .format = store::DataFormat::streams,
              .has_waiters = true,
+             .has_unread = &has_unread,
              .create = &create,
              .are_records = &store::are_records,
              .render_value = &render_stream,

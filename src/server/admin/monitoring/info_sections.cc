@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "base/append_format.h"
 #include "base/text.h"
@@ -63,6 +64,27 @@ void write_server(Modules& node, ClientPort port, InfoWriter& out) {
   out.add("quoris_node_id", node.runtime.node_id());
 }
 
+void add_client_keys(Modules& node, InfoWriter& out) {
+  size_t subscribed = 0;
+  size_t watching = 0;
+  std::set<std::pair<DbIndex, std::string_view>> watched;
+  for (Session* const session : node.connections.clients().all()) {
+    if (session->is_subscribed()) ++subscribed;
+    if (!session->is_watching()) continue;
+    ++watching;
+    session->watched().for_each([&](const WatchedKey& key) { watched.emplace(key.db, key.key); });
+  }
+  out.add("pubsub_clients", subscribed);
+  out.add("watching_clients", watching);
+  out.add("total_watched_keys", watched.size());
+  const BlockingKeys own = node.exec.waiting().blocking_keys();
+  const BlockingKeys routed = node.shared_data == nullptr
+                                  ? BlockingKeys()
+                                  : node.shared_data->router().waits().blocking_keys();
+  out.add("total_blocking_keys", own.all + routed.all);
+  out.add("total_blocking_keys_on_nokey", own.of_groups + routed.of_groups);
+}
+
 void write_clients(Modules& node, InfoWriter& out) {
   const LastingStats& lasting = node.runtime.stats().lasting;
   out.add("connected_clients", node.connections.clients().count());
@@ -73,6 +95,7 @@ void write_clients(Modules& node, InfoWriter& out) {
   out.add("blocked_clients", node.connections.clients().blocked_count());
   out.add("tracking_clients", node.exec.tracking().clients());
   out.add("clients_in_timeout_table", node.connections.clients().blocked_with_timeout());
+  add_client_keys(node, out);
   const Pause pause =
       std::max(node.runtime.pause(), node.runtime.is_paused() ? Pause::write : Pause::none);
   out.add("paused_actions", pause == Pause::none    ? "none"
@@ -271,6 +294,15 @@ void add_traffic(InfoWriter& out, const NodeStats& stats, const FollowerStats& f
   out.add("sync_partial_err", followers.refused_partial_syncs);
 }
 
+void add_event_loop(const NodeStats& stats, InfoWriter& out) {
+  const uint64_t turns_per_second = stats.turn_rate.per_second();
+  out.add("eventloop_cycles", stats.turns);
+  out.add("eventloop_duration_sum", stats.turn_cpu_ns / kNsPerUs);
+  out.add("instantaneous_eventloop_cycles_per_sec", turns_per_second);
+  out.add("instantaneous_eventloop_duration_usec",
+          turns_per_second == 0 ? 0 : stats.turn_cpu_rate.per_second() / turns_per_second);
+}
+
 void add_own_stats(Modules& node, InfoWriter& out) {
   const NodeStats& stats = node.runtime.stats();
   out.add("client_query_buffer_limit_disconnections", stats.query_buffer_limit_disconnections);
@@ -312,6 +344,7 @@ void write_stats(Modules& node, InfoWriter& out) {
       static_cast<uint64_t>(over_since_us == 0 ? 0 : node.runtime.now_us() - over_since_us);
   out.add("evicted_keys", stats.keyspace.evicted);
   out.add("evicted_clients", stats.evicted_clients);
+  out.add("evicted_scripts", stats.evicted_scripts);
   out.add("total_eviction_exceeded_time", (stats.over_memory_us + over_us) / kUsPerMs);
   out.add("current_eviction_exceeded_time", over_us / kUsPerMs);
   out.add("keyspace_hits", stats.keyspace.hits);
@@ -332,6 +365,7 @@ void write_stats(Modules& node, InfoWriter& out) {
   out.add("total_writes_processed", stats.writes);
   out.add_zeros({"io_threaded_reads_processed", "io_threaded_writes_processed",
                  "reply_buffer_shrinks", "reply_buffer_expands"});
+  add_event_loop(stats, out);
   add_own_stats(node, out);
 }
 

@@ -307,7 +307,7 @@ void Scripts::attach(const command::Command& command, std::span<const std::strin
   if (!command.spec->name.starts_with("EVALSHA")) {
     // The client will name it by its SHA-1 next, perhaps with keys of another node.
     static_cast<void>(engine().load(arguments[1], false));
-  runtime_.stats().evicted_scripts += engine().take_evicted();
+    runtime_.stats().evicted_scripts += engine().take_evicted();
     return;
   }
   const script::Script* const script = engine().find(arguments[1]);

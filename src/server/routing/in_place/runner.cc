@@ -248,6 +248,8 @@ void InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChai
 // A failed try may have removed expired keys, or created a consumer. So would the next attempt.
 bool InPlaceRunner::try_execute(const Call& call, PartitionIndex partition, ByteChain& out) {
   LocalCaller caller(call.session, parts_.replication.keyspace(partition, call.session.db));
+  const TurnArbiter& arbiter = parts_.shared.router().waits().arbiter();
+  if (arbiter.defers(caller.db, call.command, call.arguments)) return false;
   TrialBlocker blocker;
   caller.blocker = &blocker;
   resp::ReplyWriter writer(out, call.session.protocol);

@@ -1,0 +1,247 @@
+#include "server/routing/turns/arbiter.h"
+
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/field_codec.h"
+#include "base/hash.h"
+#include "base/planted.h"
+#include "cluster/member/member.h"
+#include "server/exec/exec.h"
+#include "server/exec/sequenced_run.h"
+#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
+#include "server/settings/memory_budget.h"
+
+namespace quoris::server {
+namespace {
+
+// An unused offer is repeated at this interval, and its node is skipped after this many checks.
+// Their product is the delay that a silent node causes, and the slowest round trip that is fair.
+constexpr uint64_t kOfferCheckUs = 50'000;
+constexpr uint8_t kOfferChecksMax = 5;
+
+size_t turn_entry_bytes(const TurnQueue& queue) {
+  constexpr size_t kOverheadBytes = 192;
+  return kOverheadBytes + queue.key.size() + queue.group.size();
+}
+
+// Says that the client with this arrival has the turn, or with kNoArrival that some client has it.
+uint64_t turn_token(const TurnQueue& queue, Arrival first) {
+  return hash_bytes(encode_fields(TurnOffer{queue, first}), HashSecret{});
+}
+
+}  // namespace
+
+bool TurnArbiter::Entry::is_skipped() const {
+  return checks >= kOfferChecksMax && !QUORIS_PLANTED("turns: a silent node keeps its turn");
+}
+
+Arrival TurnArbiter::next_arrival() {
+  newest_ = std::max(newest_ + 1, static_cast<Arrival>(runtime_.now_us()));
+  return newest_;
+}
+
+std::optional<size_t> TurnArbiter::front_of(const Entries& entries) {
+  std::optional<size_t> front;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (!entries[i].is_skipped() && (!front || entries[i].first < entries[*front].first)) front = i;
+  }
+  return front;
+}
+
+bool TurnArbiter::has_elements(DbIndex keyspace, const TurnQueue& queue, uint64_t count) const {
+  return exec_.waiting().has_elements({keyspace, queue.key, queue.type}, queue.group, count);
+}
+
+// --- commands -----------------------------------------------------------------------------------
+
+bool TurnArbiter::is_behind(const TurnQueue& queue, NodeNumber node,
+                            const TurnRequest& turn) const {
+  const bool is_new = turn.arrival == kNoArrival;
+  if (is_new ? QUORIS_PLANTED("turns: a new command overtakes other nodes' clients")
+             : QUORIS_PLANTED("turns: the fastest retry wins")) {
+    return false;
+  }
+  if (const SequencedRun* const run = exec_.sequenced()) {
+    const auto has_turn = [&](Arrival first) {
+      return std::ranges::binary_search(run->watch_tokens, turn_token(queue, first));
+    };
+    return has_turn(kNoArrival) && (is_new || !has_turn(turn.arrival));
+  }
+  const auto found = queues_.find(queue);
+  if (found == queues_.end()) return false;
+  return std::ranges::any_of(found->second, [&](const Entry& entry) {
+    if (entry.is_skipped()) return false;
+    // A node orders its own clients, and has just reported the first one.
+    if (entry.node == node && turn.report && turn.report->queue == queue) {
+      return turn.report->first != kNoArrival && turn.report->first < turn.arrival;
+    }
+    return is_new || entry.first < turn.arrival;
+  });
+}
+
+std::optional<TurnQueue> TurnArbiter::obstacle(DbIndex keyspace, const PopDemand& demand,
+                                               NodeNumber node, const TurnRequest& turn) const {
+  const SequencedRun* const run = exec_.sequenced();
+  if (run == nullptr ? queues_.empty() : run->watch_tokens.empty()) return std::nullopt;
+  for (const std::string_view key : demand.keys) {
+    if (!exec_.waiting().has_elements({keyspace, key, demand.type}, demand.group, 1)) continue;
+    TurnQueue queue = demand.queue(runtime_.layout().number_of(keyspace), key);
+    if (is_behind(queue, node, turn) && !has_elements(keyspace, queue, demand.backlog)) {
+      return queue;
+    }
+    if (demand.type != store::Type::stream) break;  // a pop takes from one key only
+  }
+  return std::nullopt;
+}
+
+bool TurnArbiter::defers(DbIndex keyspace, const command::Command& command,
+                         std::span<const std::string_view> words) const {
+  return !queues_.empty() &&
+         obstacle(keyspace, PopDemand::of(command, words), runtime_.cluster()->number(), {});
+}
+
+TurnArbiter::Entry* TurnArbiter::find_or_add(const TurnQueue& queue, NodeNumber node,
+                                             Arrival first) {
+  if (const auto found = queues_.find(queue); found != queues_.end()) {
+    const auto entry = std::ranges::find(found->second, node, &Entry::node);
+    if (entry != found->second.end()) return &*entry;
+  }
+  if (first == kNoArrival) return nullptr;
+  const size_t bytes = bytes_ + turn_entry_bytes(queue);
+  if (bytes + registrations_.memory() > wait_registrations_limit(runtime_.values())) {
+    ++places_lost_;
+    return nullptr;
+  }
+  bytes_ = bytes;
+  return &queues_[queue].emplace_back(Entry{.node = node, .first = first});
+}
+
+void TurnArbiter::join(const TurnQueue& queue, NodeNumber node, uint64_t ticket, Arrival arrival) {
+  if (exec_.sequenced() != nullptr) return;
+  Entry* const entry = find_or_add(queue, node, arrival);
+  if (entry == nullptr) return;
+  entry->first = std::min(entry->first, arrival);
+  // A deferred command joins again with its old arrival, which its node knows already.
+  if (arrival == newest_) entry->joined_ticket = ticket;
+  entry->renewed = seconds_;
+}
+
+void TurnArbiter::update(const TurnReport& report, Source source) {
+  if (exec_.sequenced() != nullptr) return;
+  observe(report.first);
+  Entry* const entry = find_or_add(report.queue, report.node, report.first);
+  if (entry == nullptr) return;
+  changed_.insert(report.queue);
+  if (report.first == kNoArrival) {
+    if (entry->joined_ticket >= report.open_ticket) return;
+    Entries& entries = queues_.at(report.queue);
+    std::erase_if(entries, [&](const Entry& one) { return one.node == report.node; });
+    bytes_ -= turn_entry_bytes(report.queue);
+    if (entries.empty()) queues_.erase(report.queue);
+    return;
+  }
+  const bool has_advanced = std::exchange(entry->first, report.first) != report.first;
+  if (has_advanced || source == Source::notification) entry->is_offered = false;
+  // A skipped node gets its place back when it speaks again, unless it still leaves elements.
+  const auto is_back = [&] {
+    const DbIndex keyspace = runtime_.database_of(report.queue.key, report.queue.database);
+    return entry->is_skipped() && !has_elements(keyspace, report.queue, 1);
+  };
+  if (has_advanced || (source != Source::notification && is_back())) entry->checks = 0;
+  entry->backlog = report.backlog;
+  entry->renewed = seconds_;
+}
+
+void TurnArbiter::add_tokens(DbIndex database, std::string_view key,
+                             std::vector<uint64_t>& tokens) const {
+  if (queues_.empty() || QUORIS_PLANTED("turns: the sequencer ignores them")) return;
+  for (auto at = queues_.lower_bound({database, std::string(key)});
+       at != queues_.end() && at->first.database == database && at->first.key == key; ++at) {
+    const std::optional<size_t> front = front_of(at->second);
+    if (!front) continue;
+    tokens.push_back(turn_token(at->first, kNoArrival));
+    for (const Entry& entry : at->second) {
+      if (entry.first <= at->second[*front].first) {
+        tokens.push_back(turn_token(at->first, entry.first));
+      }
+    }
+  }
+}
+
+// --- offers -------------------------------------------------------------------------------------
+
+void TurnArbiter::key_filled(DbIndex database, std::string_view key) {
+  if (queues_.empty()) return;
+  for (auto at = queues_.lower_bound({database, std::string(key)});
+       at != queues_.end() && at->first.database == database && at->first.key == key; ++at) {
+    changed_.insert(at->first);
+  }
+}
+
+void TurnArbiter::send_offers() {
+  if (changed_.empty()) return;
+  for (const TurnQueue& queue : std::exchange(changed_, {})) {
+    if (const auto found = queues_.find(queue); found != queues_.end()) offer(queue, found->second);
+  }
+}
+
+void TurnArbiter::offer(const TurnQueue& queue, Entries& entries) {
+  const DbIndex keyspace = runtime_.database_of(queue.key, queue.database);
+  const auto send = [&](NodeNumber node, Arrival first) {
+    shared_.replication().notify(node, {.kind = member::Notification::Kind::turn_offer,
+                                        .subject = {},
+                                        .text = encode_fields(TurnOffer{queue, first})});
+  };
+  if (!shared_.is_led_here(keyspace) ||
+      !shared_.replication().supports(topology::Feature::wait_turns)) {
+    return;
+  }
+  const size_t front =
+      has_elements(keyspace, queue, 1) ? front_of(entries).value_or(SIZE_MAX) : SIZE_MAX;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    Entry& entry = entries[i];
+    const bool was_offered = std::exchange(entry.is_offered, i == front);
+    if (i == front && !was_offered) send(entry.node, entry.first);
+    if (i != front && !entry.is_skipped()) entry.checks = 0;
+    if (entry.backlog != 0 && (front == SIZE_MAX || has_elements(keyspace, queue, entry.backlog))) {
+      entry.backlog = 0;
+      send(entry.node, kNoArrival);
+    }
+  }
+  if (front == SIZE_MAX) return;
+  if (offered_.empty()) {
+    static_cast<void>(runtime_.env().timers.schedule(kOfferCheckUs, [this] { check_offers(); }));
+  }
+  offered_.insert(queue);
+}
+
+void TurnArbiter::check_offers() {
+  for (const TurnQueue& queue : std::exchange(offered_, {})) {
+    const auto found = queues_.find(queue);
+    if (found == queues_.end()) continue;
+    changed_.insert(queue);
+    for (Entry& entry : found->second) {
+      if (!std::exchange(entry.is_offered, false) || ++entry.checks != kOfferChecksMax) continue;
+      QUORIS_REACHED("server: a node misses its turn");
+      ++places_lost_;
+    }
+  }
+}
+
+void TurnArbiter::age(uint64_t ttl_seconds) {
+  ++seconds_;
+  const auto is_expired = [&](const Entry& one) { return seconds_ >= one.renewed + ttl_seconds; };
+  for (auto at = queues_.begin(); at != queues_.end();) {
+    bytes_ -= std::erase_if(at->second, is_expired) * turn_entry_bytes(at->first);
+    at = at->second.empty() ? queues_.erase(at) : std::next(at);
+  }
+}
+
+bool TurnArbiter::has_entry(const TurnQueue& queue, NodeNumber node) const {
+  const auto found = queues_.find(queue);
+  return found != queues_.end() && std::ranges::count(found->second, node, &Entry::node) > 0;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,117 @@
+// TurnArbiter: at a primary, decides which node's blocked client takes a key's next element.
+//
+// For each queue it knows when each node's first client arrived. That time may be too early: the
+// node corrects it when it is offered the turn. The arbiter only holds commands back, and never
+// pops, so a wrong or lost entry costs time or order, but no element.
+//
+// Limits: entries lapse like wait registrations, and share their memory. A node whose entry does
+// not fit can be overtaken.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "server/routing/turns/demand.h"
+#include "server/routing/turns/protocol.h"
+#include "server/routing/wait_registrations.h"
+
+namespace quoris::server {
+
+class Exec;
+class Runtime;
+class SharedData;
+
+class TurnArbiter {
+ public:
+  TurnArbiter(Runtime& runtime, Exec& exec, SharedData& shared,
+              const WaitRegistrations& registrations)
+      : runtime_(runtime), exec_(exec), shared_(shared), registrations_(registrations) {}
+
+  // --- the clock of arrivals --------------------------------------------------------------------
+  [[nodiscard]] Arrival newest() const { return newest_; }
+
+  void observe(Arrival arrival) { newest_ = std::max(newest_, arrival); }
+
+  [[nodiscard]] Arrival next_arrival();
+
+  // --- commands ---------------------------------------------------------------------------------
+  // Returns the queue whose earlier clients the command would overtake, if there is one. Works at
+  // the sequencer too.
+  [[nodiscard]] std::optional<TurnQueue> obstacle(DbIndex keyspace, const PopDemand& demand,
+                                                  NodeNumber node, const TurnRequest& turn) const;
+  // Returns true if a new command of this node must wait.
+  [[nodiscard]] bool defers(DbIndex keyspace, const command::Command& command,
+                            std::span<const std::string_view> words) const;
+  // Adds a client whose first attempt has to wait.
+  void join(const TurnQueue& queue, NodeNumber node, uint64_t ticket, Arrival arrival);
+
+  enum class Source : uint8_t { request, notification };
+  void update(const TurnReport& report, Source source);
+
+  // Adds what the sequencer needs for obstacle() to the tokens of a lock grant.
+  void add_tokens(DbIndex database, std::string_view key, std::vector<uint64_t>& tokens) const;
+
+  // --- offers -----------------------------------------------------------------------------------
+  void key_filled(DbIndex database, std::string_view key);
+
+  [[nodiscard]] bool has_work() const { return !changed_.empty(); }
+
+  // REQUIRES: no command runs.
+  void send_offers();
+
+  // Called once a second. Drops the entries that were not renewed in `ttl_seconds` calls.
+  void age(uint64_t ttl_seconds);
+
+  [[nodiscard]] bool has_entry(const TurnQueue& queue, NodeNumber node) const;
+
+  [[nodiscard]] size_t size() const { return queues_.size(); }
+
+  [[nodiscard]] size_t memory() const { return bytes_; }
+
+  // How often a node has lost its place, because it was too slow or its entry did not fit.
+  [[nodiscard]] uint64_t places_lost() const { return places_lost_; }
+
+ private:
+  struct Entry {
+    NodeNumber node{0};
+    Arrival first = kNoArrival;
+    uint64_t joined_ticket = 0;  // of the node's latest first attempt
+    uint64_t backlog = 0;        // from its report
+    uint64_t renewed = 0;        // the value of `seconds_`
+    uint8_t checks = 0;          // how often check_offers() has found its turn unused
+    bool is_offered = false;
+
+    [[nodiscard]] bool is_skipped() const;
+  };
+
+  using Entries = std::vector<Entry>;
+
+  // Returns the index of the entry that has the turn.
+  [[nodiscard]] static std::optional<size_t> front_of(const Entries& entries);
+  [[nodiscard]] Entry* find_or_add(const TurnQueue& queue, NodeNumber node, Arrival first);
+  [[nodiscard]] bool is_behind(const TurnQueue& queue, NodeNumber node,
+                               const TurnRequest& turn) const;
+  [[nodiscard]] bool has_elements(DbIndex keyspace, const TurnQueue& queue, uint64_t count) const;
+  void offer(const TurnQueue& queue, Entries& entries);
+  void check_offers();
+
+  Runtime& runtime_;
+  Exec& exec_;
+  SharedData& shared_;
+  const WaitRegistrations& registrations_;
+  std::map<TurnQueue, Entries> queues_;
+  std::set<TurnQueue> changed_;  // since send_offers()
+  std::set<TurnQueue> offered_;  // since check_offers(), which is scheduled if this isn't empty
+  Arrival newest_ = kEarliestArrival;
+  size_t bytes_ = 0;
+  uint64_t seconds_ = 0;
+  uint64_t places_lost_ = 0;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,58 @@
+#include "server/routing/turns/demand.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace quoris::server {
+namespace {
+
+// A new command that leaves this many elements need not wait for its turn. Each turn takes a round
+// trip, so otherwise busy workers would keep queueing behind each other, however many jobs wait.
+constexpr uint64_t kElementsLeftMin = 8;
+
+uint64_t backlog_for(std::string_view count_word) {
+  const int64_t count = parse_int64(count_word).value_or(0);
+  return count > 0 ? static_cast<uint64_t>(count) + kElementsLeftMin : PopDemand::kNoBacklog;
+}
+
+PopDemand group_read_demand(std::span<const std::string_view> words) {
+  PopDemand demand{.type = store::Type::stream};
+  for (size_t at = 1; at + 1 < words.size(); ++at) {
+    if (equals_ignoring_case(words[at], "GROUP")) {
+      demand.group = words[at + 1];
+      at += 2;
+    } else if (equals_ignoring_case(words[at], "COUNT")) {
+      demand.backlog = backlog_for(words[++at]);
+    } else if (equals_ignoring_case(words[at], "STREAMS")) {
+      const auto keys = words.subspan(at + 1, (words.size() - at - 1) / 2);
+      const auto is_new = [](std::string_view id) { return id == ">"; };
+      if (!demand.group.empty() && std::ranges::all_of(words.last(keys.size()), is_new)) {
+        demand.keys.assign(keys.begin(), keys.end());
+      }
+      break;
+    }
+  }
+  return demand;
+}
+
+}  // namespace
+
+PopDemand PopDemand::of(const command::Command& command, std::span<const std::string_view> words) {
+  const command::CommandSpec& spec = *command.spec;
+  if (spec.group == command::CommandGroup::stream) return group_read_demand(words);
+  const auto found = command::find_keys(command, words);
+  if (!found || found->empty()) return {};
+  PopDemand demand{
+      .type = spec.group == command::CommandGroup::list ? store::Type::list : store::Type::zset,
+      .backlog = 1 + kElementsLeftMin};
+  for (const command::FoundKey& key : *found) demand.keys.push_back(words[key.position]);
+  if (spec.name == "BLMOVE" || spec.name == "BRPOPLPUSH") {
+    demand.keys.resize(1);
+  } else if (words.size() > size_t{found->back().position} + 2) {
+    demand.backlog = backlog_for(words.back());  // the COUNT of BLMPOP or BZMPOP
+  }
+  return demand;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,82 @@
+// What nodes tell each other about the order of blocked clients (docs/protocol.md, "Turns").
+// All of it needs Feature::wait_turns.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/fields.h"
+#include "base/ids.h"
+#include "store/entry.h"
+
+namespace quoris::server {
+
+// When a client's command first had to wait at a primary: a hybrid logical clock, in microseconds.
+using Arrival = uint64_t;
+
+inline constexpr Arrival kNoArrival = 0;
+// The arrival of a client that blocked while a member had an older release.
+inline constexpr Arrival kEarliestArrival = 1;
+
+// Names the clients, on all nodes, that compete for the same elements.
+struct TurnQueue {
+  DbIndex database{0};
+  std::string key{};
+  store::Type type = store::Type::string;  // sorts before all other types
+  std::string group{};                     // the consumer group of a stream
+
+  auto operator<=>(const TurnQueue&) const = default;
+  static constexpr FieldList<&TurnQueue::database, &TurnQueue::key, &TurnQueue::type,
+                             &TurnQueue::group>
+      kFields{};
+};
+
+// A node tells a primary about its first client in a queue.
+struct TurnReport {
+  TurnQueue queue{};
+  NodeNumber node{0};
+  Arrival first = kNoArrival;
+  // The report doesn't cover this ticket and later ones, whose first attempts are unanswered.
+  uint64_t open_ticket = 0;
+  uint64_t backlog = 0;  // the elements with which its first deferred command may run; 0: none
+
+  static constexpr FieldList<&TurnReport::queue, &TurnReport::node, &TurnReport::first,
+                             &TurnReport::open_ticket, &TurnReport::backlog>
+      kFields{};
+};
+
+// A primary tells a node that its client with this arrival may take an element. kNoArrival tells it
+// to repeat all its deferred commands instead.
+struct TurnOffer {
+  TurnQueue queue{};
+  Arrival first = kNoArrival;
+
+  static constexpr FieldList<&TurnOffer::queue, &TurnOffer::first> kFields{};
+};
+
+// Follows a RemoteRequestKind::blocking, as a list of one word.
+struct TurnRequest {
+  uint64_t ticket = 0;
+  Arrival arrival = kNoArrival;        // none in a command's first request
+  Arrival newest = kNoArrival;         // the sender's clock
+  std::optional<TurnReport> report{};  // for the queue in which the client waits
+  Arrival next = kNoArrival;           // replaces the report's `first` if the command replies
+
+  static constexpr FieldList<&TurnRequest::ticket, &TurnRequest::arrival, &TurnRequest::newest,
+                             &TurnRequest::report, &TurnRequest::next>
+      kFields{};
+};
+
+// Follows the BlockingAnswer and the WaitAgain of a first attempt that has to wait.
+struct TurnAnswer {
+  Arrival arrival = kNoArrival;
+  // Set if the command has not run, because earlier clients are being served from this queue.
+  std::optional<TurnQueue> deferred_in{};
+  uint64_t backlog = 0;
+
+  static constexpr FieldList<&TurnAnswer::arrival, &TurnAnswer::deferred_in, &TurnAnswer::backlog>
+      kFields{};
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,153 @@
+#include "server/routing/turns/reporter.h"
+
+#include <vector>
+
+#include "base/field_codec.h"
+#include "cluster/member/member.h"
+#include "server/connection/connections.h"
+#include "server/routing/shared_data.h"
+#include "server/runtime/runtime.h"
+
+namespace quoris::server {
+namespace {
+
+// Deferred commands are sent again at this interval, in case an offer was lost with its primary.
+constexpr uint64_t kDeferralMaxUs = 100'000;
+
+}  // namespace
+
+bool TurnReporter::is_supported() const {
+  return waits_.shared_.replication().supports(topology::Feature::wait_turns);
+}
+
+TurnReporter::First TurnReporter::first_of(const TurnQueue& queue, uint64_t except,
+                                           uint64_t after) const {
+  First first;
+  if (const auto found = deferred_.find(queue); found != deferred_.end()) {
+    auto at = found->second.begin();
+    if (at->first == except) ++at;
+    if (at != found->second.end()) first = {{at->first, at->second.arrival}};
+  }
+  const WaitKeyView key{queue.database, queue.key, queue.type};
+  while (const auto next = waits_.waits_.index().next(key, after)) {
+    after = next->ticket;
+    if (after > first.ticket) break;
+    const RemoteWaits::Wait& wait = waits_.waits_.at(next->session);
+    if (wait.queue.group == queue.group && !wait.is_served && !wait.is_stalled &&
+        !waits_.connections_.clients().find(next->session)->is_leaving()) {
+      return {{wait.ticket, wait.arrival}, next->session};
+    }
+  }
+  return first;
+}
+
+TurnReport TurnReporter::report_of(const TurnQueue& queue, Arrival first) const {
+  const PartitionIndex partition{raw(waits_.runtime_.database_of(queue.key))};
+  const auto open = open_.lower_bound({partition, 0});
+  const bool has_open = open != open_.end() && open->first == partition;
+  const auto deferred = deferred_.find(queue);
+  return {.queue = queue,
+          .node = waits_.runtime_.cluster()->number(),
+          .first = first,
+          .open_ticket = has_open ? open->second : waits_.last_ticket_ + 1,
+          .backlog = deferred == deferred_.end() ? 0 : deferred->second.begin()->second.backlog};
+}
+
+// --- requests -----------------------------------------------------------------------------------
+
+TurnRequest TurnReporter::begin_attempt(PartitionIndex partition, uint64_t ticket) {
+  open_.emplace(partition, ticket);
+  return {.ticket = ticket, .newest = waits_.arbiter_.newest()};
+}
+
+TurnRequest TurnReporter::request_of(const TurnQueue& queue, Client client, Arrival first,
+                                     Arrival next) const {
+  return {.ticket = client.ticket,
+          .arrival = client.arrival,
+          .report = report_of(queue, first),
+          .next = next};
+}
+
+TurnRequest TurnReporter::for_deferred(const TurnQueue& queue, Client client) const {
+  return request_of(queue, client, first_of(queue).arrival, first_of(queue, client.ticket).arrival);
+}
+
+TurnRequest TurnReporter::for_retry(const TurnQueue& queue, Client client, bool is_stalled) const {
+  const First other = first_of(queue, 0, client.ticket);
+  const bool is_first = !is_stalled && client.ticket < other.ticket;
+  return request_of(queue, client, is_first ? client.arrival : other.arrival, other.arrival);
+}
+
+TurnRequest TurnReporter::for_poll(const TurnQueue& queue) const {
+  const Arrival first = first_of(queue).arrival;
+  return request_of(queue, {0, std::max(first, kEarliestArrival)}, first, first);
+}
+
+// --- deferred commands --------------------------------------------------------------------------
+
+std::function<void()>* TurnReporter::defer(const TurnQueue& queue, Client client,
+                                           uint64_t backlog) {
+  if (!std::exchange(is_resume_scheduled_, true)) {
+    static_cast<void>(waits_.runtime_.env().timers.schedule(kDeferralMaxUs, [this] {
+      is_resume_scheduled_ = false;
+      std::vector<TurnQueue> queues;
+      queues.reserve(deferred_.size());
+      for (const auto& one : deferred_) queues.push_back(one.first);
+      for (const TurnQueue& one : queues) resume(one);
+    }));
+  }
+  Deferred& deferred = deferred_[queue][client.ticket];
+  deferred = {.arrival = client.arrival, .backlog = backlog};
+  return &deferred.resume;
+}
+
+void TurnReporter::end_deferral(const TurnQueue& queue, uint64_t ticket) {
+  const auto found = deferred_.find(queue);
+  found->second.erase(ticket);
+  if (found->second.empty()) deferred_.erase(found);
+  report_later(queue);
+}
+
+void TurnReporter::resume(const TurnQueue& queue, uint64_t last_ticket) {
+  const auto found = deferred_.find(queue);
+  if (found == deferred_.end()) return;
+  std::vector<std::function<void()>> callbacks;
+  for (auto& [ticket, deferred] : found->second) {
+    if (ticket > last_ticket) break;
+    if (deferred.resume) callbacks.push_back(std::exchange(deferred.resume, nullptr));
+  }
+  for (const auto& callback : callbacks) callback();
+}
+
+// --- notifications ------------------------------------------------------------------------------
+
+void TurnReporter::send_reports() {
+  if (unreported_.empty()) return;
+  const auto& partitions = waits_.runtime_.cluster()->map().partitions;
+  for (const TurnQueue& queue : std::exchange(unreported_, {})) {
+    const size_t partition = raw(waits_.runtime_.database_of(queue.key));
+    if (!is_supported() || partition >= partitions.size()) continue;
+    const TurnReport report = report_of(queue, first_of(queue).arrival);
+    // The primary forgets this node, so the next client that waits across partitions must poll.
+    if (report.first == kNoArrival) waits_.watched_.erase({queue.database, queue.key, queue.type});
+    const NodeNumber primary = partitions[partition].primary.node;
+    if (primary == NodeNumber{0}) continue;
+    waits_.shared_.replication().notify(primary, {.kind = member::Notification::Kind::turn_report,
+                                                  .subject = {},
+                                                  .text = encode_fields(report)});
+  }
+}
+
+void TurnReporter::on_offer(const TurnOffer& offer) {
+  const TurnQueue& queue = offer.queue;
+  if (offer.first == kNoArrival) return resume(queue);
+  const First first = first_of(queue);
+  // The offer may be for a client whose first attempt is still unanswered.
+  if (first.arrival == kNoArrival) waits_.woken_ticket(queue.key) = waits_.last_ticket_;
+  if (first.arrival == kNoArrival || first.arrival > offer.first) return report_later(queue);
+  if (!first.blocked) return resume(queue, first.ticket);
+  const RemoteWaits::QueueId blocked = waits_.waits_.at(*first.blocked).queue;
+  waits_.wake_queue(queue.key, blocked, first.ticket - 1);
+}
+
+}  // namespace quoris::server

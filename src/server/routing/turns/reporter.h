@@ -1,0 +1,97 @@
+// TurnReporter: on a client's node, tells primaries who is first in each queue, and acts on their
+// offers.
+//
+// A queue's clients are the blocked ones of RemoteWaits, and the *deferred* ones here: new commands
+// that would have overtaken. A deferred command has not run, so it can't time out while its key
+// has elements. It is sent again at its turn, or when the key is empty or has a backlog.
+//
+// Limit: one command per session.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/table_sizes.h"
+#include "server/routing/turns/protocol.h"
+
+namespace quoris::server {
+
+class RemoteWaits;
+
+class TurnReporter {
+ public:
+  struct Client {
+    uint64_t ticket = UINT64_MAX;
+    Arrival arrival = kNoArrival;
+  };
+
+  explicit TurnReporter(RemoteWaits& waits) : waits_(waits) {}
+
+  [[nodiscard]] bool is_supported() const;
+
+  // --- requests ---------------------------------------------------------------------------------
+  // The attempt counts as unanswered until end_attempt().
+  [[nodiscard]] TurnRequest begin_attempt(PartitionIndex partition, uint64_t ticket);
+
+  void end_attempt(PartitionIndex partition, uint64_t ticket) { open_.erase({partition, ticket}); }
+
+  [[nodiscard]] TurnRequest for_deferred(const TurnQueue& queue, Client client) const;
+  // REQUIRES: no earlier blocked client of the queue can take an element.
+  [[nodiscard]] TurnRequest for_retry(const TurnQueue& queue, Client client, bool is_stalled) const;
+  [[nodiscard]] TurnRequest for_poll(const TurnQueue& queue) const;
+
+  // --- deferred commands ------------------------------------------------------------------------
+  // Returns the place for the callback that sends the command again.
+  [[nodiscard]] std::function<void()>* defer(const TurnQueue& queue, Client client,
+                                             uint64_t backlog);
+  void end_deferral(const TurnQueue& queue, uint64_t ticket);
+
+  [[nodiscard]] bool has_deferred(const TurnQueue& queue) const {
+    return deferred_.contains(queue);
+  }
+
+  // --- notifications ----------------------------------------------------------------------------
+  void report_later(const TurnQueue& queue) { unreported_.insert(queue); }
+
+  [[nodiscard]] bool has_work() const { return !unreported_.empty(); }
+
+  void send_reports();
+  void on_offer(const TurnOffer& offer);
+
+  void report_tables(TableSizes& tables) const {
+    tables.add("deferred_pops", deferred_.size());
+    tables.add("unanswered_pops", open_.size());
+  }
+
+ private:
+  struct Deferred {
+    Arrival arrival = kNoArrival;
+    uint64_t backlog = 0;
+    std::function<void()> resume{};  // empty while the command is in flight
+  };
+
+  struct First : Client {
+    std::optional<SessionId> blocked{};
+  };
+
+  // Returns the queue's first client other than `except`. Skips the blocked ones up to `after`.
+  [[nodiscard]] First first_of(const TurnQueue& queue, uint64_t except = 0,
+                               uint64_t after = 0) const;
+  [[nodiscard]] TurnReport report_of(const TurnQueue& queue, Arrival first) const;
+  [[nodiscard]] TurnRequest request_of(const TurnQueue& queue, Client client, Arrival first,
+                                       Arrival next) const;
+  // Sends the deferred commands up to `last_ticket` again.
+  void resume(const TurnQueue& queue, uint64_t last_ticket = UINT64_MAX);
+
+  RemoteWaits& waits_;
+  std::map<TurnQueue, std::map<uint64_t, Deferred>> deferred_;  // by ticket
+  std::set<std::pair<PartitionIndex, uint64_t>> open_;
+  std::set<TurnQueue> unreported_;
+  bool is_resume_scheduled_ = false;
+};
+
+}  // namespace quoris::server
