@@ -53,6 +53,7 @@ Release first_release_with(Feature feature) {
       return {.major_number = 0, .minor_number = 4};
     case Feature::declarations:
     case Feature::bundles:
+    case Feature::sentinel_ports:
     case Feature::healing:
     case Feature::wait_turns:
     case Feature::disk_levels:

@@ -36,6 +36,7 @@ enum class Feature : uint8_t {
   bundles,            // a forwarded pipeline is one request
   splitting,          // one partition can split into the cluster's capacity
   journal,            // store::DataFormat::journal, and all requests and messages about followers
+  sentinel_ports,     // members announce their `sentinel-port`
   healing,            // the leader vacates dead members, and marks newcomers
   key_moves,          // store::DataFormat::key_moves
 };

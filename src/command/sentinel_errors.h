@@ -13,6 +13,12 @@ inline constexpr std::string_view kEveryNodeIsMaster =
     "ERR every node reports itself as the master; a failover needs cluster-client-mode any";
 inline constexpr std::string_view kMasterIsPrimary =
     "ERR with one partition a failover needs release 0.4.0 on all nodes; restart the master";
+inline constexpr std::string_view kOnlyHelloMessages =
+    "ERR Only HELLO messages are accepted by Sentinel instances.";
+inline constexpr std::string_view kDrillNeedsLogin =
+    "NOPERM this port only answers queries, because sentinel-password is not set";
+inline constexpr std::string_view kSentinelSubscriptionLimit =
+    "ERR too many or too long subscriptions for a sentinel connection";
 
 [[nodiscard]] inline std::string no_quorum(size_t usable) {
   return "NOQUORUM " + std::to_string(usable) +

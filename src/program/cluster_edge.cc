@@ -16,7 +16,7 @@
 #include "persistence/identity.h"
 #include "persistence/other_databases.h"
 #include "persistence/paths.h"
-#include "program/slots_listener.h"
+#include "program/cluster_listener.h"
 #include "server/admin/declared/declaration.h"
 #include "server/admin/failover/role_file.h"
 #include "server/admin/map/map_functions.h"
@@ -66,7 +66,7 @@ void warn_of_no_cluster(const server::Settings& settings, LogSink& sink) {
   for (const char* name :
        {"cluster-name", "cluster-secret", "cluster-secret-alternate", "announce-host", "weight",
         "replication-factor", "partitions", "slots-port", "slots-replica-port", "tls-slots-port",
-        "tls-slots-replica-port"}) {
+        "tls-slots-replica-port", "sentinel-port"}) {
     if (settings.is_given(name)) said += (said.empty() ? "" : ", ") + std::string(name);
   }
   if (said.empty()) return;
@@ -364,6 +364,7 @@ void ClusterEdge::settings_changed() {
   if (!member_) return;
   member_->set_tls_port(announced_tls_port(values));
   member_->set_slots_ports(announced_slots_ports(values));
+  member_->control().announcer().set_sentinel_port(announced_sentinel_port(values));
   member_->set_slots_mode(values.cluster_client_mode == server::ClusterClientMode::slots);
 }
 

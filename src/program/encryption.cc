@@ -29,13 +29,14 @@ tls::TlsOptions options_of(const SettingValues& values) {
 }
 
 bool has_tls_client_port(const SettingValues& values) {
-  return values.tls_port != 0 || values.tls_slots_port != 0;
+  return values.tls_port != 0 || values.tls_slots_port != 0 || values.tls_sentinel;
 }
 
 // The setting that wants TLS; empty: none does.
 std::string_view user_of(const SettingValues& values) {
   if (values.tls_port != 0) return "tls-port";
   if (values.tls_slots_port != 0) return "tls-slots-port";
+  if (values.tls_sentinel) return "tls-sentinel";
   if (values.tls_cluster) return "tls-cluster";
   if (values.tls_http) return "tls-http";
   return values.tls_replication ? "tls-replication" : "";

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/join_strings.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/settings/special_settings.h"
 
 namespace quoris::program {
@@ -50,16 +51,20 @@ void Ports::tell_http() const {
                                       join_strings(addresses, ", "));
 }
 
-Status Ports::open_slots_ports(const SettingValues& values) {
+Status Ports::open_cluster_listeners(const SettingValues& values) {
   if (context_.node.runtime().cluster() == nullptr) return ok();
-  const SlotsListener::Context context{.loop = context_.loop,
-                                       .timers = context_.timers,
-                                       .encryption = context_.encryption,
-                                       .clients = context_.node.connections().clients(),
-                                       .log = context_.node.runtime().log()};
-  for (const SlotsListener::Kind& kind : SlotsListener::configured(values)) {
-    slots_.emplace_back(context, kind, context_.encryption.client_terms(kAnswerToPlain));
-    if (Status opened = slots_.back().port().open(place_of(kind.number, values)); !opened)
+  const ClusterListener::Context context{
+      .loop = context_.loop,
+      .timers = context_.timers,
+      .encryption = context_.encryption,
+      .clients = context_.node.connections().clients(),
+      .sentinel = context_.node.modules().cluster_admin->sentinel_port(),
+      .log = context_.node.runtime().log()};
+  for (const ClusterListener::Kind& kind : ClusterListener::configured(values)) {
+    cluster_listeners_.emplace_back(context, kind,
+                                    context_.encryption.client_terms(kAnswerToPlain));
+    if (Status opened = cluster_listeners_.back().port().open(place_of(kind.number, values));
+        !opened)
       return opened;
   }
   return ok();
@@ -68,7 +73,7 @@ Status Ports::open_slots_ports(const SettingValues& values) {
 Status Ports::open(const SettingValues& values) {
   Status opened = plain_.open(place_of(values.port, values));
   if (opened) opened = tls_.open(place_of(values.tls_port, values));
-  if (opened) opened = open_slots_ports(values);
+  if (opened) opened = open_cluster_listeners(values);
   if (opened && values.http_port != 0) {
     make_http();
     opened = http_->port().open(place_of(values.http_port, values));
@@ -111,7 +116,7 @@ Status Ports::move(const SettingValues& wished) {
   };
   add(plain_, wished.port);
   add(tls_, wished.tls_port);
-  for (SlotsListener& slots : slots_) add(slots.port(), slots.kind().number);
+  for (ClusterListener& each : cluster_listeners_) add(each.port(), each.kind().number);
   if (http_) add(http_->port(), wished.http_port);
   for (size_t i = 0; i < changes.size(); ++i) {
     Status moved = changes[i].port.move(changes[i].to);
@@ -129,7 +134,7 @@ Status Ports::move(const SettingValues& wished) {
 void Ports::close() {
   plain_.close();
   tls_.close();
-  for (SlotsListener& slots : slots_) slots.port().close();
+  for (ClusterListener& each : cluster_listeners_) each.port().close();
   unix_.reset();
   if (http_) http_->port().close();
 }
@@ -138,9 +143,9 @@ void Ports::accept_ready() {
   plain_.accept_ready();
   tls_.accept_ready();
   tls_acceptor_.read_now();
-  for (SlotsListener& slots : slots_) {
-    slots.port().accept_ready();
-    slots.tls_acceptor().read_now();
+  for (ClusterListener& each : cluster_listeners_) {
+    each.port().accept_ready();
+    each.tls_acceptor().read_now();
   }
   if (unix_) unix_->accept_ready();
   if (http_) http_->serve_while_busy();
@@ -149,16 +154,16 @@ void Ports::accept_ready() {
 Status Ports::set_keepalive(int64_t keepalive_s) {
   Status set = plain_.set_keepalive(keepalive_s);
   if (set) set = tls_.set_keepalive(keepalive_s);
-  for (SlotsListener& slots : slots_) {
-    if (set) set = slots.port().set_keepalive(keepalive_s);
+  for (ClusterListener& each : cluster_listeners_) {
+    if (set) set = each.port().set_keepalive(keepalive_s);
   }
   return set && http_ ? http_->port().set_keepalive(keepalive_s) : set;
 }
 
 void Ports::encryption_changed() {
   tls_acceptor_.set_terms(context_.encryption.client_terms(kAnswerToPlain));
-  for (SlotsListener& slots : slots_) {
-    slots.tls_acceptor().set_terms(context_.encryption.client_terms(kAnswerToPlain));
+  for (ClusterListener& each : cluster_listeners_) {
+    each.tls_acceptor().set_terms(context_.encryption.client_terms(kAnswerToPlain));
   }
   if (http_) http_->encryption_changed();
 }
@@ -173,18 +178,19 @@ std::string Ports::addresses() const {
   std::vector<std::string> addresses;
   plain_.add_addresses(addresses);
   tls_.add_addresses(addresses);
-  for (const SlotsListener& slots : slots_) slots.port().add_addresses(addresses);
+  for (const ClusterListener& each : cluster_listeners_) each.port().add_addresses(addresses);
   if (unix_) addresses.push_back(unix_->address());
   return addresses.empty() ? "nothing" : join_strings(addresses, ", ");
 }
 
 uint64_t Ports::descriptors(const SettingValues& values, size_t handshakes_max) {
   // Each listener has a spare descriptor, and `bind` can be changed to its maximum of addresses.
-  uint64_t slots = 0;
-  for (const SlotsListener::Kind& kind : SlotsListener::configured(values)) {
-    slots += uint64_t{2} * server::special::kBindAddressesMax + (kind.is_tls ? handshakes_max : 0);
+  uint64_t cluster = 0;
+  for (const ClusterListener::Kind& kind : ClusterListener::configured(values)) {
+    cluster +=
+        uint64_t{2} * server::special::kBindAddressesMax + (kind.is_tls ? handshakes_max : 0);
   }
-  return slots + (values.tls_port != 0 ? handshakes_max : 0) +
+  return cluster + (values.tls_port != 0 ? handshakes_max : 0) +
          (values.http_port != 0 ? http::Port::kUnusedMax + handshakes_max : 0);
 }
 

@@ -1,4 +1,4 @@
-// Ports: where clients come in: `port`, `tls-port`, the slots ports, `unixsocket` and `http-port`.
+// Ports: where clients come in: `port`, `tls-port`, a cluster's ports, `unixsocket` and `http-port`.
 //
 // CONFIG SET moves them all or none. What can't be had is an error in Redis's words, and the reason
 // stands in the log; all listens as before then, as far as the system allows.
@@ -13,9 +13,9 @@
 #include "base/env.h"
 #include "net/event_loop.h"
 #include "net/listener.h"
+#include "program/cluster_listener.h"
 #include "program/encryption.h"
 #include "program/http_edge.h"
-#include "program/slots_listener.h"
 #include "program/tcp_port.h"
 #include "server/node/node.h"
 
@@ -66,7 +66,7 @@ class Ports {
                                             size_t handshakes_max);
 
  private:
-  [[nodiscard]] Status open_slots_ports(const server::SettingValues& values);
+  [[nodiscard]] Status open_cluster_listeners(const server::SettingValues& values);
   void make_http();
   void tell_http() const;
 
@@ -74,7 +74,7 @@ class Ports {
   TcpPort plain_;
   tls::TlsAcceptor tls_acceptor_;
   TcpPort tls_;
-  std::list<SlotsListener> slots_;
+  std::list<ClusterListener> cluster_listeners_;
   std::unique_ptr<net::Listener> unix_;
   std::unique_ptr<HttpEdge> http_;  // null: `http-port` was never set
 };

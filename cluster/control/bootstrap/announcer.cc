@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "cluster/topology/declarations.h"
 #include "cluster/topology/features.h"
+#include "cluster/topology/sentinel_ports.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/starts.h"
 #include "cluster/topology/tls_ports.h"
@@ -73,6 +74,8 @@ void Announcer::announce_self() {
     change = topology::tls_port_is(self_.number, tls_port_);
   } else if (topology::slots_ports_of(context_.map, *self) != slots_ports_) {
     change = topology::announce_slots_ports(self_.number, slots_ports_);
+  } else if (topology::sentinel_port_of(context_.map, *self) != sentinel_port_) {
+    change = topology::announce_sentinel_port(self_.number, sentinel_port_);
   } else if (host_ && topology::supports(*self, topology::Feature::host_ids) &&
              topology::host_identity_of(context_.map, *self) != host_) {
     change = topology::announce_host_identity(self_.number, *host_);

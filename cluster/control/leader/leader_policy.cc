@@ -208,7 +208,8 @@ class Decider {
     std::ranges::move(topology::forget_declarations(map_), std::back_inserter(orders_.changes));
     std::ranges::move(topology::forget_slots_ports(map_), std::back_inserter(orders_.changes));
     for (const std::string_view prefix :
-         {topology::kHostOf, topology::kStartOf, topology::kRejoinOf, topology::kSlotsModeOf}) {
+         {topology::kHostOf, topology::kStartOf, topology::kRejoinOf, topology::kSlotsModeOf,
+          topology::kSentinelPortOf}) {
       std::ranges::move(topology::forget_member_settings(map_, prefix),
                         std::back_inserter(orders_.changes));
     }

@@ -12,6 +12,7 @@
 #include "server/connection/connections.h"
 #include "server/routing/client_address.h"
 #include "server/runtime/runtime.h"
+#include "server/settings/client_port.h"
 
 namespace quoris::server {
 namespace {
@@ -40,7 +41,7 @@ bool starts_new_work(const Session& session, const command::Command& command) {
 
 void ClientFailover::update(bool is_isolated) {
   const member::Member& cluster = *runtime_.cluster();
-  const bool is_master = runtime_.values().cluster_client_mode == ClusterClientMode::any &&
+  const bool is_master = names_one_master(runtime_.values()) &&
                          topology::client_master(cluster.map()) == cluster.number();
   // A drain is no reason: clients behind a load balancer would see an error in a planned restart.
   const bool is_unfit = topology::is_degraded(cluster.map(), cluster.number());
@@ -95,7 +96,8 @@ bool ClientFailover::disconnect(Session& session, const command::Command& comman
   // connection loss. Its standalone client fails the command in both cases.
   const bool is_announced = was_master_ || reason_ == Reason::drill ||
                             runtime_.client_mode(session.port) == ClusterClientMode::slots;
-  if (is_announced && session.library_name().starts_with("node-redis")) {
+  if (is_announced && runtime_.reports_cluster_mode(session.port) &&
+      session.library_name().starts_with("node-redis")) {
     redirect(session, command, arguments, reply);
   }
   session.close_after_reply();

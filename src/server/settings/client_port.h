@@ -10,4 +10,10 @@ namespace quoris::server {
   return values.port != 0 ? values.port : values.tls_port;
 }
 
+// Returns true if clients of that port are directed to the same master by all nodes.
+[[nodiscard]] inline bool names_one_master(const SettingValues& values) {
+  return values.cluster_client_mode == ClusterClientMode::any ||
+         (values.cluster_client_mode == ClusterClientMode::single && values.sentinel_port != 0);
+}
+
 }  // namespace quoris::server

@@ -111,6 +111,11 @@ constexpr SettingRow kEncryptionRows[] = {
      .kind = YesNo{&V::tls_cluster_accept_plain},
      .help = "Accepts unencrypted links from other nodes despite `tls-cluster`. Use it only while "
              "a rolling restart turns `tls-cluster` on or off."},
+    {.name = "tls-sentinel",
+     .group = SettingGroup::encryption,
+     .flags = not_in_redis | immutable,
+     .kind = YesNo{&V::tls_sentinel},
+     .help = "Whether `sentinel-port` uses TLS. It then directs clients to `tls-port`."},
     {.name = "tls-http",
      .group = SettingGroup::encryption,
      .flags = on_edge,

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/join_strings.h"
+#include "base/site_role.h"
 #include "base/units.h"
 #include "tools/common/replies.h"
 
@@ -18,7 +19,7 @@ void describe_followers(const resp::Value& info, StatusFindings& report) {
   const uint64_t end = info_number(info, "master_repl_offset");
   for (size_t i = 0;; ++i) {
     const std::string line = info_field(info, fmt::format("slave{}", i));
-    if (line.empty()) return;
+    if (line.empty() || !info_attribute(line, "member").empty()) return;
     const auto number = [&line](const char* name) {
       return parse_uint64(info_attribute(line, name)).value_or(0);
     };
@@ -68,7 +69,7 @@ bool is_address_of_site(Client& server, const HostPort& address) {
 void judge_role_of_source(Client& server, const HostPort& address, StatusFindings& report) {
   Client source(server.edge(), server.options().at(address), [] {});
   const Result<resp::Value> info = source.query({"INFO", "replication"});
-  if (!info || info_field(*info, "role") != "slave") return;
+  if (!info || !is_standby_site(info->text)) return;
   const HostPort next = followed_address(*info);
   if (is_address_of_site(server, next)) {
     return report.add(Health::degraded,
@@ -102,8 +103,10 @@ void describe_source(Client& server, const resp::Value& info, StatusFindings& re
 }  // namespace
 
 void describe_following(Client& server, const resp::Value& info, StatusFindings& report) {
-  if (info_field(info, "role") == "slave") describe_source(server, info, report);
-  if (info_field(info, "master_link_status") == "up" && !info_field(info, "slave0").empty())
+  const bool is_standby = is_standby_site(info.text);
+  if (is_standby) describe_source(server, info, report);
+  if (is_standby && info_field(info, "master_link_status") == "up" &&
+      !info_field(info, "slave0").empty())
     judge_role_of_source(server, followed_address(info), report);
   describe_followers(info, report);
 }

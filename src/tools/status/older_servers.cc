@@ -5,6 +5,7 @@
 #include <array>
 
 #include "base/conditions/table.h"
+#include "base/site_role.h"
 #include "tools/common/replies.h"
 
 namespace quoris::tools {
@@ -52,7 +53,8 @@ void judge_older_node(Client& server, const resp::Value& info, StatusFindings& r
   if (info_number(info, "master_lag_ms") > kOlderLagMaxMs)
     add_older_condition(Condition::standby_lagging, report);
   // INFO doesn't show whether a full sync makes reads fail.
-  if (says("\nrole:slave") && report.health != Health::unavailable && !server.call({"DBSIZE"}))
+  if (is_standby_site(info.text) && report.health != Health::unavailable &&
+      !server.call({"DBSIZE"}))
     add_older_condition(Condition::loading, report);
 }
 

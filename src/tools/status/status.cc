@@ -74,6 +74,10 @@ Status describe_cluster(Client& server, bool has_verdict, StatusFindings& report
 Status gather_status(Client& server, StatusFindings& report) {
   const Result<resp::Value> info = server.query({"INFO"});
   if (!info) return info.error();
+  if (info_field(*info, "redis_mode") == "sentinel") {
+    return Error{Errc::invalid_argument,
+                 "this is a sentinel port; give the address of a data port"};
+  }
   const Result<resp::Value> conditions = server.query({"INFO", "conditions"});
   if (!conditions) return conditions.error();
   const bool has_verdict = take_verdict(*conditions, report);

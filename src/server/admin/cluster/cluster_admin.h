@@ -9,6 +9,7 @@
 #include "server/admin/cluster_wide/cluster_pause.h"
 #include "server/admin/sentinel/master_queries.h"
 #include "server/admin/sentinel/master_switches.h"
+#include "server/admin/sentinel/sentinel_port.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -20,6 +21,7 @@ class ClusterAdmin final : public ClusterObserver {
         explainer_(node, shared.replication(), shared.node_queries()),
         master_switches_(node, cluster),
         master_queries_(node),
+        sentinel_port_(node),
         monitor_(node, cluster),
         pause_(node, cluster),
         keyspace_(node) {}
@@ -29,6 +31,8 @@ class ClusterAdmin final : public ClusterObserver {
   [[nodiscard]] MasterSwitches& master_switches() { return master_switches_; }
 
   [[nodiscard]] MasterQueries& master_queries() { return master_queries_; }
+
+  [[nodiscard]] SentinelPort& sentinel_port() { return sentinel_port_; }
 
   [[nodiscard]] ClusterMonitor& monitor() { return monitor_; }
 
@@ -58,6 +62,7 @@ class ClusterAdmin final : public ClusterObserver {
   Explainer explainer_;
   MasterSwitches master_switches_;
   MasterQueries master_queries_;
+  SentinelPort sentinel_port_;
   ClusterMonitor monitor_;
   ClusterPause pause_;
   ClusterKeyspace keyspace_;

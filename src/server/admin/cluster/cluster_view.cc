@@ -43,17 +43,23 @@ ClusterView cluster_view(Modules& node) {
 }
 
 ClusterView cluster_view_for(Modules& node, const Session& client) {
-  ClusterView view = cluster_view(node);
-  view.is_for_tls = client.stream().is_encrypted();
-  if (!client.is_on_slots_port()) view.master = sole_master(node);
+  ClusterView view = cluster_view_for(node, client.stream());
+  if (client.is_on_slots_port()) view.master = topology::kNoNode;
   if (const member::Member* const cluster = node.runtime.cluster()) {
     view.slots_ports = slots_ports_for(*cluster, client);
   }
+  return view;
+}
+
+ClusterView cluster_view_for(Modules& node, const Stream& client) {
+  ClusterView view = cluster_view(node);
+  view.is_for_tls = client.is_encrypted();
+  view.master = sole_master(node);
   const std::vector<topology::Member>& members = view.map().members;
   const bool is_guess = members.size() == 1 && topology::client_host(members[0]) == "127.0.0.1" &&
                         node.runtime.values().announce_host.empty();
   if (!is_guess) return view;
-  std::string address = local_host(client.stream());
+  std::string address = local_host(client);
   if (address == "127.0.0.1") return view;
   view.lone = view.map();
   view.shared = nullptr;
@@ -84,7 +90,7 @@ NodeNumber sole_master(Modules& node) {
   const member::Member* const cluster = node.runtime.cluster();
   const bool serves_all_keys = cluster != nullptr && cluster->is_member() &&
                                cluster->map().shares_data() &&
-                               node.runtime.values().cluster_client_mode == ClusterClientMode::any;
+                               names_one_master(node.runtime.values());
   return serves_all_keys ? topology::client_master(cluster->map()) : topology::kNoNode;
 }
 

@@ -31,6 +31,7 @@ using member::ClusterView;
 // all interfaces knows only 127.0.0.1 as its address until another node contacts it, so it is shown
 // at the address that the client connected to.
 [[nodiscard]] ClusterView cluster_view_for(Modules& node, const Session& client);
+[[nodiscard]] ClusterView cluster_view_for(Modules& node, const Stream& client);
 
 // If this node has no cluster map, shows it at the address that `client` connected to.
 void fill_own_address(const Stream& client, ClusterView& view);

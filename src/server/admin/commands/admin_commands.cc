@@ -8,7 +8,7 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/modules.h"
-#include "server/admin/monitoring/follower_info.h"
+#include "server/admin/sentinel/client_role.h"
 #include "server/exec/exec.h"
 #include "server/exec/node_context.h"
 #include "server/interop/replicaof/replicaof.h"
@@ -133,9 +133,7 @@ void handle_time(NodeContext& context) {
 }
 
 void handle_role(NodeContext& context) {
-  const Replicaof& replica = context.node().replicaof;
-  if (replica.is_active()) return replica.write_role(context.reply());
-  write_master_role(context.node(), context.reply());
+  write_role_reply(context.node(), context.session().port, context.reply());
 }
 
 void handle_wait(NodeContext& context) {

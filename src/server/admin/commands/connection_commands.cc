@@ -5,24 +5,20 @@
 #include "command/args.h"
 #include "command/errors.h"
 #include "command/introspection.h"
+#include "server/admin/commands/hello_request.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/client_role.h"
 #include "server/admin/sentinel/foreign_sentinels.h"
 #include "server/exec/node_context.h"
-#include "server/interop/replicaof/replicaof.h"
-#include "server/settings/versions.h"
 
 namespace quoris::server {
 namespace {
 
 namespace errors = command::errors;
 
-// AUTH of HELLO and of itself: false if the reply is the error.
 bool log_in(NodeContext& context, std::string_view user, std::string_view password) {
-  if (context.node().exec.rights().log_in(context.session(), user, password, context.argument(0))) {
-    return true;
-  }
-  context.reply().error(errors::kWrongPass);
-  return false;
+  return context.node().exec.rights().log_in(context.session(), user, password,
+                                             context.argument(0));
 }
 
 // Also where HELLO is refused, and whatever stands before: the two words behind AUTH.
@@ -34,50 +30,14 @@ void redact_credentials(NodeContext& context) {
   }
 }
 
-// HELLO's options take effect one after the other, as far as they are right (a name is set though
-// what follows is refused). False if the reply is the error.
-bool apply_hello_options(NodeContext& context) {
-  for (size_t next = 2; next < context.count();) {
-    const std::string_view option = context.argument(next);
-    const size_t more = context.count() - next - 1;
-    if (command::is(option, "AUTH") && more >= 2) {
-      if (!log_in(context, context.argument(next + 1), context.argument(next + 2))) return false;
-      next += 3;
-    } else if (command::is(option, "SETNAME") && more >= 1) {
-      const std::string_view name = context.argument(next + 1);
-      if (!is_valid_client_name(name)) {
-        context.reply().error(errors::kBadClientName);
-        return false;
-      }
-      context.session().set_name(name);
-      next += 2;
-    } else {
-      // What was meant is not known; it may have been AUTH.
-      context.redact_from(next + 1);
-      context.reply().error(errors::hello_syntax(option));
-      return false;
-    }
-  }
-  return true;
-}
-
 void write_hello(NodeContext& context) {
   resp::ReplyWriter& reply = context.reply();
   const std::string& zone = context.node().runtime.values().rack;
-  reply.map(zone.empty() ? 7 : 8);
-  reply.bulk("server");
-  reply.bulk("redis");
-  reply.bulk("version");
-  reply.bulk(kRedisVersion);
-  reply.bulk("proto");
-  reply.integer(static_cast<int64_t>(reply.protocol()));
-  reply.bulk("id");
-  reply.integer(static_cast<int64_t>(raw(context.session().id())));
-  reply.bulk("mode");
-  reply.bulk(context.node().runtime.reports_cluster_mode(context.session().port) ? "cluster"
-                                                                                 : "standalone");
+  const bool is_cluster = context.node().runtime.reports_cluster_mode(context.session().port);
+  begin_hello_reply(reply, raw(context.session().id()), is_cluster ? "cluster" : "standalone",
+                    zone.empty() ? 2 : 3);
   reply.bulk("role");
-  reply.bulk(context.node().replicaof.is_active() ? "replica" : "master");
+  reply.bulk(reports_replica_role(context.node(), context.session().port) ? "replica" : "master");
   reply.bulk("modules");
   command::write_modules(reply);
   if (zone.empty()) return;
@@ -118,28 +78,27 @@ void handle_auth(NodeContext& context) {
     return;
   }
   const std::string_view user = with_user ? context.argument(1) : access::User::kDefaultName;
-  if (log_in(context, user, context.argument(with_user ? 2 : 1))) context.reply().ok();
+  if (!log_in(context, user, context.arguments().back())) {
+    return context.reply().error(errors::kWrongPass);
+  }
+  context.reply().ok();
 }
 
 void handle_hello(NodeContext& context) {
   Session& session = context.session();
-  resp::Protocol protocol = session.protocol;
-  if (context.count() > 1) {
-    redact_credentials(context);
-    const std::optional<int64_t> version = parse_int64(context.argument(1));
-    if (!version) {
-      context.redact_from(1);  // perhaps the version was forgotten
-      return context.reply().error(errors::kBadProtocolVersion);
-    }
-    if (*version != 2 && *version != 3) return context.reply().error(errors::kNoSuchProtocol);
-    protocol = *version == 2 ? resp::Protocol::resp2 : resp::Protocol::resp3;
-  }
-  if (!apply_hello_options(context)) return;
+  redact_credentials(context);
+  context.reply().set_protocol(session.protocol);
+  const auto protocol = apply_hello(
+      context.arguments(), context.reply(),
+      {.log_in = [&context](auto user, auto password) { return log_in(context, user, password); },
+       .set_name = [&session](std::string_view name) { session.set_name(name); },
+       .redact_from = [&context](size_t index) { context.redact_from(index); }});
+  if (!protocol) return;
   if (!session.authenticated) {
     return context.reply().error(errors::kHelloNeedsAuth);
   }
-  session.protocol = protocol;
-  context.reply().set_protocol(protocol);
+  session.protocol = *protocol;
+  context.reply().set_protocol(*protocol);
   write_hello(context);
 }
 

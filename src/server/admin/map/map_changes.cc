@@ -28,6 +28,7 @@ struct Waiter {
   bool has_changed = false;
   bool is_replayed = false;  // see CallerPolicy
   std::string error{};       // empty if all steps were applied
+  ChangeDone done{};         // set if there is no session
 };
 
 constexpr int kTries = 5;
@@ -38,6 +39,7 @@ LinkHooks* link_of_waiter(const Waiter& waiter) {
 }
 
 void end(const std::shared_ptr<Waiter>& waiter, std::string error) {
+  if (waiter->done) return waiter->done(std::move(error));
   Session* session = waiter->node.connections.clients().find(waiter->session);
   if (session == nullptr || !session->is_blocked()) return;
   // Apply the new map now, so that the client's next command sees the change.
@@ -142,6 +144,18 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
       });
   context.session().blocked().is_for_work = true;
   go_on(waiter);
+}
+
+std::shared_ptr<void> start_map_change(Modules& node, std::vector<ChangeStep> steps,
+                                       std::function<void(const ChangeDone&)> then,
+                                       ChangeDone done) {
+  auto waiter = std::make_shared<Waiter>(Waiter{.node = node,
+                                                .steps = std::move(steps),
+                                                .then = std::move(then),
+                                                .tries_left = kTries,
+                                                .done = std::move(done)});
+  go_on(waiter);
+  return waiter;
 }
 
 }  // namespace quoris::server

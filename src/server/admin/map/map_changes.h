@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@
 namespace quoris::server {
 
 class NodeContext;
+struct Modules;
 
 // Builds one change from the current map. Returns nullopt if no change is needed.
 using ChangeStep = std::function<std::optional<topology::MapChange>(const topology::ClusterMap&)>;
@@ -36,5 +38,10 @@ using ChangeDone = std::function<void(std::string error)>;
 void change_map(NodeContext& context, std::vector<ChangeStep> steps,
                 std::function<void(resp::ReplyWriter&)> reply = {},
                 std::function<void(const ChangeDone&)> then = {});
+
+// The same for a client without a session. Dropping the result skips the remaining steps and `done`.
+[[nodiscard]] std::shared_ptr<void> start_map_change(Modules& node, std::vector<ChangeStep> steps,
+                                                     std::function<void(const ChangeDone&)> then,
+                                                     ChangeDone done);
 
 }  // namespace quoris::server

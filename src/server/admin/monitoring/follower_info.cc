@@ -1,26 +1,14 @@
 #include "server/admin/monitoring/follower_info.h"
 
 #include <string>
-#include <vector>
 
 #include "server/admin/modules.h"
-#include "server/interop/followers/followers.h"
 #include "server/interop/journal/disk_backlog.h"
 #include "server/interop/journal/journal_client.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/stats/info_writer.h"
 
 namespace quoris::server {
-
-void write_follower_lines(Modules& node, InfoWriter& out) {
-  const std::vector<FollowerStatus> followers = node.followers->list();
-  out.add("connected_slaves", followers.size());
-  for (size_t i = 0; i < followers.size(); ++i) {
-    const FollowerStatus& one = followers[i];
-    out.line("slave{}:ip={},port={},state={},offset={},lag={}", i, one.host, one.port,
-             one.state_name(), one.acknowledged, one.silent_s);
-  }
-}
 
 void write_journal_fields(Modules& node, InfoWriter& out) {
   constexpr std::string_view kNoId = "0000000000000000000000000000000000000000";
@@ -45,21 +33,6 @@ void write_journal_fields(Modules& node, InfoWriter& out) {
   out.add("repl_backlog_disk_histlen", files.end - files.first);
   out.add("repl_backlog_disk_bytes", files.disk_bytes);
   out.add("repl_backlog_disk_seconds", node.disk_backlog->retained_s());
-}
-
-void write_master_role(Modules& node, resp::ReplyWriter& reply) {
-  std::vector<FollowerStatus> followers = node.followers->list();
-  std::erase_if(followers, [](const FollowerStatus& one) { return !one.is_online(); });
-  reply.array(3);
-  reply.bulk("master");
-  reply.integer(static_cast<int64_t>(node.journal.last_status().end));
-  reply.array(followers.size());
-  for (const FollowerStatus& one : followers) {
-    reply.array(3);
-    reply.bulk(one.host);
-    reply.bulk_integer(one.port);
-    reply.bulk_integer(static_cast<int64_t>(one.acknowledged));
-  }
 }
 
 }  // namespace quoris::server

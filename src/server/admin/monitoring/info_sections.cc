@@ -17,6 +17,7 @@
 #include "server/admin/monitoring/memory_figures.h"
 #include "server/admin/monitoring/table_report.h"
 #include "server/admin/monitoring/transaction_info.h"
+#include "server/admin/sentinel/client_role.h"
 #include "server/admin/verdict/verdict_report.h"
 #include "server/exec/min_replicas.h"
 #include "server/interop/followers/followers.h"
@@ -369,15 +370,14 @@ void write_stats(Modules& node, InfoWriter& out) {
   add_own_stats(node, out);
 }
 
-void write_replication(Modules& node, InfoWriter& out) {
+void write_replication(Modules& node, ClientPort port, InfoWriter& out) {
   const Replicaof& replica = node.replicaof;
-  out.add("role", replica.is_active() ? "slave" : "master");
-  if (replica.is_active()) replica.write_info(out);
-  write_follower_lines(node, out);
+  write_role_fields(node, port, out);
   if (requires_replicas(node.runtime.values()))
     out.add("min_slaves_good_slaves", fewest_good_replicas(node.runtime, node.storage));
   node.failover->write_state(out);
   write_journal_fields(node, out);
+  out.add("site_role", site_role(node));
   node.failover->write_more_info(out);
   if (replica.is_active()) replica.write_more_info(out);
   write_replica_info(node, out);
@@ -457,7 +457,7 @@ constexpr auto kSections = std::to_array<InfoSection>({
     {.name = "memory", .title = "Memory", .write = &write_memory},
     {.name = "persistence", .title = "Persistence", .write = &write_persistence},
     {.name = "stats", .title = "Stats", .write = &write_stats},
-    {.name = "replication", .title = "Replication", .write = &write_replication},
+    {.name = "replication", .title = "Replication", .write_for_port = &write_replication},
     {.name = "cpu", .title = "CPU", .write = &write_cpu},
     {.name = "modules", .title = "Modules", .write = &write_modules},
     {.name = "commandstats",

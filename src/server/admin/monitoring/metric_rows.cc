@@ -7,6 +7,7 @@
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/metrics.h"
 #include "server/admin/monitoring/scrape.h"
+#include "server/admin/sentinel/client_role.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/settings/client_port.h"
 #include "server/settings/versions.h"
@@ -31,7 +32,8 @@ void write_instance(const Scrape& scrape, MetricWriter& out) {
            {"maxmemory_policy", policy},
            {"tcp_port", std::to_string(client_port(node.runtime.values()))},
            {"run_id", node.runtime.run_id()},
-           {"process_id", std::to_string(host.pid)}},
+           {"process_id", std::to_string(host.pid)},
+           {"site_role", site_role(node)}},
           1);
 }
 

@@ -72,6 +72,7 @@ TableSizes table_sizes(Modules& node) {
     node.shared_data->report_tables(tables);
     node.cluster_admin->monitor().report_tables(tables);
     node.cluster_admin->master_queries().report_tables(tables);
+    node.cluster_admin->sentinel_port().report_tables(tables);
   }
   return tables;
 }

@@ -9,49 +9,67 @@
 #include "cluster/topology/client_master.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/tls_ports.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/modules.h"
-#include "server/admin/sentinel/sentinel_replies.h"
 
 namespace quoris::server {
-namespace {
 
-std::string host_and_port(const topology::Member& member) {
-  return fmt::format("{} {}", topology::client_host(member), member.addresses.client_port);
+MasterSwitches::Address MasterSwitches::address_of(const topology::Member& member) const {
+  const auto text = [&](bool is_tls) {
+    return fmt::format("{} {}", topology::client_host(member),
+                       topology::client_port(cluster_.map(), member, is_tls));
+  };
+  return {text(false), text(node_.runtime.values().tls_sentinel)};
 }
 
-}  // namespace
+MasterSwitches::Address MasterSwitches::current_master() const {
+  if (const auto& source = node_.runtime.upstream().source) {
+    const std::string text = fmt::format("{} {}", source->address.host, source->address.port);
+    return {text, text};
+  }
+  return address_of(*cluster_.map().find(topology::client_master(cluster_.map())));
+}
 
 void MasterSwitches::refresh() {
-  const topology::ClusterMap& map = cluster_.map();
-  if (map.version == seen_) return;
-  if (master_.empty()) master_ = host_and_port(*map.find(topology::client_master(map)));
+  const LogIndex version = cluster_.map().version;
+  if (version == seen_ && was_standby_ == node_.runtime.upstream().is_active()) return;
+  if (!master_) master_ = current_master();
   // A node that catches up after a restart does not announce the intermediate masters.
   if (!has_current_map(cluster_)) return;
-  seen_ = map.version;
+  seen_ = version;
   announce_master();
-  announce_lost_members();
+  announce_members();
 }
 
 void MasterSwitches::announce_master() {
-  const topology::ClusterMap& map = cluster_.map();
-  const std::string former =
-      std::exchange(master_, host_and_port(*map.find(topology::client_master(map))));
-  if (former != master_ && sole_master(node_) != topology::kNoNode) publish_switch(former, master_);
+  const Address former = std::exchange(*master_, current_master());
+  const bool is_standby = node_.runtime.upstream().is_active();
+  const bool involves_source = std::exchange(was_standby_, is_standby) || is_standby;
+  if (involves_source || sole_master(node_) != topology::kNoNode) publish_switch(former, *master_);
 }
 
-void MasterSwitches::announce_lost_members() {
-  const topology::ClusterMap& map = cluster_.map();
-  std::map<NodeNumber, std::string> living;
-  for (const topology::Member& member : map.members) {
-    const bool is_there = member.state != topology::MemberState::down &&
-                          member.state != topology::MemberState::joining;
-    if (is_there) living.emplace(member.number, host_and_port(member));
+void MasterSwitches::announce_members() {
+  const auto lived = std::exchange(living_, {});
+  const auto were_down = std::exchange(down_, {});
+  for (const topology::Member& member : cluster_.map().members) {
+    if (member.state == topology::MemberState::down) {
+      down_.insert(member.number);
+    } else if (member.state != topology::MemberState::joining) {
+      living_.emplace(member.number, address_of(member));
+    }
   }
-  living.swap(living_);
   const auto self = living_.find(cluster_.number());
-  if (self == living_.end() || sole_master(node_) != topology::kNoNode) return;
-  for (const auto& [number, address] : living) {
-    if (!living_.contains(number)) publish_switch(address, self->second);
+  if (self == living_.end() || was_standby_) return;
+  for (const auto& [number, address] : lived) {
+    if (living_.contains(number)) continue;
+    if (sole_master(node_) == topology::kNoNode) publish_switch(address, self->second);
+    publish_replica(SentinelChannel::sentinel_port, "+sdown", address, *master_);
+  }
+  for (const auto& [number, address] : living_) {
+    if (lived.empty() || lived.contains(number)) continue;
+    publish_replica(SentinelChannel::sentinel_port,
+                    were_down.contains(number) ? "-sdown" : "+slave", address, *master_);
   }
 }
 
@@ -85,22 +103,49 @@ void MasterSwitches::resign() {
 
 void MasterSwitches::announce_exit() {
   refresh();
+  if (node_.runtime.upstream().is_active()) return;
   const NodeNumber master = sole_master(node_);
   if (master != topology::kNoNode && master != cluster_.number()) return;
   const auto self = living_.find(cluster_.number());
   const topology::Member* const next = successor();
   if (self == living_.end() || next == nullptr) return;
-  publish_switch(self->second, host_and_port(*next));
+  publish_switch(self->second, address_of(*next));
 }
 
-void MasterSwitches::publish_switch(const std::string& from, const std::string& to) {
-  std::string replica = from;
-  std::ranges::replace(replica, ' ', ':');
-  for (const std::string& name : master_names(cluster_.map())) {
-    node_.exec.pubsub().deliver("+switch-master", fmt::format("{} {} {}", name, from, to));
+void MasterSwitches::publish_switch(const Address& from, const Address& to) {
+  const std::string& configured = node_.runtime.values().sentinel_master_name;
+  for (const auto channel : {SentinelChannel::data_port, SentinelChannel::sentinel_port}) {
+    const auto i = static_cast<size_t>(channel);
+    if (from[i] == to[i]) continue;
+    for (const std::string& name : master_names(cluster_.map(), configured, channel)) {
+      publish(channel, "+switch-master", fmt::format("{} {} {}", name, from[i], to[i]));
+    }
     // Redis Sentinel lists the old master as a replica next. node-redis reacts only to this event.
-    node_.exec.pubsub().deliver("+slave",
-                                fmt::format("slave {} {} @ {} {}", replica, from, name, to));
+    publish_replica(channel, "+slave", from, to);
+  }
+}
+
+void MasterSwitches::publish_replica(SentinelChannel channel, std::string_view event,
+                                     const Address& replica, const Address& master) {
+  const auto i = static_cast<size_t>(channel);
+  std::string label = replica[i];
+  std::ranges::replace(label, ' ', ':');
+  const std::string& configured = node_.runtime.values().sentinel_master_name;
+  for (const std::string& name : master_names(cluster_.map(), configured, channel)) {
+    publish(channel, event,
+            replica == master
+                ? fmt::format("master {} {}", name, master[i])
+                : fmt::format("slave {} {} @ {} {}", label, replica[i], name, master[i]));
+  }
+}
+
+void MasterSwitches::publish(SentinelChannel channel, std::string_view event,
+                             std::string_view message) {
+  if (channel == SentinelChannel::sentinel_port) {
+    node_.cluster_admin->sentinel_port().publish(event, message);
+  } else if (node_.runtime.values().sentinel_port == 0 ||
+             node_.runtime.reports_cluster_mode(ClientPort::usual)) {
+    node_.exec.pubsub().deliver(event, message);
   }
 }
 

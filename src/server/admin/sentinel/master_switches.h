@@ -2,14 +2,19 @@
 // when the client master changes, and passes that role on when this node stops.
 //
 // Where each node names itself as master (cluster_view.h), the loss of any other member is
-// announced as a switch to this node.
+// announced as a switch to this node. A standby announces only its source.
 #pragma once
 
+#include <array>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 
 #include "base/ids.h"
 #include "cluster/topology/cluster_map.h"
+#include "server/admin/sentinel/sentinel_view.h"
 
 namespace quoris::member {
 class Member;
@@ -35,17 +40,27 @@ class MasterSwitches {
   void announce_exit();
 
  private:
+  // "host port" for each SentinelChannel. They differ if only `sentinel-port` uses TLS.
+  using Address = std::array<std::string, 2>;
+
+  [[nodiscard]] Address address_of(const topology::Member& member) const;
+  [[nodiscard]] Address current_master() const;
   void announce_master();
-  void announce_lost_members();
+  void announce_members();
   // Returns another member that is up and healthy, or null if there is none.
   [[nodiscard]] const topology::Member* successor() const;
-  void publish_switch(const std::string& from, const std::string& to);
+  void publish_switch(const Address& from, const Address& to);
+  void publish_replica(SentinelChannel channel, std::string_view event, const Address& replica,
+                       const Address& master);
+  void publish(SentinelChannel channel, std::string_view event, std::string_view message);
 
   Modules& node_;
   member::Member& cluster_;
   LogIndex seen_{0};
-  std::map<NodeNumber, std::string> living_;  // host and port of live members, as of `seen_`
-  std::string master_;                        // host and port of the last known client master
+  std::map<NodeNumber, Address> living_;  // the live members, as of `seen_`
+  std::set<NodeNumber> down_;             // the members that are down, as of `seen_`
+  std::optional<Address> master_;         // the last known master
+  bool was_standby_ = false;
 };
 
 }  // namespace quoris::server

@@ -1,4 +1,4 @@
-// Handlers of SENTINEL. Their table rows are in admin/rows/sentinel_rows.cc.
+// Handlers of SENTINEL on the data ports. Their rows are in admin/rows/sentinel_rows.cc.
 //
 // A standalone node does not have the command, like a redis-server that is not a Sentinel.
 // REQUIRES, for each handler: the arity is correct (the dispatcher checks it).

@@ -97,7 +97,7 @@ void find_limits(Modules& node, RaisedConditions& found) {
       node.storage.counted_memory() > values.maxmemory / 100 * kMemoryHighPercent) {
     found.raise(Condition::memory_high);
   }
-  if (node.connections.clients().count() * 100 >
+  if (node.connections.clients().count_on_all_ports() * 100 >
       static_cast<uint64_t>(values.maxclients) * kConnectionsHighPercent) {
     found.raise(Condition::connections_high);
   }

@@ -395,7 +395,8 @@ SourceStatus LinkHolder::status() const {
               source_.is_fenced() && stream_.journal().is_on() ? stream_.stored() : applied,
           .source_time_ms = memory_.source_time_ms,
           .needs_operator = !stop_reason_.empty(),
-          .missing_data = memory_.missing_data};
+          .missing_data = memory_.missing_data,
+          .peer = phase() == SourceStatus::Phase::up ? format_host_port(address_) : ""};
 }
 
 }  // namespace quoris::server

@@ -53,7 +53,7 @@ void SourceReports::publish(SourceStatus status) {
   const member::Notification report{
       .kind = member::Notification::Kind::link_status,
       .subject = {},
-      .text = encode_fields(last_) + encode_fields(last_.missing_data)};
+      .text = encode_fields(last_) + encode_fields(last_.missing_data) + encode_fields(last_.peer)};
   const member::Member& cluster = *runtime_.cluster();
   for (const topology::Member& peer : cluster.map().members) {
     if (peer.number == cluster.number() || peer.state == topology::MemberState::down) continue;
@@ -66,6 +66,7 @@ void SourceReports::receive(std::string_view report) {
   FieldReader reader(report);
   if (!reader.get(status) || status.generation < runtime_.upstream().generation()) return;
   if (!reader.get(status.missing_data)) status.missing_data = status.not_taken_kinds;  // 0.4.0
+  if (!reader.get(status.peer)) status.peer.clear();
   last_ = std::move(status);
   last_ns_ = runtime_.env().clock.monotonic_ns();
 }

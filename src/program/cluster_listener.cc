@@ -1,4 +1,4 @@
-#include "program/slots_listener.h"
+#include "program/cluster_listener.h"
 
 #include <utility>
 
@@ -6,6 +6,14 @@ namespace quoris::program {
 
 using server::ClientPort;
 using server::SettingValues;
+
+namespace {
+
+uint16_t port_to_announce(int64_t port, int64_t mapped) {
+  return static_cast<uint16_t>(port != 0 && mapped != 0 ? mapped : port);
+}
+
+}  // namespace
 
 Status check_slots_ports(const SettingValues& values) {
   if (values.slots_replica_port != 0 && values.slots_port == 0) {
@@ -18,19 +26,22 @@ Status check_slots_ports(const SettingValues& values) {
 }
 
 topology::SlotsPorts announced_slots_ports(const SettingValues& values) {
-  const auto announced = [](int64_t port, int64_t mapped) {
-    return static_cast<uint16_t>(port != 0 && mapped != 0 ? mapped : port);
-  };
   return {
-      .master = announced(values.slots_port, values.cluster_announce_slots_port),
-      .tls_master = announced(values.tls_slots_port, values.cluster_announce_tls_slots_port),
-      .replica = announced(values.slots_replica_port, values.cluster_announce_slots_replica_port),
-      .tls_replica =
-          announced(values.tls_slots_replica_port, values.cluster_announce_tls_slots_replica_port)};
+      .master = port_to_announce(values.slots_port, values.cluster_announce_slots_port),
+      .tls_master = port_to_announce(values.tls_slots_port, values.cluster_announce_tls_slots_port),
+      .replica =
+          port_to_announce(values.slots_replica_port, values.cluster_announce_slots_replica_port),
+      .tls_replica = port_to_announce(values.tls_slots_replica_port,
+                                      values.cluster_announce_tls_slots_replica_port)};
 }
 
-std::vector<SlotsListener::Kind> SlotsListener::configured(const SettingValues& values) {
+uint16_t announced_sentinel_port(const SettingValues& values) {
+  return port_to_announce(values.sentinel_port, values.cluster_announce_sentinel_port);
+}
+
+std::vector<ClusterListener::Kind> ClusterListener::configured(const SettingValues& values) {
   std::vector<Kind> kinds = {
+      {.is_tls = values.tls_sentinel, .number = values.sentinel_port},
       {.role = ClientPort::slots, .is_tls = false, .number = values.slots_port},
       {.role = ClientPort::slots, .is_tls = true, .number = values.tls_slots_port},
       {.role = ClientPort::slots_replica, .is_tls = false, .number = values.slots_replica_port},
@@ -39,9 +50,10 @@ std::vector<SlotsListener::Kind> SlotsListener::configured(const SettingValues& 
   return kinds;
 }
 
-SlotsListener::SlotsListener(const Context& context, const Kind& kind,
-                             const tls::ServerTerms& terms)
+ClusterListener::ClusterListener(const Context& context, const Kind& kind,
+                                 const tls::ServerTerms& terms)
     : clients_(context.clients),
+      sentinel_(context.sentinel),
       kind_(kind),
       tls_acceptor_(context.encryption.around(context.timers), context.encryption.context(), terms,
                     *this),
@@ -52,10 +64,11 @@ SlotsListener::SlotsListener(const Context& context, const Kind& kind,
                         : net::Listener::Context{
                               .loop = context.loop, .acceptor = *this, .log = context.log}) {}
 
-StreamHandler* SlotsListener::accept(std::unique_ptr<Stream> stream) {
-  return clients_.accept_at(kind_.role, std::move(stream));
+StreamHandler* ClusterListener::accept(std::unique_ptr<Stream> stream) {
+  if (!kind_.role) return sentinel_.accept(std::move(stream));
+  return clients_.accept_at(*kind_.role, std::move(stream));
 }
 
-void SlotsListener::on_unserved() { clients_.on_unserved(); }
+void ClusterListener::on_unserved() { clients_.on_unserved(); }
 
 }  // namespace quoris::program

@@ -1,10 +1,11 @@
-// The slots ports of a cluster node, plain and with TLS: their settings and their listeners.
+// The client ports that only a cluster node has: the slots ports and `sentinel-port`.
 //
-// Their connections are ordinary sessions, which only remember the port that they came through.
+// Connections to a slots port are ordinary sessions, which only remember their port.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/result.h"
@@ -21,9 +22,10 @@ namespace quoris::program {
 
 // Returns the ports that clients are told.
 [[nodiscard]] topology::SlotsPorts announced_slots_ports(const server::SettingValues& values);
+[[nodiscard]] uint16_t announced_sentinel_port(const server::SettingValues& values);
 
-// One configured port. It passes connections on to `clients`, after the TLS handshake if any.
-class SlotsListener final : private StreamAcceptor {
+// One configured port. It passes connections on, after the TLS handshake if any.
+class ClusterListener final : private StreamAcceptor {
  public:
   // All of these outlive the listener.
   struct Context {
@@ -31,11 +33,12 @@ class SlotsListener final : private StreamAcceptor {
     Timers& timers;
     Encryption& encryption;
     server::Clients& clients;
+    StreamAcceptor& sentinel;
     Log& log;
   };
 
   struct Kind {
-    server::ClientPort role = server::ClientPort::slots;
+    std::optional<server::ClientPort> role{};  // unset for `sentinel-port`
     bool is_tls = false;
     int64_t number = 0;
   };
@@ -43,7 +46,7 @@ class SlotsListener final : private StreamAcceptor {
   // Returns the ports that the settings ask for.
   [[nodiscard]] static std::vector<Kind> configured(const server::SettingValues& values);
 
-  SlotsListener(const Context& context, const Kind& kind, const tls::ServerTerms& terms);
+  ClusterListener(const Context& context, const Kind& kind, const tls::ServerTerms& terms);
 
   [[nodiscard]] const Kind& kind() const { return kind_; }
 
@@ -58,6 +61,7 @@ class SlotsListener final : private StreamAcceptor {
   void on_unserved() override;
 
   server::Clients& clients_;
+  StreamAcceptor& sentinel_;
   Kind kind_;
   tls::TlsAcceptor tls_acceptor_;  // idle on a plain port
   TcpPort port_;

@@ -1,0 +1,151 @@
+#include "server/admin/sentinel/client_role.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/conditions/table.h"
+#include "cluster/member/member.h"
+#include "server/admin/modules.h"
+#include "server/admin/sentinel/sentinel_view.h"
+#include "server/admin/verdict/node_conditions.h"
+#include "server/interop/followers/followers.h"
+#include "server/interop/journal/journal_client.h"
+#include "server/interop/replicaof/replicaof.h"
+#include "server/routing/shared_data.h"
+#include "server/stats/info_writer.h"
+
+namespace quoris::server {
+namespace {
+
+bool has_sentinel_roles(Modules& node, ClientPort port) {
+  return node.runtime.values().sentinel_port != 0 && node.runtime.cluster() != nullptr &&
+         node.runtime.client_mode(port) != ClusterClientMode::slots;
+}
+
+bool can_serve_clients(Modules& node) {
+  // A standalone node answers as Redis does, and a founder only delays its first commands.
+  if (node.runtime.cluster() == nullptr || node.runtime.gate().has(GateReason::founding))
+    return true;
+  if (node.shared_data != nullptr && node.shared_data->isolation().is_isolated()) return false;
+  const RaisedConditions conditions = node_conditions(node);
+  return std::ranges::none_of(conditions.all(), [](const auto& raised) {
+    const ConditionRow& row = condition_row(raised.first);
+    return row.is_unready && row.is_unavailable;
+  });
+}
+
+struct MasterLink {
+  HostPort master{.host = "?", .port = 0};
+  bool is_up = false;
+};
+
+MasterLink link_to_announced_master(Modules& node) {
+  const member::Member& cluster = *node.runtime.cluster();
+  const NodeNumber number = sole_master(node);
+  if (number == topology::kNoNode || number == cluster.number()) return {};
+  const topology::Member& master = *cluster.map().find(number);
+  return {.master = {.host = topology::client_host(master), .port = master.addresses.client_port},
+          .is_up = master.state != topology::MemberState::down && can_serve_clients(node)};
+}
+
+// Returns the members that this node lists as its replicas. They point into the cluster's map.
+std::vector<const topology::Member*> member_replicas(Modules& node, ClientPort port) {
+  if (!has_sentinel_roles(node, port) || reports_replica_role(node, port)) return {};
+  return living_except(cluster_view(node), node.runtime.cluster()->number());
+}
+
+void write_member_link(Modules& node, InfoWriter& out) {
+  const MasterLink link = link_to_announced_master(node);
+  const uint64_t offset = node.journal.last_status().end;
+  out.add("master_host", link.master.host);
+  out.add("master_port", link.master.port);
+  const SourceStatus status{
+      .phase = link.is_up ? SourceStatus::Phase::up : SourceStatus::Phase::down,
+      .read_offset = offset,
+      .applied_offset = offset,
+      .silent_s = 0};
+  status.write_info(out);
+  out.add("slave_priority", 0);  // a Redis Sentinel must never promote a single member
+  out.add("slave_read_only", 0);
+  out.add("replica_announced", 1);
+}
+
+// Followers come first, so that their numbers don't depend on the node that is asked.
+void write_slave_lines(Modules& node, ClientPort port, InfoWriter& out) {
+  const std::vector<FollowerStatus> followers = node.followers->list();
+  const std::vector<const topology::Member*> members = member_replicas(node, port);
+  out.add("connected_slaves", followers.size() + members.size());
+  size_t index = 0;
+  for (const FollowerStatus& one : followers) {
+    out.line("slave{}:ip={},port={},state={},offset={},lag={}", index++, one.host, one.port,
+             one.state_name(), one.acknowledged, one.silent_s);
+  }
+  for (const topology::Member* member : members) {
+    out.line("slave{}:ip={},port={},state=online,offset={},lag=0,member={}", index++,
+             topology::client_host(*member), member->addresses.client_port,
+             node.journal.last_status().end, member->name);
+  }
+}
+
+void write_master_role(Modules& node, ClientPort port, resp::ReplyWriter& reply) {
+  std::vector<FollowerStatus> followers = node.followers->list();
+  std::erase_if(followers, [](const FollowerStatus& one) { return !one.is_online(); });
+  const std::vector<const topology::Member*> members = member_replicas(node, port);
+  const uint64_t end = node.journal.last_status().end;
+  const auto add = [&reply](std::string_view host, int64_t number, uint64_t offset) {
+    reply.array(3);
+    reply.bulk(host);
+    reply.bulk_integer(number);
+    reply.bulk_integer(static_cast<int64_t>(offset));
+  };
+  reply.array(3);
+  reply.bulk("master");
+  reply.integer(static_cast<int64_t>(end));
+  reply.array(followers.size() + members.size());
+  for (const FollowerStatus& one : followers) add(one.host, one.port, one.acknowledged);
+  for (const topology::Member* member : members) {
+    add(topology::client_host(*member), member->addresses.client_port, end);
+  }
+}
+
+}  // namespace
+
+bool reports_replica_role(Modules& node, ClientPort port) {
+  if (node.replicaof.is_active()) return true;
+  if (!has_sentinel_roles(node, port)) return false;
+  const member::Member& cluster = *node.runtime.cluster();
+  return !cluster.is_member() || sole_master(node) != cluster.number() ||
+         !has_current_map(cluster) || !can_serve_clients(node);
+}
+
+std::string_view site_role(const Modules& node) {
+  return node.replicaof.is_active() ? "standby" : "source";
+}
+
+void write_role_fields(Modules& node, ClientPort port, InfoWriter& out) {
+  if (node.replicaof.is_active()) {
+    out.add("role", "slave");
+    node.replicaof.write_info(out);
+  } else if (reports_replica_role(node, port)) {
+    out.add("role", "slave");
+    write_member_link(node, out);
+  } else {
+    // Not `slave`, which tools and scripts from before `site_role` take for a demoted site.
+    out.add("role", can_serve_clients(node) ? "master" : "unavailable");
+  }
+  write_slave_lines(node, port, out);
+}
+
+void write_role_reply(Modules& node, ClientPort port, resp::ReplyWriter& reply) {
+  if (node.replicaof.is_active()) return node.replicaof.write_role(reply);
+  if (!reports_replica_role(node, port)) return write_master_role(node, port, reply);
+  const MasterLink link = link_to_announced_master(node);
+  reply.array(5);
+  reply.bulk("slave");
+  reply.bulk(link.master.host);
+  reply.integer(link.master.port);
+  reply.bulk(link.is_up ? "connected" : "connect");
+  reply.integer(link.is_up ? static_cast<int64_t>(node.journal.last_status().end) : -1);
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,27 @@
+// The role that a node reports to client libraries and load balancers, in INFO, ROLE and HELLO.
+//
+// With `sentinel-port`, only the announced master calls itself master. Otherwise every node does.
+// The role never decides whether a write is accepted. Tools read `site_role` (base/site_role.h).
+#pragma once
+
+#include <string_view>
+
+#include "resp/reply_writer.h"
+#include "server/runtime/caller.h"
+
+namespace quoris::server {
+
+class InfoWriter;
+struct Modules;
+
+[[nodiscard]] bool reports_replica_role(Modules& node, ClientPort port);
+
+// Returns "source" or "standby".
+[[nodiscard]] std::string_view site_role(const Modules& node);
+
+// Writes the fields of INFO replication from `role` to the last replica.
+void write_role_fields(Modules& node, ClientPort port, InfoWriter& out);
+
+void write_role_reply(Modules& node, ClientPort port, resp::ReplyWriter& reply);
+
+}  // namespace quoris::server

@@ -1,0 +1,87 @@
+#include "server/admin/sentinel/drill.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "cluster/member/contract/timing.h"
+#include "cluster/member/member.h"
+#include "cluster/topology/client_master.h"
+#include "cluster/topology/degraded.h"
+#include "cluster/topology/failover_drill.h"
+#include "command/sentinel_errors.h"
+#include "server/admin/modules.h"
+
+namespace quoris::server {
+namespace {
+
+// Returns the next healthy member after the master, so that repeated drills visit every node.
+NodeNumber next_master(const member::Member& cluster, NodeNumber master) {
+  NodeNumber lowest = topology::kNoNode;
+  for (const topology::Member& member : cluster.map().members) {
+    const bool is_fit = member.state == topology::MemberState::up && !member.departs &&
+                        !topology::is_degraded(cluster.map(), member.number) &&
+                        (member.number == cluster.number() || cluster.is_well(member.number));
+    if (!is_fit || member.number == master) continue;
+    if (member.number > master) return member.number;
+    if (lowest == topology::kNoNode) lowest = member.number;
+  }
+  return lowest;
+}
+
+// Waits until `former` is no longer the master, and then makes it disconnect its clients.
+void await_handover(Runtime& runtime, NodeNumber former, uint64_t waited_us,
+                    const ChangeDone& done) {
+  member::Member& cluster = *runtime.cluster();
+  if (topology::client_master(cluster.map()) != former) {
+    const topology::Member* const replaced = cluster.map().find(former);
+    if (replaced == nullptr) return done({});
+    return cluster.propose(topology::record_drill(cluster.map(), *replaced),
+                           [done](const auto& /*result*/) { done({}); });
+  }
+  if (waited_us > member::timing().transfer_retry_us) {
+    return done(std::string(command::errors::kNoGoodReplica));
+  }
+  const uint64_t tick_us = member::timing().tick_us;
+  static_cast<void>(runtime.env().timers.schedule(
+      tick_us, [=, &runtime] { await_handover(runtime, former, waited_us + tick_us, done); }));
+}
+
+// With one partition the master is the primary, which drains its requests before it hands over.
+Drill plan_primary_handover(Runtime& runtime, NodeNumber master) {
+  if (!runtime.cluster()->supports(topology::Feature::handover_requests)) {
+    return {.refusal = command::errors::kMasterIsPrimary};
+  }
+  return {.steps = {&topology::request_handover},
+          .then = [&runtime, master](const ChangeDone& done) {
+            await_handover(runtime, master, 0, done);
+          }};
+}
+
+}  // namespace
+
+Drill plan_drill(Modules& node, std::string_view name, SentinelChannel channel) {
+  const member::Member& cluster = *node.runtime.cluster();
+  const std::string& configured = node.runtime.values().sentinel_master_name;
+  if (!cluster.is_member() ||
+      std::ranges::count(master_names(cluster.map(), configured, channel), name) == 0) {
+    return {.refusal = command::errors::kNoSuchMaster};
+  }
+  const NodeNumber master = sole_master(node);
+  if (master == topology::kNoNode) return {.refusal = command::errors::kEveryNodeIsMaster};
+  const NodeNumber next = next_master(cluster, master);
+  if (next == topology::kNoNode) return {.refusal = command::errors::kNoGoodReplica};
+  if (cluster.map().partitions.size() == 1) return plan_primary_handover(node.runtime, master);
+  using Change = std::optional<topology::MapChange>;
+  // The role moves first, so that a disconnected client finds the new master.
+  return {.steps = {[next](const topology::ClusterMap& map) -> Change {
+                      return topology::record_client_master(map, next);
+                    },
+                    [master](const topology::ClusterMap& map) -> Change {
+                      const topology::Member* const former = map.find(master);
+                      if (former == nullptr) return std::nullopt;
+                      return topology::record_drill(map, *former);
+                    }}};
+}
+
+}  // namespace quoris::server
