@@ -21,11 +21,13 @@ Status Failover::restore_role() {
   if (node_.runtime.cluster() != nullptr) return ok();
   const auto stored = role_file_.load();
   if (!stored) return stored.error();
-  if (const std::optional<SourceSetting>& source = *stored;
-      source && !source->handover_id.empty()) {
+  const std::optional<SourceSetting>& source = *stored;
+  if (source && !source->handover_id.empty()) {
     node_.replicaof.hand_over(source->address, source->handover_id, source->is_handover_forced);
   }
   node_.replicaof.look();
+  std::optional<SourceSetting>& followed = node_.runtime.upstream().source;
+  if (source && followed) followed->other_addresses = source->other_addresses;
   return ok();
 }
 

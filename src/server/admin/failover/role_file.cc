@@ -10,6 +10,10 @@
 #include "persistence/record_file.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "base/text.h"
+#include "base/join_strings.h"
+#include <vector>
+#include <algorithm>
 
 namespace quoris::server {
 
@@ -78,6 +82,9 @@ Result<std::optional<SourceSetting>> RoleFile::load() {
   source = SourceSetting{.address = runtime_.values().replicaof,
                          .handover_id = field("handover"),
                          .is_handover_forced = field("forced") == "yes"};
+  for (const std::string& word : split_arguments(field("members")).value_or(std::vector<std::string>())) {
+    if (const Result<HostPort> address = parse_host_port(word)) source->other_addresses.push_back(*address);
+  }
   return source;
 }
 
@@ -98,6 +105,11 @@ Status RoleFile::store(const std::optional<SourceSetting>& source) {
   if (source && !source->handover_id.empty()) {
     record.add("handover", source->handover_id);
     record.add("forced", source->is_handover_forced ? "yes" : "no");
+  }
+  if (source && !source->other_addresses.empty()) {
+    std::vector<std::string> members(source->other_addresses.size());
+    std::ranges::transform(source->other_addresses, members.begin(), format_host_port);
+    record.add("members", join_strings(members, " "));
   }
   std::string text = persistence::record_text(kRoleFileKind, record);
   if (text == stored_) return ok();
