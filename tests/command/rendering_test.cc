@@ -238,6 +238,18 @@ TEST_CASE("rendering: a follower takes an iid again that only its source has for
   CHECK(pair.follower.node("XADD s IDMP p i * f 3") == id);
 }
 
+TEST_CASE("rendering: the requests of one batch are appended together", "[command]") {
+  Pair pair;
+  for (const std::string line : {"SET a 1", "MSET b 2 c 3", "SET d 4", "SET e 5", "SET f 6"}) {
+    if (line == "SET e 5") pair.source.db = DbIndex{1};
+    pair.source(line);
+    pair.outbox.open_text().end_unit();
+  }
+  CHECK(pair.show() == "SET a 1; MULTI; SET b 2; SET c 3; EXEC; SET d 4; SET e 5; SET f 6");
+  REQUIRE(pair.units.size() == 2);
+  CHECK(pair.units[1].first_db == DbIndex{1});
+}
+
 TEST_CASE("rendering: each partition has its own unit, and hidden keyspaces have none",
           "[command]") {
   constexpr store::PartitionLayout kLayout(PartitionCapacity{2});

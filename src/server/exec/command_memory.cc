@@ -21,10 +21,10 @@ constexpr uint64_t kOrdinaryCommandBytes = kMiB;
 // another. A transaction across partitions also has its steps and prepare records.
 constexpr uint64_t kBatchCopies = 2;
 constexpr uint64_t kBatchCopiesAtSequencer = 6;
-// A batch's text is also in its own buffer and in the journal.
-constexpr uint64_t kTextCopies = 2 + kBatchCopies;
-// With many partitions it is also in a spool, and twice on its way to the journal's owner.
-constexpr uint64_t kSpooledTextCopies = kTextCopies + 3;
+// A batch's text is also in the journal. Its own buffer is freed before the batch is copied.
+constexpr uint64_t kTextCopies = 1 + kBatchCopies;
+// With many partitions it is also in the outbox and a spool, and twice on its way to the owner.
+constexpr uint64_t kSpooledTextCopies = kTextCopies + 4;
 
 // The code is not OOM, because that tells a client that nothing has happened.
 constexpr std::string_view kReplyOfWriteDropped =

@@ -8,6 +8,7 @@
 #include "base/large_bytes.h"
 #include "base/text.h"
 #include "store/journal/unportable_commands.h"
+#include <cstring>
 
 namespace quoris::store {
 
@@ -50,6 +51,25 @@ size_t CommandText::end_unit() {
                     .begin = open_.begin + (is_transaction ? 0 : kUnitOpening.size()),
                     .end = size_});
   open_.commands = 0;
+  return ended_.size();
+}
+
+size_t CommandText::join_units() {
+  if (end_unit() < 2 || size_ > kLargeItemBytes) return ended_.size();
+  const auto is_plain = [](const TextUnit& one) { return !one.is_global && !one.is_lost; };
+  auto last = ended_.begin();
+  for (const EndedUnit& next : std::span(ended_).subspan(1)) {
+    if (next.unit.partition != last->unit.partition || next.unit.first_db != last->unit.last_db ||
+        !is_plain(next.unit) || !is_plain(last->unit)) {
+      *++last = next;
+      continue;
+    }
+    std::memmove(bytes_.data() + last->end, bytes_.data() + next.begin, next.end - next.begin);
+    last->end += next.end - next.begin;
+    last->unit.last_db = next.unit.last_db;
+    last->unit.unportable += next.unit.unportable;
+  }
+  ended_.erase(last + 1, ended_.end());
   return ended_.size();
 }
 

@@ -67,6 +67,10 @@ class CommandText final : public CommandSink {
   // Ends the current unit, so that the next request gets its own. Returns the number of units.
   size_t end_unit();
 
+  // Like end_unit(), but then joins consecutive small units of a partition and a database, so that
+  // a bundle of requests costs the journal one append. Marks are no longer valid.
+  size_t join_units();
+
   // The view is valid until the next change. REQUIRES: index < end_unit().
   [[nodiscard]] TextUnit unit(size_t index) const;
 

@@ -21,7 +21,7 @@ void Outbox::set_text_listener(TextListener* listener, std::optional<PartitionLa
 }
 
 void Outbox::hand_on_text() {
-  const size_t units = text_.end_unit();
+  const size_t units = text_.join_units();
   for (size_t i = 0; i < units && text_listener_ != nullptr; ++i) {
     text_listener_->on_text(text_.unit(i));
   }
