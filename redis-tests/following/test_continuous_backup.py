@@ -6,17 +6,18 @@ import re
 import subprocess
 import tarfile
 import unittest
+from pathlib import Path
 
-from support.cluster import SHARDED
+from support.cluster import LEAVE_S, SHARDED
 from support.datasets.all_types import fill
 from support.datasets.stored_data import FOLDER
 from support.fixtures.bank import Bank
 from support.fixtures.restoring import moment
 from support.fixtures.saving import LOG
 from support.fixtures.tools import ToolTest, url
-from support.following import PATIENCE_S, FollowingTest, call
+from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs
 from support.generators.random_writes import Features, RandomWrites
-from support.harness import QUORIS, clean_environment, wait_until
+from support.harness import QUORIS, clean_environment, start_quoris, wait_until
 
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
 
@@ -188,6 +189,55 @@ class ThreeNodes(ContinuousTest):
         self.catch_up(others[0])
         self.quoris("restore", self.backup, "--before-flush", *self.to)
         self.check_books(self.target, bank.acknowledged)
+
+
+class BesideAStandby(ContinuousTest):
+    def attach(self, node):
+        """Starts the backup, and returns a standby."""
+        standby = start_quoris("--appendonly", "yes")
+        self.addCleanup(standby.stop)
+        follow(standby, node)
+        self.follow(node)
+        return standby
+
+    def test_both_outlive_the_nodes_that_they_began_with(self):
+        cluster = self.cluster(1)
+        old, = cluster.nodes
+        standby = self.attach(old)
+        new = cluster.add()
+        new.begin()
+        cluster.wait_agreed(2, PATIENCE_S)
+        self.wait(lambda: self.said().count("following") > 1)
+        self.wait(lambda: any(new.address in path.read_text()
+                              for path in Path(standby.folder).rglob("quoris.role")))
+        new.call("CLUSTER", "LEAVE", old.name, "FORCE")
+        old.wait_for_the_end(LEAVE_S + PATIENCE_S)
+        catch_up(standby, new)
+        standby.kill()
+        standby.start()
+        catch_up(standby, new)
+        self.check_current(new)
+        self.assertEqual(full_syncs([new]), 0)
+
+    def test_a_flush_node_by_node_is_followed_and_can_be_undone(self):
+        nodes = self.cluster(3, "--partitions", "16").nodes
+        call(nodes[0], "MSET", *range(200))
+        standby = self.attach(nodes[0])
+
+        def set_mode(mode):
+            for node in nodes:
+                call(node, "CONFIG", "SET", "cluster-client-mode", mode)
+
+        set_mode("slots")
+        for node in nodes:
+            call(node, "FLUSHALL")
+        set_mode("any")
+        self.assertLess(call(nodes[0], "DBSIZE"), 100)
+        self.assert_same(standby, nodes[0])
+        self.catch_up(nodes[0])
+        self.assertEqual(full_syncs(nodes), 2)
+        self.quoris("restore", self.backup, "--before-flush", *self.to)
+        self.assertEqual(call(self.target, "DBSIZE"), 100)
 
 
 class Sharded(ThreeNodes):

@@ -27,6 +27,12 @@ class StandaloneStandby(FollowingTest):
         self.addCleanup(node.stop)
         return node
 
+    def test_it_announces_the_configured_address(self):
+        source = self.node()
+        standby = self.site("--replica-announce-ip", "localhost", "--slave-announce-port", "7")
+        follow(standby[0], source)
+        self.assertIn("ip=localhost,port=7,", info_of(source)["slave0"])
+
     def test_its_follower_continues_after_the_promotion(self):
         source, standby, follower = self.node(), self.site(), self.redis()
         follow(standby[0], source)

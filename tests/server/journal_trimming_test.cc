@@ -36,4 +36,15 @@ TEST_CASE("journal trimming: a reader may be three large writes behind", "[serve
   CHECK(trimming.keep_from(5'000, kLimits) == 4'850);
 }
 
+TEST_CASE("journal trimming: the fastest disk sets the pace, unless it is stuck", "[server]") {
+  JournalTrimming trimming;
+  CHECK_FALSE(trimming.is_ahead_of_disks(1'000, kLimits));
+  trimming.note_stored(990);
+  trimming.note_stored(900);
+  CHECK_FALSE(trimming.is_ahead_of_disks(1'000, kLimits));
+  CHECK(trimming.is_ahead_of_disks(1'050, kLimits));
+  pass_six_seconds(trimming);
+  CHECK_FALSE(trimming.is_ahead_of_disks(1'050, kLimits));
+}
+
 }  // namespace quoris::server::journal_trimming_test

@@ -56,6 +56,43 @@ TEST_CASE("stored journal: a replica has the same bytes around every chunk bound
   CHECK(pair.other.db(kStandaloneJournalDb).size() == 0);
 }
 
+TEST_CASE("stored journal: a batch keeps the chunks that it has borrowed", "[store]") {
+  Pair pair;
+  const std::string bytes(3 * kChunk, 'b');
+  pair.change([&] {
+    pair.journal.reset({.id = "a"}, 0);
+    pair.journal.append(bytes);
+    pair.journal.trim(UINT64_MAX);
+  });
+  CHECK((pair.copy.read(0, UINT64_MAX) == bytes));
+  pair.change([&] {
+    pair.journal.append(bytes);
+    const size_t index = pair.outbox.open_batch().size() - 2;
+    pair.journal.trim(UINT64_MAX);
+    CHECK(pair.journal.status().first == bytes.size());
+    pair.journal.reset({.id = "b"}, 0);
+    pair.journal.append(std::string(6 * kChunk, 'c'));
+    CHECK((pair.outbox.open_batch()[index].value == bytes.substr(0, kChunk)));
+  });
+}
+
+TEST_CASE("stored journal: checksums confirm a prefix, but not another primary's bytes", "[store]") {
+  Pair pair;
+  Outbox unreplicated;
+  StoredJournal deposed(pair.other, unreplicated, kStandaloneJournalDb);
+  pair.change([&] {
+    pair.journal.reset({.id = "a"}, 0);
+    pair.journal.append(std::string(kChunk + 9, 'a'));
+  });
+  const uint64_t prefix = pair.copy.checksum(5, kChunk);
+  unreplicated.begin();
+  deposed.append(std::string(kChunk, 'x'));
+  pair.outbox.remove_listener(pair);
+  pair.change([&] { pair.journal.append(std::string(kChunk, 'y')); });
+  CHECK(pair.journal.checksum(5, kChunk) == prefix);
+  CHECK(pair.journal.checksum(0, 2 * kChunk) != deposed.checksum(0, 2 * kChunk));
+}
+
 TEST_CASE("stored journal: full chunks have no spare capacity", "[store]") {
   Pair pair;
   pair.change([&] { pair.journal.reset({.id = "a"}, uint64_t{1} << 50); });

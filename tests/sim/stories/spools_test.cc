@@ -256,6 +256,42 @@ TEST_CASE("spools: a stalled merge costs a full copy, but no write", "[sim][stor
   CHECK(site.follower.data()->run(std::vector<std::string>{"GET", "x"}).text == "last");
 }
 
+TEST_CASE("spools: with free memory, a stalled merge costs no full copy", "[sim][stories]") {
+  tell("spools: the merge outruns the disk backlog", [] {
+    Followed site({.settings = {{"memory-limit", "64gb"}, {"maxmemory", "192mb"}, {"repl-backlog-size", "64kb"}}, .has_large_items = true});
+    Connection& local = site.cluster.connect(kPrimaryX);
+    site.delay_answers(900);
+    site.cluster.run(150);
+    site.follower.close();
+    for (int i = 0; i < 50; ++i) {
+      local.send(R"lua(EVAL "return redis.call('SET', 'x', ('v'):rep(200000))" 1 x)lua");
+    }
+    site.delay_answers(0);
+    site.cluster.run(3'000);
+    return site.gets(std::string(50, 'v'));
+  });
+}
+
+TEST_CASE("spools: a stopping node waits for unmerged writes too", "[sim][stories]") {
+  tell("spools: the final sync ignores unmerged writes", [] {
+    Followed site(Setup{});
+    site.await_pings(2);
+    const Hold& round = site.stall_round(kPrimaryY);
+    site.client.expect("SET x 1", "OK");
+    site.cluster.world().machine(kCoordinator).stop_cleanly();
+    const auto follow_for = [&site](int ms) {
+      for (; ms > 0 && site.follower.is_connected(); ms -= 20) {
+        site.cluster.run(20);
+        site.follower.poll();
+      }
+    };
+    follow_for(1'600);
+    site.cluster.release(round);
+    follow_for(5'000);
+    return site.values == "1" && !site.follower.is_connected();
+  });
+}
+
 TEST_CASE("spools: they go on if a failover undoes the journal's removal", "[sim][stories]") {
   tell("journal: the map shows an uncommitted stop", [] {
     Followed site;
