@@ -5,6 +5,9 @@ strings with a twentieth each, and strings of 100 bytes to 100 KB. Each step fir
 large strings. Throughout, a client adds small strings, and changes the hash and the large strings
 in place. While a node is absent, all small strings are replaced.
 
+Each shape runs again with a standby and a continuous backup, which must need no second full copy.
+The large strings of a sharded cluster then have a hundredth of the limit (docs/followers.md).
+
 A cell shows the highest peak of any node as a share of the limit, and the CPU time of the longest
 event loop turn during the background work. The limit is declared with `memory-limit`, and not
 enforced, so that an excess is measured. Exits with 1 if a peak exceeds it or a request fails.
@@ -21,6 +24,7 @@ import time
 
 from background import Errors, repeating
 from cost import node_counts, print_head
+from followed import Followers
 from load import row
 from support.cluster import Cluster
 from support.harness import QUORIS
@@ -40,10 +44,10 @@ def wait(holds):
 
 
 class Cache:
-    def __init__(self, cluster, limit, pace_s):
+    def __init__(self, cluster, limit, large_bytes, pace_s):
         self.cluster, self.limit, self.pace_s = cluster, limit, pace_s
         self.errors, self.numbers = Errors(), itertools.count()
-        self.noise = random.randbytes(limit // 20)
+        self.noise = random.randbytes(large_bytes)
         self.fields = limit // 3 // 1040  # with its name and its slot in the table
 
     def write_small(self, client):
@@ -132,39 +136,44 @@ STEPS = {"fill": Cache.fill, "snapshot": Cache.snapshot, "backup": Cache.backup,
          "absence": Cache.absence, "return": Cache.come_back, "join": Cache.join}
 
 
-def report(limit_mb, partitions, pace_s):
+def report(limit_mb, partitions, is_followed, pace_s):
     """Prints one row, and returns whether it meets the goal."""
+    limit = limit_mb << 20
+    settings = ("--memory-limit", f"{limit_mb}mb", "--maxmemory", "75%",
+                "--maxmemory-policy", "allkeys-lru", "--restore-retention", "0")
     with contextlib.ExitStack() as stack:
-        cluster = Cluster("--memory-limit", f"{limit_mb}mb", "--maxmemory", "75%",
-                          "--maxmemory-policy", "allkeys-lru", "--partitions", str(partitions),
-                          "--restore-retention", "0")
+        cluster = Cluster(*settings, "--partitions", str(partitions))
         stack.callback(cluster.remove)
         cluster.start(3)
-        cache = Cache(cluster, limit_mb << 20, pace_s)
+        followers = Followers(stack, cluster.nodes[2], *settings) if is_followed else None
+        cache = Cache(cluster, limit, limit // (100 if followers and partitions > 1 else 20),
+                      pace_s)
         client = stack.enter_context(cluster.nodes[0].client())
         with repeating(lambda: cache.write_small(client), 0.05):
             results = [cache.measure(step) for step in STEPS.values()]
+        copies = followers.further_copies(cluster.nodes[0]) if followers else 0
     row(f"{limit_mb} MB", partitions, *(f"{peak:.0%}, {ms:.0f} ms" for peak, ms in results),
-        cache.errors.total())
+        cache.errors.total(), copies if followers else "no followers")
     for text, count in cache.errors.items():
         print(f"{count} times: {text}", file=sys.stderr)
-    return not cache.errors and all(peak < 1 for peak, _ in results)
+    return not cache.errors and not copies and all(peak < 1 for peak, _ in results)
 
 
 def main():
     parser = argparse.ArgumentParser(prog="scripts/bench limits", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--limits", type=node_counts, default="256,1024,4096",
-                        help="in MB; each needs 4 times as much memory and 12 times as much disk "
+                        help="in MB; each needs 5 times as much memory and 25 times as much disk "
                              "(%(default)s)")
     parser.add_argument("--partitions", type=node_counts, default="512,1", help="(%(default)s)")
     parser.add_argument("--pace", type=float, default=5, metavar="SECONDS",
                         help="the least time for writing half the limit; if the small keys turn "
                              "over within a second, LRU may evict the hash (%(default)s)")
     options = parser.parse_args()
-    print_head("Peak resident memory and longest turn", "limit", "partitions", *STEPS, "errors")
+    print_head("Peak resident memory and longest turn", "limit", "partitions", *STEPS, "errors",
+               "further full copies")
     met = [report(*shape, options.pace)
-           for shape in itertools.product(options.limits, options.partitions)]
+           for shape in itertools.product(options.limits, options.partitions, (False, True))]
     return 0 if all(met) else 1
 
 

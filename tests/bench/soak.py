@@ -3,9 +3,11 @@
 Run by `scripts/bench soak`; not a test. The load is a full cache, a job queue, and short
 connections that track, subscribe, watch and abandon a wait, all with ever new names. Twice per
 period a new node joins and the third node leaves. The figures are those of the two nodes that stay.
+A standby and a continuous backup follow, and begin at the first node that leaves.
 
-Exits with 1 if a request fails, or a figure's median in the last third of the run exceeds its
-median in the middle third by more than its tolerance. The first third is the warm-up.
+Exits with 1 if a request fails, a follower needs a second full copy, or a figure's median in the
+last third of the run exceeds its median in the middle third by more than its tolerance. The first
+third is the warm-up.
 """
 
 import argparse
@@ -19,11 +21,15 @@ import time
 
 from background import Errors, repeating
 from cost import positive, print_head
+from followed import Followers
 from load import cpu_ns, row
 from support.cluster import SHARDED, Cluster
 
 PERIODS = 15
 PATIENCE_S = 60
+# The disk backlog must be full after the warm-up.
+SETTINGS = ("--maxmemory", "48mb", "--maxmemory-policy", "volatile-lru",
+            "--repl-backlog-disk-size", "64mb")
 TOLERANCES = {"resident MB": 0.05, "heap MB": 0.03, "disk MB": 0.2, "descriptors": 0.1,
               "CPU per request, us": 0.25}
 
@@ -111,9 +117,10 @@ def main():
     period_s = parser.parse_args().minutes * 60 / PERIODS
     periods = []
     with contextlib.ExitStack() as stack:
-        cluster = Cluster(*SHARDED, "--maxmemory", "48mb", "--maxmemory-policy", "volatile-lru")
+        cluster = Cluster(*SHARDED, *SETTINGS)
         stack.callback(cluster.remove)
         cluster.start(3)
+        followers = Followers(stack, cluster.nodes[2], *SETTINGS)
         load = Load(cluster.nodes[:2])
         for action, node, pause_s in ((load.use_cache, 0, 0.1), (load.add_job, 0, 0.1),
                                       (load.run_job, 1, 0)):
@@ -124,13 +131,15 @@ def main():
         for number in range(1, PERIODS + 1):
             periods.append(run_period(cluster, load, period_s))
             row(f"{number * period_s / 60:.1f}", *(f"{figure:.1f}" for figure in periods[-1]))
+        copies = followers.further_copies(cluster.nodes[0])
     third = PERIODS // 3
     growths = [statistics.median(series[-third:]) / statistics.median(series[third:-third]) - 1
                for series in zip(*periods)]
     row("growth", *(f"{growth:+.1%}" for growth in growths))
     print(f"\n{load.requests:,} requests; errors: {dict(load.errors) or 'none'}")
+    print(f"Full copies after the first: {copies}")
     is_level = all(growth <= most for growth, most in zip(growths, TOLERANCES.values()))
-    return 0 if is_level and not load.errors else 1
+    return 0 if is_level and not load.errors and not copies else 1
 
 
 if __name__ == "__main__":
