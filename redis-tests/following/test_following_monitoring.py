@@ -23,6 +23,7 @@ class Monitoring(ToolTest, FollowingTest):
         for node in nodes:
             wait_until(lambda node=node: samples(node, "quoris_standby_lag_seconds"), "a lag",
                        PATIENCE_S)
+            self.assertEqual(samples(node, "quoris_standby_needs_operator"), [0])
             link = json.loads(call(node, "STATUS"))["source"]
             self.assertEqual(link["address"], f"127.0.0.1:{source.port}")
             self.assertGreaterEqual(link["lag_ms"], 0)

@@ -154,4 +154,7 @@ class InACluster(ClusterTest, MetricsTest):
         asked = re.findall(r"\b((?:redis|quoris)_[a-z_]+)", json.dumps(
             [dashboard["panels"], dashboard["templating"]]))
         self.assertGreater(len(set(asked)), 20)
-        self.assertEqual(set(asked) - set(metrics), set())
+        # following/test_following_monitoring.py checks these, which need a second site.
+        self.assertEqual(set(asked) - set(metrics), {
+            "quoris_follower_lag_bytes", "quoris_standby_lag_seconds",
+            "quoris_standby_needs_operator"})

@@ -90,7 +90,8 @@ TEST_CASE("erasing: SAVE without retention trims what the follower has", "[serve
   source.set("restore-retention", "0");
   REQUIRE(source.ask({"SAVE"}) == "+OK\r\n");
   source.advance_ms(100);
-  for (const uint64_t first : {source.journal().first, source.node().modules().disk_backlog->extent().first}) {
+  for (const uint64_t first :
+       {source.journal().first, source.node().modules().disk_backlog->extent().first}) {
     CHECK(first > acknowledged / 2);
     CHECK(first <= acknowledged);
   }

@@ -76,7 +76,8 @@ TEST_CASE("stored journal: a batch keeps the chunks that it has borrowed", "[sto
   });
 }
 
-TEST_CASE("stored journal: checksums confirm a prefix, but not another primary's bytes", "[store]") {
+TEST_CASE("stored journal: checksums confirm a prefix, but not another primary's bytes",
+          "[store]") {
   Pair pair;
   Outbox unreplicated;
   StoredJournal deposed(pair.other, unreplicated, kStandaloneJournalDb);

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cstring>
 
 #include "base/assert.h"
 #include "base/large_bytes.h"
 #include "base/text.h"
 #include "store/journal/unportable_commands.h"
-#include <cstring>
 
 namespace quoris::store {
 

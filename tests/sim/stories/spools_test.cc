@@ -258,7 +258,10 @@ TEST_CASE("spools: a stalled merge costs a full copy, but no write", "[sim][stor
 
 TEST_CASE("spools: with free memory, a stalled merge costs no full copy", "[sim][stories]") {
   tell("spools: the merge outruns the disk backlog", [] {
-    Followed site({.settings = {{"memory-limit", "64gb"}, {"maxmemory", "192mb"}, {"repl-backlog-size", "64kb"}}, .has_large_items = true});
+    Followed site({.settings = {{"memory-limit", "64gb"},
+                                {"maxmemory", "192mb"},
+                                {"repl-backlog-size", "64kb"}},
+                   .has_large_items = true});
     Connection& local = site.cluster.connect(kPrimaryX);
     site.delay_answers(900);
     site.cluster.run(150);

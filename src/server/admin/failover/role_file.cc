@@ -2,18 +2,18 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "base/join_strings.h"
 #include "base/planted.h"
+#include "base/text.h"
 #include "persistence/paths.h"
 #include "persistence/record_file.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
-#include "base/text.h"
-#include "base/join_strings.h"
-#include <vector>
-#include <algorithm>
 
 namespace quoris::server {
 
@@ -82,8 +82,10 @@ Result<std::optional<SourceSetting>> RoleFile::load() {
   source = SourceSetting{.address = runtime_.values().replicaof,
                          .handover_id = field("handover"),
                          .is_handover_forced = field("forced") == "yes"};
-  for (const std::string& word : split_arguments(field("members")).value_or(std::vector<std::string>())) {
-    if (const Result<HostPort> address = parse_host_port(word)) source->other_addresses.push_back(*address);
+  for (const std::string& word :
+       split_arguments(field("members")).value_or(std::vector<std::string>())) {
+    if (const Result<HostPort> address = parse_host_port(word))
+      source->other_addresses.push_back(*address);
   }
   return source;
 }
