@@ -20,6 +20,7 @@
 #include "cluster/data/access_sync.h"
 #include "cluster/data/coordinator/forwarder.h"
 #include "cluster/data/coordinator/local_reads.h"
+#include "cluster/data/coordinator/local_runs.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/data/partition.h"
 #include "cluster/data/remote_eviction.h"
@@ -82,28 +83,6 @@ class Replicator final : public store::BatchListener {
     order_.submit(std::move(command), std::move(ended));
   }
 
-  [[nodiscard]] std::optional<LocalRun> run_woken(const Command& command, std::string& reply);
-
-  [[nodiscard]] std::optional<LocalRun> begin_run(PartitionIndex partition, uint64_t connection,
-                                                  Level read, Level write, bool is_read);
-
-  [[nodiscard]] bool is_settled(PartitionIndex partition, const LocalRun& run, uint64_t now_us) {
-    return at(partition).leadership().runner().is_settled(run, now_us);
-  }
-
-  void settle_later(Command&& command, const LocalRun& run, Ended&& ended);
-
-  [[nodiscard]] bool is_behind_request(PartitionIndex partition, uint64_t connection);
-  [[nodiscard]] LocalRun continue_run(PartitionIndex partition, Level read, Level write,
-                                      bool is_read);
-
-  [[nodiscard]] member::RunResult result_of(PartitionIndex partition, const LocalRun& run) {
-    return at(partition).leadership().runner().result_of(run);
-  }
-
-  void settle_segment(Command&& summary, member::Segment& segment, const member::RunResult& result,
-                      Ended&& ended);
-
   [[nodiscard]] bool may_batch_reads() const;
 
   [[nodiscard]] bool is_primary(PartitionIndex partition) const {
@@ -121,6 +100,8 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] ConnectionOrder& connection_order() { return order_; }
 
   [[nodiscard]] LocalReads& local_reads() { return local_reads_; }
+
+  [[nodiscard]] LocalRuns& local_runs() { return local_runs_; }
 
   [[nodiscard]] RecentChanges& recent_changes() { return context_.recent_changes(); }
 
@@ -214,8 +195,6 @@ class Replicator final : public store::BatchListener {
   [[nodiscard]] ResyncCounts resync_counts() const;
   [[nodiscard]] member::TransactionStats transaction_stats() const;
   void report_tables(TableSizes& tables) const;
-  // Called when a script that ran in place was undone.
-  void note_redirected(uint64_t script);
 
   [[nodiscard]] const ReplicationStats& total() const { return context_.stats(); }
 
@@ -278,6 +257,7 @@ class Replicator final : public store::BatchListener {
   Scrub scrub_{context_, partitions_};
   AccessSync access_sync_;
   LocalReads local_reads_{context_, partitions_, order_, coordinator_, access_sync_};
+  LocalRuns local_runs_{context_, partitions_, admission_, order_, coordinator_, access_sync_};
   Prefetcher prefetcher_{context_, partitions_};
   Peers::Receiver receiver_;
   ReusedMessages reused_;

@@ -116,11 +116,6 @@ void Replicator::report_tables(TableSizes& tables) const {
   sequencer_.report_tables(tables);
 }
 
-void Replicator::note_redirected(uint64_t script) {
-  ++context_.transaction_stats().redirects;
-  connection_order().note_redirected(script);
-}
-
 member::MemoryUse Replicator::memory_use() const {
   return {.backlog = backlog_bytes(),
           .peer_buffers = peers().memory(),

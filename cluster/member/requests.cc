@@ -80,38 +80,38 @@ std::optional<LocalRun> Requests::begin_run(const OrderedWork& work, uint64_t co
                                             Level read, Level write, bool is_read) {
   if (QUORIS_FAULT_POINT("member: a local command is forwarded")) return std::nullopt;
   if (!is_primary(work.partition) || !may_start(connection, work)) return std::nullopt;
-  return replicator_.begin_run(work.partition, connection, read, write, is_read);
+  return replicator_.local_runs().begin_run(work.partition, connection, read, write, is_read);
 }
 
 bool Requests::is_settled(PartitionIndex partition, const LocalRun& run, uint64_t now_us) {
-  return replicator_.is_settled(partition, run, now_us);
+  return replicator_.local_runs().is_settled(partition, run, now_us);
 }
 
 void Requests::settle_later(Command&& command, const LocalRun& run, Ended&& ended) {
-  replicator_.settle_later(std::move(command), run, std::move(ended));
+  replicator_.local_runs().settle_later(std::move(command), run, std::move(ended));
 }
 
 std::optional<LocalRun> Requests::run_woken(const Command& command, std::string& reply) {
-  return replicator_.run_woken(command, reply);
+  return replicator_.local_runs().run_woken(command, reply);
 }
 
 bool Requests::is_behind_request(PartitionIndex partition, uint64_t connection) {
-  return replicator_.is_behind_request(partition, connection);
+  return replicator_.local_runs().is_behind_request(partition, connection);
 }
 
 // --- segments ------------------------------------------------------------------------------------
 
 LocalRun Requests::continue_run(PartitionIndex partition, Level read, Level write, bool is_read) {
-  return replicator_.continue_run(partition, read, write, is_read);
+  return replicator_.local_runs().continue_run(partition, read, write, is_read);
 }
 
 RunResult Requests::result_of(PartitionIndex partition, const LocalRun& run) {
-  return replicator_.result_of(partition, run);
+  return replicator_.local_runs().result_of(partition, run);
 }
 
 void Requests::settle_segment(Command&& summary, Segment& segment, const RunResult& result,
                               Ended&& ended) {
-  replicator_.settle_segment(std::move(summary), segment, result, std::move(ended));
+  replicator_.local_runs().settle_segment(std::move(summary), segment, result, std::move(ended));
 }
 
 // --- reads from this node's replicas -------------------------------------------------------------
@@ -172,7 +172,7 @@ bool Requests::is_redirected(uint64_t script) const {
   return replicator_.connection_order().is_redirected(script);
 }
 
-void Requests::note_redirected(uint64_t script) { replicator_.note_redirected(script); }
+void Requests::note_redirected(uint64_t script) { replicator_.local_runs().note_redirected(script); }
 
 BatchId Requests::newest_committed() const { return replicator_.records().newest_committed(); }
 

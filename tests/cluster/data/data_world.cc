@@ -542,7 +542,7 @@ bool DataWorld::run_here(size_t position, size_t index, const Command& command) 
   Client& client = *clients_[index];
   Machine& machine = *machines_[client.node];
   Replicator& replicator = *machine.life->replicator;
-  const std::optional<LocalRun> run = replicator.begin_run(
+  const std::optional<LocalRun> run = replicator.local_runs().begin_run(
       command.partition, command.connection, command.read, command.write, command.is_read);
   if (!run) return false;
   std::string reply;
@@ -552,10 +552,10 @@ bool DataWorld::run_here(size_t position, size_t index, const Command& command) 
     note_end(position, life, outcome, new_reply.empty() ? reply : new_reply);
     if (clients_[index]->connection == connection) --clients_[index]->open;
   };
-  if (replicator.is_settled(command.partition, *run, now_us_)) {
+  if (replicator.local_runs().is_settled(command.partition, *run, now_us_)) {
     ended(Outcome::done, {});
   } else {
-    replicator.settle_later(Command(command), *run, Ended(ended));
+    replicator.local_runs().settle_later(Command(command), *run, Ended(ended));
   }
   return true;
 }

@@ -95,7 +95,7 @@ TEST_CASE("restarted primary: it keeps writes that it may have answered at ONE",
     Bench before;
     lead(before);
     if (is_in_place) {
-      REQUIRE(before.replicator->begin_run(PartitionIndex{0}, 1, level, level, false));
+      REQUIRE(before.replicator->local_runs().begin_run(PartitionIndex{0}, 1, level, level, false));
     }
     before.ask(kThird, 1, "SET a x", is_in_place ? Level::quorum : level);
     Bench bench;
