@@ -211,9 +211,8 @@ class Observed(ClusterTest):
                 self.assertRegex(node.ask("DEBUG", "OBJECT", key), "encoding:embstr")
                 self.assertEqual(node.ask("OBJECT", "ENCODING", key), "embstr")
                 self.assertGreater(node.ask("MEMORY", "USAGE", key), 0)
-            keys = [node.info("keyspace").get("db0", "keys=0,") for node in cluster.nodes]
-            self.assertEqual(sorted(line.split(",")[0] for line in keys),
-                             ["keys=0", "keys=0", "keys=1"])
+            cluster.wait(lambda: all(node.info("keyspace").get("db0", "").startswith("keys=1,")
+                                     for node in cluster.nodes), "every node shows the key")
 
 
 class Shrinking(Failures):

@@ -1,5 +1,6 @@
 #include "server/admin/cluster_wide/cluster_keyspace.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/field_codec.h"
@@ -27,13 +28,30 @@ struct KeyspaceAnswer {
 }  // namespace
 
 bool ClusterKeyspace::is_shown(ClientPort port) const {
-  return node_.runtime.client_mode(port) == ClusterClientMode::single &&
-         node_.shared_data != nullptr;
+  return node_.shared_data != nullptr &&
+         (node_.runtime.partitions() == 1 || node_.runtime.client_mode(port) == ClusterClientMode::single);
+}
+
+bool ClusterKeyspace::needs_refresh(ClientPort port) const {
+  if (!is_shown(port)) return false;
+  if (node_.runtime.client_mode(port) == ClusterClientMode::single) return true;
+  // Like a replica of Redis, a node that has all keys counts them itself.
+  return !node_.shared_data->replication().replica(PartitionIndex{0}).is_complete && nodes_to_ask().size() > 1;
+}
+
+std::vector<NodeNumber> ClusterKeyspace::nodes_to_ask() const {
+  const member::Member& cluster = *node_.runtime.cluster();
+  std::vector<NodeNumber> nodes = node_.shared_data->node_queries().serving_nodes();
+  std::erase_if(nodes, [&](NodeNumber node) {
+    const auto is_led = [node](const topology::Partition& entry) { return entry.primary.node == node; };
+    return node != cluster.number() && std::ranges::none_of(cluster.map().partitions, is_led);
+  });
+  return nodes;
 }
 
 void ClusterKeyspace::refresh(std::function<void()> done) {
   NodeQueries& queries = node_.shared_data->node_queries();
-  queries.ask(member::Notification::Kind::keyspace, {}, queries.serving_nodes(),
+  queries.ask(member::Notification::Kind::keyspace, {}, nodes_to_ask(),
               [this, done = std::move(done)](const std::vector<std::string>& answers) {
                 for (const std::string& bytes : answers) {
                   auto answer = decode_fields<KeyspaceAnswer>(bytes).value_or(KeyspaceAnswer());

@@ -21,8 +21,7 @@ void handle_info(NodeContext& context) {
   Modules& node = context.node();
   const auto names = context.arguments().subspan(1);
   const ClientPort port = context.session().port;
-  if (!may_await_members(context) || !node.cluster_admin->keyspace().is_shown(port) ||
-      !asks_for_keyspace(names)) {
+  if (!may_await_members(context) || !asks_for_keyspace(names) || !node.cluster_admin->keyspace().needs_refresh(port)) {
     return context.reply().verbatim("txt", info_text(node, port, names));
   }
   node.cluster_admin->keyspace().refresh(
