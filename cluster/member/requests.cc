@@ -172,7 +172,9 @@ bool Requests::is_redirected(uint64_t script) const {
   return replicator_.connection_order().is_redirected(script);
 }
 
-void Requests::note_redirected(uint64_t script) { replicator_.local_runs().note_redirected(script); }
+void Requests::note_redirected(uint64_t script) {
+  replicator_.local_runs().note_redirected(script);
+}
 
 BatchId Requests::newest_committed() const { return replicator_.records().newest_committed(); }
 

@@ -96,6 +96,35 @@ class TraceOfACluster(ClusterTest):
             self.assertEqual(sorted([*copies, primary]), ["n1", "n2", "n3"])
             self.assertEqual(node.ask("TRACE", "GET", "greeting")[0], "hello")
 
+    def test_the_route_is_the_one_taken_without_trace(self):
+        def assert_route(client, route, expected, *words):
+            reply, lines = client.call("TRACE", *words)
+            self.assertEqual(reply, expected)
+            self.assertRegex(b" ".join(lines).decode(),
+                             f"route: {route} .*execution finished.*reply sent.*reply received")
+
+        primary, other, _ = self.shared.primary_first("routed")
+        for node, route in ((primary, "in place"), (other, "primary")):
+            with node.client() as client:
+                assert_route(client, route, b"OK", "SET", "routed", 1)
+                assert_route(client, route, -1, "TTL", "routed")
+                assert_route(client, route, 2, "EVAL", "return redis.call('INCR', KEYS[1])", 1,
+                             "routed")
+                client.pipeline([("MULTI",), ("INCR", "routed")])
+                assert_route(client, route, [3], "EXEC")
+        with primary.client() as client:
+            assert_route(client, "in place", b"3", "GET", "routed")
+            client.call("CONSISTENCY", "ONE")
+            assert_route(client, "in place", b"3", "GET", "routed")
+
+    def test_a_pipeline_around_it_keeps_its_order(self):
+        incr = ("INCR", "piped")
+        with self.shared.primary_of("piped").client() as client:
+            replies = [reply.plain() for reply in client.pipeline(
+                [incr, ("TRACE", *incr), incr, ("MULTI",), incr, ("TRACE", "EXEC"), incr])]
+        replies[1], replies[5] = replies[1][0], replies[5][0]
+        self.assertEqual(replies, [1, 2, 3, b"OK", b"QUEUED", [4], 5])
+
     def test_a_copy_that_is_held_still_is_shown(self):
         key = "key"
         node, _, held = self.shared.primary_first(key)

@@ -117,6 +117,13 @@ class ThreeNodes(unittest.TestCase):
         self.assertNotIn("the primary of", steps)
         self.assertIn("commit record", steps)
 
+    def test_trace_follows_a_script_that_is_undone_in_place(self):
+        self.second.call("SET", self.far, self.near)
+        reply, steps = self.trace(self.second, "EVAL", FOLLOW + "in place", 1, self.far)
+        self.assertEqual(reply, 5)
+        self.assert_in_order(steps, f"{self.second.name}: script undone", "the sequencer",
+                             "commit record")
+
     def test_trace_shows_an_aborted_batch(self):
         self.third.call("SET", self.near, "v")
         self.delay(self.second, self.sequencer, 350)

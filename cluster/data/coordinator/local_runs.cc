@@ -5,7 +5,7 @@
 namespace quoris::data {
 
 std::optional<LocalRun> LocalRuns::begin_run(PartitionIndex partition, uint64_t connection,
-                                              Level read, Level write, bool is_read) {
+                                             Level read, Level write, bool is_read) {
   // A read at ALL can't take the local fast path: read repair may replace or retry its reply.
   if (is_read && read == Level::all) return std::nullopt;
   if (!admission_.can_run_in_place(partition, is_read ? Level::one : write)) return std::nullopt;
@@ -31,7 +31,8 @@ LocalRun LocalRuns::continue_run(PartitionIndex partition, Level read, Level wri
 }
 
 bool LocalRuns::is_behind_request(PartitionIndex partition, uint64_t connection) {
-  return context_.is_primary(partition) && at(partition).is_led_here() && at(partition).leadership().queue().can_run(Level::one) &&
+  return context_.is_primary(partition) && at(partition).is_led_here() &&
+         at(partition).leadership().queue().can_run(Level::one) &&
          coordinator_.order_of(partition, connection, at(partition).entry().epoch) ==
              Coordinator::Order::blocked;
 }
@@ -47,7 +48,7 @@ void LocalRuns::settle_later(Command&& command, const LocalRun& run, Ended&& end
 }
 
 void LocalRuns::settle_segment(Command&& summary, member::Segment& segment,
-                                const member::RunResult& result, Ended&& ended) {
+                               const member::RunResult& result, Ended&& ended) {
   Partition& partition = at(summary.partition);
   order_.add_started(summary);
   const uint64_t id = coordinator_.adopt_segment(std::move(summary), segment,

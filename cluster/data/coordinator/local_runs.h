@@ -19,8 +19,14 @@ namespace quoris::data {
 // member::Requests describes the methods.
 class LocalRuns {
  public:
-  LocalRuns(Context& context, const Partitions& partitions, Admission& admission, ConnectionOrder& order, Coordinator& coordinator, AccessSync& access_sync)
-      : context_(context), partitions_(partitions), admission_(admission), order_(order), coordinator_(coordinator), access_sync_(access_sync) {}
+  LocalRuns(Context& context, const Partitions& partitions, Admission& admission,
+            ConnectionOrder& order, Coordinator& coordinator, AccessSync& access_sync)
+      : context_(context),
+        partitions_(partitions),
+        admission_(admission),
+        order_(order),
+        coordinator_(coordinator),
+        access_sync_(access_sync) {}
 
   [[nodiscard]] std::optional<LocalRun> run_woken(const Command& command, std::string& reply);
 

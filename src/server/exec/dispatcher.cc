@@ -177,13 +177,14 @@ void Dispatcher::plan(Planned& planned) {
   const uint32_t key = found->prefetch_key;
   if (key == 0 || key >= arguments.size()) return;
   const bool is_alone = runtime_.replication() == nullptr;
-  const Slot slot = is_alone ? Slot{0} : topology::slot_of(arguments[key]);
-  const DbIndex db = is_alone ? planned.session->db : runtime_.database_of(slot);
+  planned.key = {.argument = key, .db = is_alone ? planned.session->db : DbIndex{0}};
   // All keyspaces hash alike. That of a partition is prefetched later, and only if it is needed.
-  const store::Keyspace& keyspace = storage_.store().db(is_alone ? db : DbIndex{0});
-  planned.key = {
-      .argument = key, .hash = keyspace.hashed(arguments[key]).hash, .db = db, .slot = slot};
-  if (is_alone) keyspace.prefetch_bucket(planned.key.hash);
+  const store::Keyspace& keyspace = storage_.store().db(planned.key.db);
+  planned.key.hash = keyspace.hashed(arguments[key]).hash;
+  if (is_alone) return keyspace.prefetch_bucket(planned.key.hash);
+  if (runtime_.partitions() == 1) return;
+  planned.key.slot = topology::slot_of(arguments[key]);
+  planned.key.db = runtime_.database_of(planned.key.slot);
 }
 
 bool Dispatcher::execute(const Planned& planned) {

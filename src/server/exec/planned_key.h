@@ -10,10 +10,14 @@
 namespace quoris::server {
 
 struct PlannedKey {
-  uint32_t argument = 0;  // 0 (the command's name): none
+  static constexpr Slot kUnknownSlot{UINT16_MAX};
+
+  uint32_t argument = 0;     // 0 (the command's name): none
+  DbIndex db{0};             // where it lies; of shared data that is its partition
+  Slot slot = kUnknownSlot;  // computed only in a sharded cluster
   uint64_t hash = 0;
-  DbIndex db{0};  // where it lies; of shared data that is its partition
-  Slot slot{0};   // set only for shared data
 };
+
+static_assert(sizeof(PlannedKey) == 16, "each layer passes it on, so it should fit two registers");
 
 }  // namespace quoris::server

@@ -121,7 +121,8 @@ member::Order order_of(const Session& session, const command::Command& command,
   const auto first_key = static_cast<size_t>(command.first_key);
   // A script may use any key of its partition.
   if (first_key == 0 || command.spec->group == command::CommandGroup::scripting) return order;
-  order.slot = key.argument == first_key ? key.slot : topology::slot_of(arguments[first_key]);
+  const bool knows_slot = key.argument == first_key && key.slot != PlannedKey::kUnknownSlot;
+  order.slot = knows_slot ? key.slot : topology::slot_of(arguments[first_key]);
   const bool is_only_key = has_one_key(command) || arguments.size() == first_key + 1;
   if (is_only_key && key.argument == first_key) order.key = key.hash + raw(session.db);
   return order;

@@ -4,8 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
-#include "base/planted.h"
+#include "base/invariant.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -198,19 +197,19 @@ Routed Router::route(Session& session, const command::Command& command, Argument
   return Routed::away;
 }
 
-// This shortcut skips choose_route(), so test builds check that both agree. Neither a hint nor a
+// This shortcut skips choose_route(), so the simulator checks that both agree. Neither a hint nor a
 // local read may overtake the segment, which makes the default probe the right one.
 bool Router::append_to_segment(const InPlaceRunner::Call& call) {
   if (!in_place_.accepts(call)) return false;
   Route chosen = Route::in_place;
-  if (kHasPlantedBugs) {
+  if (FaultPoints::installed != nullptr) [[unlikely]] {
     const ConnectionPolicy policy = policy_of(call.session, call.command);
     chosen =
         choose_route(call.command, policy,
                      placement_of(call.session, policy, call.command, call.arguments, call.key));
   }
   if (!in_place_.append(call)) return false;
-  QUORIS_ASSERT(chosen == Route::in_place);
+  QUORIS_INVARIANT(chosen == Route::in_place);
   return true;
 }
 

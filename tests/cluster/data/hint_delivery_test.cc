@@ -241,7 +241,8 @@ TEST_CASE("offers: a local command does not overtake a hint behind a write at AL
     add_hint(bench, "a");
     bench.turn();
     REQUIRE(bench.value_of("b") == "-");
-    REQUIRE(bench.replicator->local_runs().begin_run(PartitionIndex{0}, 2, Level::quorum, Level::quorum, false));
+    REQUIRE(bench.replicator->local_runs().begin_run(PartitionIndex{0}, 2, Level::quorum,
+                                                     Level::quorum, false));
     return bench.value_of("a") == "-";
   });
 }
@@ -273,8 +274,8 @@ TEST_CASE("offers: an overloaded primary refuses no hint", "[data]") {
     lead(bench);
     bench.ask(kSecond, 1, "SET large " + std::string(size_t{1} << 20, 'x'));
     for (uint64_t id = 2; id < 70; ++id) bench.ask(kSecond, id, "GET large");
-    REQUIRE(
-        !bench.replicator->local_runs().begin_run(PartitionIndex{0}, 2, Level::quorum, Level::quorum, false));
+    REQUIRE(!bench.replicator->local_runs().begin_run(PartitionIndex{0}, 2, Level::quorum,
+                                                      Level::quorum, false));
     hint(bench, kThird, 10, late_put(bench, "a", 10));
     return bench.value_of("a") == "late";
   });

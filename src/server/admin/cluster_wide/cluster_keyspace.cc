@@ -29,21 +29,25 @@ struct KeyspaceAnswer {
 
 bool ClusterKeyspace::is_shown(ClientPort port) const {
   return node_.shared_data != nullptr &&
-         (node_.runtime.partitions() == 1 || node_.runtime.client_mode(port) == ClusterClientMode::single);
+         (node_.runtime.partitions() == 1 ||
+          node_.runtime.client_mode(port) == ClusterClientMode::single);
 }
 
 bool ClusterKeyspace::needs_refresh(ClientPort port) const {
   if (!is_shown(port)) return false;
   if (node_.runtime.client_mode(port) == ClusterClientMode::single) return true;
   // Like a replica of Redis, a node that has all keys counts them itself.
-  return !node_.shared_data->replication().replica(PartitionIndex{0}).is_complete && nodes_to_ask().size() > 1;
+  return !node_.shared_data->replication().replica(PartitionIndex{0}).is_complete &&
+         nodes_to_ask().size() > 1;
 }
 
 std::vector<NodeNumber> ClusterKeyspace::nodes_to_ask() const {
   const member::Member& cluster = *node_.runtime.cluster();
   std::vector<NodeNumber> nodes = node_.shared_data->node_queries().serving_nodes();
   std::erase_if(nodes, [&](NodeNumber node) {
-    const auto is_led = [node](const topology::Partition& entry) { return entry.primary.node == node; };
+    const auto is_led = [node](const topology::Partition& entry) {
+      return entry.primary.node == node;
+    };
     return node != cluster.number() && std::ranges::none_of(cluster.map().partitions, is_led);
   });
   return nodes;

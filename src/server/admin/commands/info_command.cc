@@ -21,7 +21,8 @@ void handle_info(NodeContext& context) {
   Modules& node = context.node();
   const auto names = context.arguments().subspan(1);
   const ClientPort port = context.session().port;
-  if (!may_await_members(context) || !asks_for_keyspace(names) || !node.cluster_admin->keyspace().needs_refresh(port)) {
+  if (!may_await_members(context) || !asks_for_keyspace(names) ||
+      !node.cluster_admin->keyspace().needs_refresh(port)) {
     return context.reply().verbatim("txt", info_text(node, port, names));
   }
   node.cluster_admin->keyspace().refresh(

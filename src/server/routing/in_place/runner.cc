@@ -142,7 +142,7 @@ bool InPlaceRunner::may_run_queue(Session& session) const {
   Runtime& runtime = parts_.runtime;
   if (!may_have_segments(session) || !has_only_segment_entries(transaction) ||
       transaction.bytes > kLargeItemBytes || !runtime.gate().allows(GateAction::exec_in_place) ||
-      runtime.cluster_databases().support == command::ClusterDatabases::Support::unconfirmed) {
+      !runtime.cluster()->map().is_founded()) {
     return false;
   }
   const auto is_elsewhere = [&](const WatchedKey& key) { return key.db != session.db; };
