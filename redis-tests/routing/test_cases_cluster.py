@@ -1,7 +1,8 @@
-"""The transcripts in cases/ through one node of a cluster: a test per section and protocol.
+"""The transcripts in cases/ through a cluster: a test per section and protocol.
 
 The oracle stays a single redis-server: Redis 7.0, except for `!newer` sections. Keys have no hash
 tags, so in the sharded clusters most commands on several keys are transactions across partitions.
+The Balanced classes put the connections of a section on different nodes; the others use one node.
 """
 
 import glob
@@ -10,7 +11,7 @@ import re
 import unittest
 
 from support.cluster import SHARDED, Cluster
-from support.cluster_entrance import BARRIER, Entrance
+from support.cluster_entrance import BARRIER, Balancer, Entrance
 from support.harness import need_oracle, start_oracle
 from support.oracles import FALLBACK, has_newer_oracle, start_newest_oracle
 from support.transcript import CASES, CaseFile, Player
@@ -53,15 +54,23 @@ NOT_WITH_PARTITIONS = {
 class ClusterPlayer(Player):
     """Lets a command that will block reach its keys before the transcript goes on."""
 
+    def settle(self):
+        self.admin.ours.pipeline(BARRIER)
+
     def _do_silent(self, words):
         if self.has_blocking_commands:
-            self.admin.ours.pipeline(BARRIER)
+            self.settle()
         super()._do_silent(words)
 
     def play(self, section):
         self.has_blocking_commands = any(
             re.match(r"!send (@\d+ )?(B[LRZ]|XREAD)", line) for _, line in section.lines)
         super().play(section)
+
+
+class BalancedPlayer(ClusterPlayer):
+    def settle(self):
+        self.servers[0].settle()
 
 
 class ClusterCases:
@@ -72,6 +81,7 @@ class ClusterCases:
     PROTOCOLS = (2, 3)
     LEFT_OUT = (NOT_IN_A_CLUSTER, NOT_WITH_PARTITIONS)
     AT_SEQUENCER = False
+    PLAYER = ClusterPlayer
 
     @classmethod
     def setUpClass(cls):
@@ -88,16 +98,23 @@ class ClusterCases:
     def is_at_sequencer(self, name, section):
         return self.AT_SEQUENCER
 
+    def entrance(self, name, section):
+        node = self.nodes.sequencer()  # asked each time, because another node may have taken over
+        if not self.is_at_sequencer(name, section):
+            node = self.nodes.others(node)[-1]
+        return Entrance(self.nodes, node)
+
+    @classmethod
+    def plays(cls, name, section):
+        return not any(section.title in titles.get(name, ()) for titles in cls.LEFT_OUT)
+
     def play(self, name, section, protocol):
         if section.needs == "newer" and not has_newer_oracle():
             self.skipTest(FALLBACK)
         oracle = self.newer_oracle if section.needs == "newer" else self.oracle
-        node = self.nodes.sequencer()  # asked each time, because another node may have taken over
-        if not self.is_at_sequencer(name, section):
-            node = self.nodes.others(node)[-1]
-        entrance = Entrance(self.nodes, node)
+        entrance = self.entrance(name, section)
         self.addCleanup(entrance.close)
-        player = ClusterPlayer(entrance, oracle, protocol)
+        player = self.PLAYER(entrance, oracle, protocol)
         player.play(section)
         for server in (entrance, oracle):  # the section may have ended before it did so itself
             with server.client() as client:
@@ -110,7 +127,7 @@ class ClusterCases:
     def add_tests(cls, name, cases):
         protocols = [one for one in cases.protocols if one in cls.PROTOCOLS] or cases.protocols
         for place, section in enumerate(cases.sections):
-            if any(section.title in titles.get(name, ()) for titles in cls.LEFT_OUT):
+            if not cls.plays(name, section):
                 continue
             title = re.sub(r"\W+", "_", section.title).strip("_")
             for protocol in protocols:
@@ -142,6 +159,31 @@ class ThreeNodesAtSequencer(ClusterCases, unittest.TestCase):
 
 class FiveNodesAtSequencer(ClusterCases, unittest.TestCase):
     NODES, PROTOCOLS, AT_SEQUENCER = 5, (2,), True
+
+
+class Balanced:
+    PLAYER = BalancedPlayer
+
+    def entrance(self, name, section):
+        """The player's own connection comes first, so the section's first one is at the primary."""
+        primary = self.nodes.sequencer()
+        first, *rest = self.nodes.others(primary)
+        return Balancer(self.nodes, [first, primary, *rest])
+
+    @classmethod
+    def plays(cls, name, section):
+        has_several = any(re.search(r"(^| )@[2-9]", line) for _, line in section.lines)
+        return (has_several and ABOUT_A_NODE.isdisjoint({name, section.title})
+                and super().plays(name, section))
+
+
+class BalancedOnePartition(Balanced, ClusterCases, unittest.TestCase):
+    ARGUMENTS, PROTOCOLS = (), (2,)
+    LEFT_OUT = (NOT_IN_A_CLUSTER,)
+
+
+class BalancedSharded(Balanced, ClusterCases, unittest.TestCase):
+    PROTOCOLS = (3,)
 
 
 def add_all_tests():

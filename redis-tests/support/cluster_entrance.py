@@ -1,4 +1,6 @@
-"""One node of a cluster in the place of a single server, for tests that compare it with Redis."""
+"""A cluster in the place of a single server, for tests that compare it with Redis."""
+
+import itertools
 
 from support.resp import as_bytes
 
@@ -40,3 +42,24 @@ class Entrance:
 
         client.send = send_to_all
         return client
+
+
+class Balancer:
+    """Like Entrance, but each client connects to the next of `nodes`."""
+
+    def __init__(self, cluster, nodes):
+        self.entrances = [Entrance(cluster, node) for node in nodes]
+        self.rotation = itertools.cycle(self.entrances)
+
+    def close(self):
+        for entrance in self.entrances:
+            entrance.close()
+
+    def client(self, protocol=2):
+        return next(self.rotation).client(protocol)
+
+    def settle(self):
+        """Returns after the requests that any node has sent before."""
+        for entrance in self.entrances:
+            for client in entrance.others:
+                client.pipeline(BARRIER)

@@ -1,8 +1,8 @@
 """Replies in which Quoris follows Redis 7.2 and later, made comparable with those of Redis 7.0.
 
-Scores are shorter, XINFO has more fields, and HELLO names another version. HELLO and ACL CAT also
-name the JSON and Bloom modules, which the oracles lack. compare.py applies this to replies that
-differ; everything else in them must still agree.
+Scores are shorter, XINFO and ACL LOG have more fields, and HELLO names another version. HELLO and
+ACL CAT also name the JSON and Bloom modules, which the oracles lack. compare.py applies this to
+replies that differ; everything else in them must still agree.
 """
 
 import decimal
@@ -12,7 +12,8 @@ import re
 from support.resp import Reply, parse
 
 MAPS = (b"%", b"|")
-XINFO_FIELDS = ([b"name", b"pending"], [b"name", b"seen-time"], [b"length", b"radix-tree-keys"])
+GROWN_FIELDS = ([b"name", b"pending"], [b"name", b"seen-time"], [b"length", b"radix-tree-keys"],
+                [b"count", b"reason"])
 MODULES = {b"ReJSON": b"json", b"bf": b"bloom"}  # with their ACL categories
 SCORE = re.compile(rb"-?\d+(\.\d+)?(e[-+]\d+)?")
 
@@ -66,7 +67,7 @@ def rewritten(reply, other_texts, is_oracle):
                                            if items_of(module)[1].value not in MODULES])
     if not is_oracle and names[:2] == [b"keyspace", b"write"]:
         items = [item for item in items if item.value not in MODULES.values()]
-    if not is_oracle and names[:2] in XINFO_FIELDS:
+    if not is_oracle and names[:2] in GROWN_FIELDS:
         items = [item for name, value in zip(items[::2], items[1::2])
                  if name.value in other_texts for item in (name, value)]
     return with_items(reply, items)

@@ -290,6 +290,23 @@ class AnyRelease(AnyLayout):
                 self.assertEqual(node.ask("BRPOP", source, target, 1), [target, "1999"])
                 self.assertNotIn("malformed message", node.output())
 
+    def test_blocked_clients_are_served_beside_older_members(self):
+        cluster = self.older_cluster(3, partitions=8)
+        self.restart_as(cluster, cluster.nodes[0], QUORIS)
+        cluster.wait_takes_transactions()
+        workers = [node.client() for node in cluster.nodes]
+        for worker in workers:
+            self.addCleanup(worker.close)
+        for number in range(8):
+            for worker in workers:
+                worker.send("BLPOP", *["other"] * (number % 2), f"jobs:{number}", 0)
+            cluster.wait(lambda: all(node.info("clients")["blocked_clients"] == "1"
+                                     for node in cluster.nodes), "all are blocked", JOIN_S)
+            cluster.nodes[0].call("RPUSH", f"jobs:{number}", "a", "b", "c")
+            self.assertEqual({worker.read().plain()[1] for worker in workers}, {b"a", b"b", b"c"})
+        for node in cluster.nodes:
+            self.assertNotIn("malformed message", node.output())
+
     def test_a_follower_of_redis_is_upgraded_without_a_full_sync(self):
         source, cluster = self.source(), self.older_cluster(3, partitions=8)
         self.follow(cluster.nodes[0], source)

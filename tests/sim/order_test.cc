@@ -52,6 +52,9 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
       {"write-ranks", "order: a push overtakes a write"},
       {"write-ranks", "order: a write overtakes an uncertain write of a lower rank"},
       {"waiter-order", "order: the newest waiter is served first"},
+      {"waiter-order", "turns: a new command overtakes other nodes' clients"},
+      {"waiter-order", "turns: the fastest retry wins"},
+      {"waiter-order", "turns: the sequencer ignores them"},
   }));
   INFO(bug);
   SimOptions options = three_nodes_with(scenario, "slow_link,cut_pair,lossy_link");

@@ -86,6 +86,7 @@ namespace quoris::sim {
   X(session_failure, "sessions: some request has failed") \
   X(session_forming, "sessions: the cluster was forming") \
   X(session_cut_off, "sessions: a node was cut off") \
+  X(session_turn_lost, "sessions: the map has changed, or a node has missed its turn") \
   X(spread_uneven, "spread: racks or weights are uneven") \
   X(stamps_lost_hint, "stamps: a hint was lost with its node's disk") \
   X(stamps_conflict_overflow, "stamps: the conflict log has overflowed") \

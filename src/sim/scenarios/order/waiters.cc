@@ -1,8 +1,11 @@
-// Scenario: clients that are blocked on the same node are served in the order of their arrival.
+// Scenario: blocked clients are served in the order of their arrival.
 //
-// In each round a few clients block on a new list, one after the other: by BLPOP, BLMOVE, or BLPOP
-// with a second key. Then a producer at any node pushes one element for each. A round is void if a
-// request fails meanwhile, because a waiter whose retry has failed may be overtaken.
+// In each round a few clients block on a new list, sorted set or consumer group, one after the
+// other, some with a second key. Then a producer at any node pushes one element for each. A round
+// is void if a request fails meanwhile, because a waiter whose retry has failed may be overtaken.
+//
+// In most rounds the clients use different nodes, and the producer ends its pipeline with one more
+// element and a pop of its own. These rounds also need one primary, which skips no node.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,7 +15,9 @@
 #include <vector>
 
 #include "base/fault_point.h"
+#include "cluster/member/member.h"
 #include "server/connection/session.h"
+#include "server/routing/shared_data.h"
 #include "sim/scenarios/order/session_watch.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
 
@@ -38,8 +43,8 @@ class WaiterOrder final : public TransactionScenario {
         continue;
       }
       complain_unless_any_lost(
-          {round.key}, round.period,
-          fmt::format("the waiters at node {} got the elements {} ({} to {} us)", round.node + 1,
+          {round.queue.key}, round.period,
+          fmt::format("the waiters for {} got the elements {} ({} to {} us)", round.queue.key,
                       fmt::join(round.served, " "), round.period.from_us, round.period.to_us));
     }
   }
@@ -50,9 +55,22 @@ class WaiterOrder final : public TransactionScenario {
   static constexpr uint64_t kPollUs = 2'000;
   static constexpr const char* kTimeoutS = "3";
 
+  using TurnQueue = server::TurnQueue;
+
+  struct Arbiter {
+    size_t machine = 0;
+    uint64_t life = 0;
+    uint64_t map_version = 0;
+    uint64_t places_lost = 0;
+
+    bool operator==(const Arbiter&) const = default;
+  };
+
   struct Round {
-    std::string key;
+    TurnQueue queue;
     size_t node = 0;
+    std::optional<Arbiter> arbiter = {};  // if empty, all waiters use `node`
+    server::Arrival arrival = server::kNoArrival;  // not before that of the latest waiter
     Words served;           // the elements, by waiter
     size_t open_steps = 0;  // requests and polls
     bool is_void = false;
@@ -63,10 +81,21 @@ class WaiterOrder final : public TransactionScenario {
   void begin_later() {
     pause(producer_, kPauseMaxUs, [this] {
       SimRng& rng = producer_.rng();
-      block(rounds_.emplace_back(Round{.key = fmt::format("{}:{}", name(), rounds_.size()),
-                                       .node = world().random_node(rng),
-                                       .served = Words(rng.between(2, kWaitersMax))}),
-            0);
+      constexpr std::array kTypes = {store::Type::list, store::Type::list, store::Type::zset, store::Type::stream};
+      Round& round = rounds_.emplace_back(
+          Round{.queue = {.key = fmt::format("{}:{}", name(), rounds_.size()),
+                          .type = kTypes.at(rng.below(kTypes.size()))},
+                .node = world().random_node(rng),
+                .served = Words(rng.between(2, kWaitersMax))});
+      if (rng.chance(700)) round.arbiter = arbiter_for(round.queue.key);
+      if (round.queue.type != store::Type::stream) return block(round, 0);
+      round.queue.group = "g";
+      ++round.open_steps;
+      send(producer_, {{"XGROUP", "CREATE", round.queue.key, "g", "$", "MKSTREAM"}},
+           [this, &round](const Replies& replies) {
+             if (replies[0].is_ok()) block(round, 0);
+             end_step(round, replies);
+           });
     });
   }
 
@@ -77,31 +106,90 @@ class WaiterOrder final : public TransactionScenario {
     }
     if (--round.open_steps > 0) return;
     round.excuse = sessions_.excuse_since(round.period.from_us);
-    if (!round.is_void && !round.excuse) QUORIS_REACHED("sim: the order of waiters is judged");
+    if (!round.excuse && round.arbiter && round.arbiter != arbiter_for(round.queue.key)) {
+      round.excuse = Excuse::session_turn_lost;
+    }
+    if (!round.is_void && !round.excuse) {
+      QUORIS_REACHED("sim: the order of waiters is judged");
+      if (round.arbiter) QUORIS_REACHED("sim: the order of waiters is judged across nodes");
+    }
     begin_later();
   }
 
-  [[nodiscard]] static Words draw_pop(SimRng& rng, const std::string& key) {
-    if (rng.chance(500)) return {"BLPOP", key, kTimeoutS};
-    if (rng.chance(500)) return {"BLPOP", key + ":empty", key, kTimeoutS};
+  [[nodiscard]] static Words draw_pop(SimRng& rng, const TurnQueue& queue) {
+    const std::string& key = queue.key;
+    if (queue.type == store::Type::stream) {
+      return {"XREADGROUP", "GROUP", queue.group, "c", "COUNT", "1", "BLOCK", "3000", "STREAMS", key, ">"};
+    }
+    const std::string pop = queue.type == store::Type::list ? "BLPOP" : "BZPOPMIN";
+    if (rng.chance(500)) return {pop, key, kTimeoutS};
+    if (queue.type == store::Type::zset || rng.chance(500)) return {pop, key + ":empty", key, kTimeoutS};
     return {"BLMOVE", key, key + ":moved", "LEFT", "RIGHT", kTimeoutS};
+  }
+
+  // Every kind of reply ends with the element, or with a score that equals it.
+  [[nodiscard]] static std::string element_of(const resp::Value& value) {
+    return value.items.empty() ? value.text : element_of(value.items.back());
+  }
+
+  // Returns the one node that leads the key's partition and orders its waiters, or null.
+  [[nodiscard]] Machine* primary_of(const std::string& key) {
+    Machine* primary = nullptr;
+    for (size_t i = 0; i < world().size(); ++i) {
+      Machine& machine = world().machine(i);
+      server::SharedData* const data =
+          machine.node() == nullptr ? nullptr : machine.node()->shared_data();
+      if (data == nullptr) continue;
+      if (!data->replication().supports(topology::Feature::wait_turns)) return nullptr;
+      if (!data->is_led_here(data->database_of(key))) continue;
+      if (primary != nullptr) return nullptr;
+      primary = &machine;
+    }
+    return primary;
+  }
+
+  [[nodiscard]] static server::TurnArbiter& arbiter_of(Machine& machine) {
+    return machine.node()->shared_data()->router().waits().arbiter();
+  }
+
+  [[nodiscard]] std::optional<Arbiter> arbiter_for(const std::string& key) {
+    Machine* const primary = primary_of(key);
+    if (primary == nullptr) return std::nullopt;
+    return Arbiter{primary->index(), primary->lives(), raw(primary->member()->map().version),
+                   arbiter_of(*primary).places_lost()};
+  }
+
+  // A wait across partitions reaches the primary after its client has blocked. Its arrival is read
+  // from the sequencer's clock, so both clocks must have passed it before the next client comes.
+  [[nodiscard]] bool has_arrived(Round& round, Machine& waiters_node) {
+    if (!round.arbiter) return true;
+    Machine* const primary = primary_of(round.queue.key);
+    Machine* const sequencer = primary_of("");
+    if (primary == nullptr || sequencer == nullptr || waiters_node.node()->shared_data() == nullptr) return false;
+    if (round.arrival == server::kNoArrival) round.arrival = arbiter_of(waiters_node).newest();
+    const auto has_passed = [&round](Machine& machine) {
+      return arbiter_of(machine).newest() >= round.arrival ||
+             machine.node()->runtime().now_us() > static_cast<int64_t>(round.arrival);
+    };
+    return has_passed(*primary) && has_passed(*sequencer) &&
+           arbiter_of(*primary).has_entry(round.queue, waiters_node.member()->number());
   }
 
   void block(Round& round, size_t index) {
     if (index == round.served.size()) return push(round);
     ScriptedClient& waiter = *waiters_[index];
-    const std::string session = fmt::format("{}:{}", round.key, index);
+    const std::string session = fmt::format("{}:{}", round.queue.key, index);
     waiter.reconnect();
-    waiter.pin(round.node);
+    waiter.pin(round.arbiter ? world().random_node(waiter.rng()) : round.node);
+    round.arrival = server::kNoArrival;
     ++round.open_steps;
     send(waiter, {linearizable_levels(waiter.rng()), {"CLIENT", "SETNAME", session}},
          [this, &round, &waiter, index, session](const Replies& greetings) {
            if (greetings[1].is_ok()) {
              round.open_steps += 2;
-             send(waiter, {draw_pop(waiter.rng(), round.key)},
+             send(waiter, {draw_pop(waiter.rng(), round.queue)},
                   [this, &round, index](const Replies& replies) {
-                    const resp::Value& value = replies[0].value;
-                    round.served[index] = (value.items.empty() ? value : value.items.back()).text;
+                    round.served[index] = element_of(replies[0].value);
                     end_step(round, replies);
                   });
              await_blocked(round, index, greetings[1], session);
@@ -114,7 +202,7 @@ class WaiterOrder final : public TransactionScenario {
     const server::Session* const session = sessions_.find(greeting, name);
     if (session == nullptr || waiters_[index]->is_idle() || is_finished()) {
       round.is_void = true;
-    } else if (session->is_blocked()) {
+    } else if (session->is_blocked() && has_arrived(round, world().machine(greeting.node))) {
       block(round, index + 1);
     } else {
       return producer_.after(kPollUs, [this, &round, index, greeting, name] {
@@ -126,14 +214,26 @@ class WaiterOrder final : public TransactionScenario {
 
   // Pushes the elements 0, 1, 2 and so on, in one command or in several.
   void push(Round& round) {
+    const TurnQueue& queue = round.queue;
+    if (round.arbiter) round.served.emplace_back();
     std::vector<Words> commands;
-    for (size_t element = 0; element < round.served.size(); ++element) {
-      if (element == 0 || producer_.rng().chance(500)) commands.push_back({"RPUSH", round.key});
-      commands.back().push_back(std::to_string(element));
+    for (size_t number = 0; number < round.served.size(); ++number) {
+      const std::string element = std::to_string(number);
+      if (queue.type == store::Type::stream) {
+        commands.push_back({"XADD", queue.key, "*", "field"});
+      } else if (number == 0 || producer_.rng().chance(500)) {
+        commands.push_back({queue.type == store::Type::list ? "RPUSH" : "ZADD", queue.key});
+      }
+      if (queue.type == store::Type::zset) commands.back().push_back(element);
+      commands.back().push_back(element);
     }
+    if (round.arbiter) commands.push_back(draw_pop(producer_.rng(), queue));
     ++round.open_steps;
     producer_.reconnect();
-    send(producer_, commands, [this, &round](const Replies& replies) { end_step(round, replies); });
+    send(producer_, commands, [this, &round](const Replies& replies) {
+      if (round.arbiter) round.served.back() = element_of(replies.back().value);
+      end_step(round, replies);
+    });
   }
 
   SessionWatch sessions_;
@@ -146,7 +246,7 @@ class WaiterOrder final : public TransactionScenario {
 
 extern constexpr ScenarioRow kWaiterOrderScenario = {
     .name = "waiter-order",
-    .help = "clients that are blocked on one node get the elements of a list in arrival order",
+    .help = "blocked clients get their elements in arrival order, whichever nodes they use",
     .permille = 50,
     .make = &make_scenario<WaiterOrder>};
 

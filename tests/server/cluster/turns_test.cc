@@ -1,0 +1,134 @@
+// The order of blocked clients that wait on different nodes.
+#include <catch2/catch.hpp>
+#include <deque>
+
+#include "tests/fails_with.h"
+#include "tests/server/cluster/inline_client.h"
+
+namespace quoris::server::turns_test {
+namespace {
+
+// The first node is the primary of `queue`.
+struct TurnBench : ThreeMembers {
+  explicit TurnBench(int partitions) : ThreeMembers(0, static_cast<uint16_t>(partitions), "0.5.0") {
+    REQUIRE(ask(0, {"SINTER", queue, "other"}) == "*0\r\n");
+  }
+
+  [[nodiscard]] std::string with_queue(std::string_view pattern) const {
+    return fmt::format(fmt::runtime(pattern), queue);
+  }
+
+  InlineClient& blocked(size_t node, std::string_view pop = "BLPOP {0} 0") {
+    InlineClient& client = clients.emplace_back(*this, node);
+    REQUIRE(client.ask(with_queue(pop)).empty());
+    return client;
+  }
+
+  const std::string queue = key_led_by(0);
+  InlineClient producer{*this, 0};
+  std::deque<InlineClient> clients;
+};
+
+}  // namespace
+
+TEST_CASE("turns: clients of all nodes are served in arrival order", "[server]") {
+  struct Case {
+    std::string pop;
+    std::string push = "RPUSH {0} e0 e1 e2 e3 e4 e5";
+    std::string setup = "DEL {0}";
+  };
+
+  const std::vector<Case> cases = {
+      {"BLPOP {0} 0"},
+      {"BLPOP other {0} 0"},
+      {"BLMPOP 0 2 {0} other LEFT COUNT 1"},
+      {"BLMOVE {0} done LEFT LEFT 0"},
+      {"BZPOPMIN {0} 0", "ZADD {0} 0 e0 1 e1 2 e2 3 e3 4 e4 5 e5"},
+      {"XREADGROUP GROUP g c COUNT 1 BLOCK 0 STREAMS {0} >",
+       "EVAL \"for i = 0, 5 do redis.call('XADD', KEYS[1], '*', 'f', 'e' .. i) end\" 1 {0}",
+       "XGROUP CREATE {0} g $ MKSTREAM"}};
+  TurnBench bench(GENERATE(1, 8));
+  for (const Case& one : cases) {
+    CAPTURE(one.pop);
+    bench.producer.ask(bench.with_queue(one.setup));
+    const size_t first = bench.clients.size();
+    for (const size_t node : {2, 0, 1, 2, 0}) bench.blocked(node, one.pop);
+    // The producer's own pop comes last, although it is next to the key.
+    CHECK(has(bench.producer.ask(bench.with_queue(one.push + ";" + one.pop + ";PING"), 200), "e5"));
+    for (size_t i = 0; i < 5; ++i) {
+      CHECK_THAT(bench.clients[first + i].received(), Catch::Contains(fmt::format("e{}", i)));
+    }
+  }
+}
+
+TEST_CASE("turns: clients that release and acquire in one pipeline rotate", "[server]") {
+  TurnBench bench(GENERATE(1, 8));
+  for (const size_t node : {1, 0, 0, 2}) bench.blocked(node);
+  bench.producer.send(bench.with_queue("RPUSH {0} token"));
+  for (size_t turn = 0; turn < 20; ++turn) {
+    CAPTURE(turn);
+    InlineClient& holder = bench.clients[turn % bench.clients.size()];
+    int waited_ms = 0;
+    for (; waited_ms < 20 && !has(holder.received(), "token"); ++waited_ms) bench.run(1);
+    REQUIRE(waited_ms < 20);
+    holder.send(bench.with_queue("RPUSH {0} token;BLPOP {0} 0"));
+  }
+}
+
+TEST_CASE("turns: a client that has gone takes nothing and passes on no priority", "[server]") {
+  TurnBench bench(GENERATE(1, 8));
+  for (const std::string pop : {"BLPOP {0} 0", "BLPOP other {0} 0"}) {
+    InlineClient& gone = bench.blocked(1, pop);
+    InlineClient& second = bench.blocked(2, pop);
+    InlineClient& third = bench.blocked(1, pop);
+    gone.hang_up();
+    bench.producer.ask(bench.with_queue("RPUSH {0} one"));
+    CHECK(has(second.received(), "one"));
+    third.hang_up();
+    CHECK(has(bench.producer.ask(bench.with_queue("RPUSH {0} two;BLPOP {0} 0.001")), "two"));
+  }
+}
+
+TEST_CASE("turns: a silent node delays the others once and briefly", "[server]") {
+  fails_with("turns: a silent node keeps its turn");
+  TurnBench bench(1);
+  InlineClient& silent = bench.blocked(1);
+  InlineClient& second = bench.blocked(2);
+  InlineClient& third = bench.blocked(0);
+  InlineClient& fourth = bench.blocked(0);
+  bench.world.isolate(1);
+  bench.producer.ask(bench.with_queue("RPUSH {0} one"), 300);
+  CHECK(has(second.received(), "one"));
+  bench.producer.ask(bench.with_queue("RPUSH {0} two"), 10);
+  CHECK(has(third.received(), "two"));
+  bench.world.mend();
+  bench.run(2'000);
+  bench.producer.ask(bench.with_queue("RPUSH {0} three"));
+  CHECK(has(silent.received(), "three"));
+  CHECK(fourth.received().empty());
+}
+
+TEST_CASE("turns: a new pop waits for an offered element, but not for a backlog", "[server]") {
+  TurnBench bench(1);
+  bench.blocked(1);
+  bench.world.isolate(1);
+  bench.producer.ask(bench.with_queue("RPUSH low z;RPUSH {0} a b c d e f g h i"));
+  const std::string pop = bench.with_queue("BLPOP {0} low 0.01");
+  CHECK(bench.producer.ask(pop, 10).ends_with(" a"));
+  CHECK(bench.producer.ask(pop, 100).empty());
+  bench.run(200);
+  CHECK(bench.producer.received().ends_with(" b"));
+}
+
+TEST_CASE("turns: the order survives a failover", "[server]") {
+  TurnBench bench(1);
+  for (const size_t node : {2, 1, 1, 2}) bench.blocked(node);
+  bench.world.isolate(0);
+  bench.run(8'000);
+  InlineClient(bench, 1).ask(bench.with_queue("RPUSH {0} e0 e1 e2 e3"));
+  for (size_t i = 0; i < bench.clients.size(); ++i) {
+    CHECK_THAT(bench.clients[i].received(), Catch::Contains(fmt::format("e{}", i)));
+  }
+}
+
+}  // namespace quoris::server::turns_test
