@@ -1,14 +1,17 @@
 """Random sessions (test_random.py) through one node of a cluster, beside a single Redis.
 
 Replies, keyspace events and the keys at the end must agree. Statistics and MONITOR are not
-compared, because each node has its own.
+compared, because each node has its own. In the Balanced classes several clients block, each on
+another node.
 """
 
 import collections
+import dataclasses
 import unittest
 
 from support.cluster import SHARDED, Cluster
 from support.cluster_entrance import BARRIER, Entrance
+from support.compare import Pair
 from support.generators.cluster_words import ClusterWords
 from support.generators.random_commands import SessionMaker
 from support.generators.session_player import Difference, Play, Sessions
@@ -70,6 +73,21 @@ class OnePartitionPlay(ClusterPlay):
     ORDERS_EVENTS = True
 
 
+class BalancedPlay(ClusterPlay):
+    def _connect_for_step(self):
+        nodes = self.servers[0].cluster.nodes
+        return Pair(nodes[len(self.ids) % len(nodes)], self.servers[1], 2)
+
+    def _wait(self, wait):
+        super()._wait(dataclasses.replace(wait, waiters=3 * wait.waiters,
+                                          how_ended=3 * [wait.how_ended[0] or []]))
+
+    def _answered(self, pair, command):
+        for client in self.servers[0].others:
+            client.pipeline(BARRIER)
+        return super()._answered(pair, command)
+
+
 class ClusterSessions(Sessions):
     PLAY = ClusterPlay
     ROUNDS = 10
@@ -107,6 +125,14 @@ class ThreeNodes(ClusterSessions, unittest.TestCase):
 
 class FiveNodes(ClusterSessions, unittest.TestCase):
     NODES, SEED = 5, 50_000
+
+
+class BalancedOnePartition(ClusterSessions, unittest.TestCase):
+    NODES, SEED, SHAPE, PLAY = 3, 20_000, (), BalancedPlay
+
+
+class BalancedSharded(ClusterSessions, unittest.TestCase):
+    NODES, SEED, PLAY = 3, 40_000, BalancedPlay
 
 
 class Soak(ClusterSessions, unittest.TestCase):

@@ -20,7 +20,7 @@ class Entrance:
     """Clients connect to `node`. The settings that they make reach the other nodes too."""
 
     def __init__(self, cluster, node):
-        self.node = node
+        self.cluster, self.node = cluster, node
         self.others = [other.client() for other in cluster.others(node)]
 
     def __getattr__(self, name):

@@ -53,6 +53,7 @@ class Play:
         self.admin = Pair(*servers, 2)
         self.looker = Pair(*servers, 2)  # looks at keys that are watched
         self.monitor = self.listener = None
+        self.ids = {}  # of the connections for one step
         self.hits_twice = False  # by SPOP of a whole set with a count: Redis looks it up again
         self.timed_out = []  # by CLIENT UNBLOCK TIMEOUT, which only Redis 7.0 counts as a failure
 
@@ -457,14 +458,18 @@ class Play:
                 pair.close()
             self._settle()
 
+    def _connect_for_step(self):
+        return Pair(*self.servers, 2)
+
     def _own(self, protocol, database):
         """A connection for one step."""
-        pair = Pair(*self.servers, 2)
+        pair = self._connect_for_step()
         if self.session.password:
             pair.ask("AUTH", PASSWORD)
         if protocol == 3:
             pair.ask("HELLO", "3")
         pair.ask("SELECT", database)
+        self.ids[pair] = [reply.value for reply in pair.ask("CLIENT", "ID")]
         return pair
 
     def _answered(self, pair, command):
@@ -481,13 +486,8 @@ class Play:
     def _end_wait(self, pair, command, how):
         if how is None:
             return
-        words = []
-        for client, admin in zip((pair.ours, pair.theirs), self._admins()):
-            listed = admin.ask("CLIENT", "LIST").value
-            address = b"127.0.0.1:%d" % client.socket.getsockname()[1]
-            words.append(re.search(rb"id=(\d+) addr=" + address + rb" ", listed).group(1))
         replies = [admin.ask("CLIENT", "UNBLOCK", word, *how)
-                   for admin, word in zip(self._admins(), words)]
+                   for admin, word in zip(self._admins(), self.ids[pair])]
         self._judge(Command([b"CLIENT", b"UNBLOCK", *how]), *replies)
         if replies[0].value == 1 and how != [b"ERROR"]:
             self.timed_out.append("cmdstat_" + command.name.lower().decode())

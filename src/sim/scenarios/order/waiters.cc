@@ -69,10 +69,10 @@ class WaiterOrder final : public TransactionScenario {
   struct Round {
     TurnQueue queue;
     size_t node = 0;
-    std::optional<Arbiter> arbiter = {};  // if empty, all waiters use `node`
+    std::optional<Arbiter> arbiter = {};           // if empty, all waiters use `node`
     server::Arrival arrival = server::kNoArrival;  // not before that of the latest waiter
-    Words served;           // the elements, by waiter
-    size_t open_steps = 0;  // requests and polls
+    Words served;                                  // the elements, by waiter
+    size_t open_steps = 0;                         // requests and polls
     bool is_void = false;
     std::optional<Excuse> excuse = {};
     ActivePeriod period = {};
@@ -81,12 +81,13 @@ class WaiterOrder final : public TransactionScenario {
   void begin_later() {
     pause(producer_, kPauseMaxUs, [this] {
       SimRng& rng = producer_.rng();
-      constexpr std::array kTypes = {store::Type::list, store::Type::list, store::Type::zset, store::Type::stream};
-      Round& round = rounds_.emplace_back(
-          Round{.queue = {.key = fmt::format("{}:{}", name(), rounds_.size()),
-                          .type = kTypes.at(rng.below(kTypes.size()))},
-                .node = world().random_node(rng),
-                .served = Words(rng.between(2, kWaitersMax))});
+      constexpr std::array kTypes = {store::Type::list, store::Type::list, store::Type::zset,
+                                     store::Type::stream};
+      Round& round =
+          rounds_.emplace_back(Round{.queue = {.key = fmt::format("{}:{}", name(), rounds_.size()),
+                                               .type = kTypes.at(rng.below(kTypes.size()))},
+                                     .node = world().random_node(rng),
+                                     .served = Words(rng.between(2, kWaitersMax))});
       if (rng.chance(700)) round.arbiter = arbiter_for(round.queue.key);
       if (round.queue.type != store::Type::stream) return block(round, 0);
       round.queue.group = "g";
@@ -119,11 +120,13 @@ class WaiterOrder final : public TransactionScenario {
   [[nodiscard]] static Words draw_pop(SimRng& rng, const TurnQueue& queue) {
     const std::string& key = queue.key;
     if (queue.type == store::Type::stream) {
-      return {"XREADGROUP", "GROUP", queue.group, "c", "COUNT", "1", "BLOCK", "3000", "STREAMS", key, ">"};
+      return {"XREADGROUP", "GROUP", queue.group, "c", "COUNT", "1",
+              "BLOCK",      "3000",  "STREAMS",   key, ">"};
     }
     const std::string pop = queue.type == store::Type::list ? "BLPOP" : "BZPOPMIN";
     if (rng.chance(500)) return {pop, key, kTimeoutS};
-    if (queue.type == store::Type::zset || rng.chance(500)) return {pop, key + ":empty", key, kTimeoutS};
+    if (queue.type == store::Type::zset || rng.chance(500))
+      return {pop, key + ":empty", key, kTimeoutS};
     return {"BLMOVE", key, key + ":moved", "LEFT", "RIGHT", kTimeoutS};
   }
 
@@ -135,7 +138,7 @@ class WaiterOrder final : public TransactionScenario {
   // Returns the one node that leads the key's partition and orders its waiters, or null.
   [[nodiscard]] Machine* primary_of(const std::string& key) {
     Machine* primary = nullptr;
-    for (size_t i = 0; i < world().size(); ++i) {
+    for (size_t i = 0; i < world().nodes(); ++i) {
       Machine& machine = world().machine(i);
       server::SharedData* const data =
           machine.node() == nullptr ? nullptr : machine.node()->shared_data();
@@ -165,7 +168,8 @@ class WaiterOrder final : public TransactionScenario {
     if (!round.arbiter) return true;
     Machine* const primary = primary_of(round.queue.key);
     Machine* const sequencer = primary_of("");
-    if (primary == nullptr || sequencer == nullptr || waiters_node.node()->shared_data() == nullptr) return false;
+    if (primary == nullptr || sequencer == nullptr || waiters_node.node()->shared_data() == nullptr)
+      return false;
     if (round.arrival == server::kNoArrival) round.arrival = arbiter_of(waiters_node).newest();
     const auto has_passed = [&round](Machine& machine) {
       return arbiter_of(machine).newest() >= round.arrival ||
