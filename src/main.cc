@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
@@ -21,6 +22,7 @@
 #include "net/event_loop.h"
 #include "net/files.h"
 #include "net/mapped_file.h"
+#include "net/signals.h"
 #include "net/uv_clock.h"
 #include "net/uv_disk.h"
 #include "net/uv_rng.h"
@@ -45,6 +47,7 @@
 #include "tools/backup/backup.h"
 #include "tools/common/arguments.h"
 #include "tools/continuous/replay.h"
+#include "tools/copy/copy.h"
 #include "tools/export/export.h"
 #include "tools/import/import.h"
 #include "tools/leave/leave.h"
@@ -302,6 +305,7 @@ int run_recover(const CommandLine& line) {
 
 // What a subcommand that connects to a server runs on.
 struct ToolContext {
+  net::EventLoop& loop;
   Disk& disk;
   program::ClientEdge& network;
 };
@@ -337,7 +341,8 @@ int run_client(const CommandLine& line, const tools::Syntax& syntax,
   net::UvDisk disk(**loop);
   program::ClientEdge network(**loop);
   const Status ready = network.prepare(*arguments, uses_tls(*options));
-  return ready ? body(*options, {.disk = disk, .network = network}) : fail(ready.error(), failure);
+  return ready ? body(*options, {.loop = **loop, .disk = disk, .network = network})
+               : fail(ready.error(), failure);
 }
 
 int exit_status(const Status& done) { return done ? EXIT_SUCCESS : fail(done.error()); }
@@ -463,6 +468,25 @@ int run_verify(const tools::VerifyOptions& options, const ToolContext& context) 
   return file ? verify(bytes_of(*file)) : fail(file.error(), kNotChecked);
 }
 
+int run_copy(const tools::copying::Options& options, const ToolContext& context) {
+  bool is_stopping = false;
+  const auto signals = net::Signals::open(context.loop, [&is_stopping](int signal) {
+    if (signal == SIGHUP) return;
+    if (is_stopping) _exit(fail({Errc::io, "aborted: the target is incomplete"}, kNotChecked));
+    is_stopping = true;
+    net::Signals::stop_is_off();
+    print_to(stdout)("finishing; a second signal aborts");
+  });
+  if (!signals) return fail(signals.error(), kNotChecked);
+  const Result<bool> is_good = tools::copying::run({.source = context.network.edge(options.source),
+                                                    .target = context.network.edge(options.target),
+                                                    .is_stopping = [&] { return is_stopping; },
+                                                    .print = print_to(stdout)},
+                                                   options);
+  if (!is_good) return fail(is_good.error(), kNotChecked);
+  return *is_good ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 int run_sim(const CommandLine& line) {
   const Result<std::string> self = net::real_path("/proc/self/exe");
   if (!self) return fail(self.error());
@@ -515,6 +539,9 @@ int run_action(const CommandLine& line) {
       return run_client(line, tools::backup_syntax(), tools::backup_options, run_backup);
     case CommandLine::Action::verify:
       return run_client(line, tools::verify_syntax(), parse_verify, run_verify, kNotChecked);
+    case CommandLine::Action::copy:
+      return run_client(line, tools::copying::syntax(), tools::copying::parse_options, run_copy,
+                        kNotChecked);
     case CommandLine::Action::status:
       return run_client(line, tools::status_syntax(), tools::status_options, run_status,
                         raw(tools::Health::unknown));

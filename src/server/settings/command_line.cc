@@ -30,6 +30,7 @@ constexpr auto kSubcommands = std::to_array<Subcommand>({
     {"leave NODE... --from ADDRESS", "Takes nodes out of a cluster"},
     {"backup --from ADDRESS DIR", "Backs up a running node or cluster"},
     {"restore DIR... --to ADDRESS", "Loads a backup into a running node or cluster"},
+    {"copy SOURCE TARGET", "Copies a live server or cluster into another"},
     {"verify SOURCE TARGET", "Compares a backup or a server with another server"},
     {"check DIR", "Verifies a backup or a data directory"},
     {"check-config FILE", "Verifies a config file"},
@@ -346,6 +347,7 @@ std::optional<CommandLine::Action> other_program(std::span<const std::string> ar
   if (arguments[0] == "backup") return CommandLine::Action::backup;
   if (arguments[0] == "status") return CommandLine::Action::status;
   if (arguments[0] == "leave") return CommandLine::Action::leave;
+  if (arguments[0] == "copy") return CommandLine::Action::copy;
   if (arguments[0] == "verify") return CommandLine::Action::verify;
   if (arguments[0] == "sim") return CommandLine::Action::simulate;
   return std::nullopt;

@@ -11,6 +11,7 @@
 //   quoris import FILE|DIR --to HOST:PORT [option]...  Redis's files into one (src/tools)
 //   quoris export --rdb FILE --from HOST:PORT          the way back (src/tools)
 //   quoris backup --from HOST:PORT DIR                 a backup over the network (src/tools)
+//   quoris copy SOURCE TARGET                          a live migration (src/tools)
 //   quoris verify SOURCE TARGET                        compares their keys (src/tools)
 //   quoris status [HOST:PORT]                          a cluster's health (src/tools)
 //   quoris leave NODE... --from HOST:PORT              takes nodes out of a cluster (src/tools)
@@ -59,6 +60,7 @@ struct CommandLine {
     status,
     leave,
     verify,
+    copy,
     simulate,
   };
 

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "tools/backup/metadata.h"
 #include "tools/common/replies.h"
+#include "tools/common/site.h"
 
 namespace quoris::tools {
 
@@ -20,6 +21,7 @@ Result<HostPort> BackupSource::read_metadata(Manifest& manifest,
                                              const std::function<void()>& on_wait) {
   manifest = {.began_s = static_cast<uint64_t>(env_.edge.clock.wall_us() / 1'000'000)};
   Client server(env_.edge, client, on_wait);
+  if (const Status whole = refuse_one_shard(server); !whole) return whole.error();
   if (const Status read = read_libraries(server, manifest); !read) return read.error();
   if (!options_.is_data_only) {
     if (const Status read = read_users_and_settings(server, env_.settings, manifest); !read) {

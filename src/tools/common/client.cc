@@ -9,6 +9,7 @@
 #include "base/join_strings.h"
 #include "base/units.h"
 #include "resp/refusals.h"
+#include "tools/common/replies.h"
 
 namespace quoris::tools {
 
@@ -28,6 +29,9 @@ Status Client::handshake_step(std::initializer_list<std::string_view> words,
     return Error{Errc::invalid_argument, connection_->close(error).message};
   }
   if (error.empty() || failure.empty()) return ok();
+  const bool needs_no_password = error.starts_with("ERR AUTH <password> called without") ||
+                                 error.starts_with("ERR Client sent AUTH, but no password");
+  if (needs_no_password && options_.is_password_optional) return ok();
   connection_->close(error);
   return Error{Errc::invalid_argument, fmt::format("{}: {}", failure, error)};
 }
@@ -42,10 +46,48 @@ Status Client::connect() {
   } else if (!options_.password.empty()) {
     done = handshake_step({"AUTH", options_.password}, "authentication failed");
   }
-  // After ASKING, a node that redirects other clients serves this one itself.
-  if (done) done = handshake_step({"ASKING"}, {});
+  if (!done) return done;
+  if (options_.mode != Mode::whole) {
+    done = handshake_step({"CLIENT", "NO-TOUCH", "ON"}, {});
+  } else if (!options_.cluster_id.empty()) {
+    done = enter_cluster();
+  } else {
+    // After ASKING, a Quoris node that redirects other clients serves this one itself.
+    done = handshake_step({"ASKING"}, {});
+  }
+  if (options_.mode == Mode::importing) connection_->prefix_asking();
   if (!done || db_ == DbIndex{0}) return done;
   return handshake_step({"SELECT", std::to_string(raw(db_))}, "cannot select the database");
+}
+
+Status Client::enter_cluster() {
+  const Result<resp::Value> info = connection_->ask({"INFO", "cluster"});
+  if (!info) return info.error();
+  if (info_field(*info, "cluster_id") != options_.cluster_id) {
+    return connection_->close("it is no member of the cluster");
+  }
+  Status done = handshake_step({"ASKING"}, "ASKING");
+  if (!done) return done;
+  return handshake_step({"CONSISTENCY", "READ", "QUORUM", "WRITE", "QUORUM"}, "CONSISTENCY");
+}
+
+void Client::pin_cluster(const std::string& id, const std::vector<HostPort>& members) {
+  if (std::exchange(options_.cluster_id, id) != id) connection_.reset();
+  const HostPort current = address();
+  std::vector<HostPort>& addresses = options_.addresses;
+  addresses.resize(1);
+  if (current != addresses.front()) addresses.push_back(current);
+  next_address_ = addresses.size() - 1;
+  for (const HostPort& member : members) {
+    if (std::ranges::count(addresses, member) == 0) addresses.push_back(member);
+  }
+}
+
+bool Client::is_transient(std::string_view error) const {
+  if (error.empty()) return false;
+  if (is_redirect(error)) return options_.mode != Mode::whole;
+  if (error.starts_with("READONLY ") || error.starts_with("BUSY ")) return options_.awaits_master;
+  return resp::passes(error);
 }
 
 void Client::note_progress() {
@@ -68,6 +110,11 @@ Status Client::retry(const std::function<Status(Connection&)>& attempt) {
       problem_.clear();
       return done;
     }
+    const std::string why = done.error().message;
+    if (is_transient(why)) done = Error{Errc::io, why};
+    if (done.error().code == Errc::io && !is_redirect(why)) ++failures_;
+    // The name may lead to a new master by now, and another member may still have a majority.
+    if (why.starts_with("READONLY ") || !options_.cluster_id.empty()) connection_->close(why);
     rejections = connection_->is_rejected() ? rejections + 1 : 0;
     if (!connection_->is_open()) {
       connection_.reset();
@@ -102,7 +149,7 @@ Result<std::vector<resp::Value>> Client::pipeline(size_t count,
       Result<resp::Value> reply = connection.receive();
       if (!reply) return transient ? reply.error() : transient.error();
       const std::string_view error = resp::error_in(*reply);
-      if (resp::passes(error)) transient = Error{Errc::io, std::string(error)};
+      if (is_transient(error)) transient = Error{Errc::io, std::string(error)};
       replies.push_back(std::move(reply).value());
     }
     return transient;

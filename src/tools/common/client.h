@@ -29,16 +29,25 @@ class Client {
 
   using Edge = ClientEnvironment;
 
+  // A node of a Redis Cluster redirects. It serves a slot that it imports only after ASKING.
+  enum class Mode : uint8_t { whole, shard, importing };
+
   struct Options {
     std::vector<HostPort> addresses;     // at least one
     std::string user = {};               // empty: the default one
     std::string password;                // empty: none
     uint64_t patience_us = kPatienceUs;  // each address is tried at least once
     uint64_t silence_us = kSilenceUs;
+    bool is_password_optional = false;  // it may be meant for another server
+    bool awaits_master = false;         // READONLY and BUSY count as transient
+    Mode mode = Mode::whole;
+    std::string cluster_id = {};  // see pin_cluster()
 
     // Returns the same options for one other address.
     [[nodiscard]] Options at(const HostPort& address) const {
-      return {{address}, user, password, patience_us, silence_us};
+      Options other = *this;
+      other.addresses = {address};
+      return other;
     }
   };
 
@@ -71,6 +80,20 @@ class Client {
   // Errc::unsupported: the server has no such database, or this user may not select it.
   [[nodiscard]] Status select(DbIndex db);
 
+  // Adds the members of a Quoris cluster as fallbacks. New connections use QUORUM, and reject other
+  // clusters, because behind a tunnel a member's address may lead anywhere.
+  void pin_cluster(const std::string& id, const std::vector<HostPort>& members);
+
+  // Returns whether a command that got this error should be repeated.
+  [[nodiscard]] bool is_transient(std::string_view error) const;
+
+  [[nodiscard]] DbIndex database() const { return db_; }
+
+  // The number of attempts that have failed with Errc::io, other than by a redirect.
+  [[nodiscard]] uint64_t failures() const { return failures_; }
+
+  [[nodiscard]] const std::function<void()>& on_wait() const { return on_wait_; }
+
   // The address that has answered the last call.
   [[nodiscard]] const HostPort& address() const { return options_.addresses[next_address_]; }
 
@@ -86,6 +109,7 @@ class Client {
 
  private:
   [[nodiscard]] Status connect();
+  [[nodiscard]] Status enter_cluster();
   [[nodiscard]] Status handshake_step(std::initializer_list<std::string_view> words,
                                       std::string_view failure);
 
@@ -94,11 +118,16 @@ class Client {
   std::function<void()> on_wait_;
   std::unique_ptr<Connection> connection_;
   uint64_t connections_ = 0;
+  uint64_t failures_ = 0;
   size_t next_address_ = 0;
   DbIndex db_{0};
   std::string problem_;
   uint64_t progress_us_ = 0;
 };
+
+[[nodiscard]] inline bool is_redirect(std::string_view error) {
+  return error.starts_with("MOVED ") || error.starts_with("ASK ");
+}
 
 // Tells errors about one request from those that any request would get, like READONLY or MOVED.
 [[nodiscard]] bool refuses_request_only(std::string_view error);

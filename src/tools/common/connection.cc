@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -35,10 +36,18 @@ Connection::Connection(const ClientEnvironment& env, HostPort address, uint64_t 
       stream_(env.transport.connect(address_, *this)) {}
 
 void Connection::on_read(size_t count) {
-  input_.erase(0, std::exchange(read_, 0));
-  input_.append(buffer_.data(), count);
   received_ += count;
   wake();
+  if (listener_) return deliver({buffer_.data(), count});
+  input_.erase(0, std::exchange(read_, 0));
+  input_.append(buffer_.data(), count);
+}
+
+void Connection::deliver(std::string_view bytes) {
+  parser_.feed(bytes);
+  Result<std::optional<resp::Value>> value = parser_.next();
+  for (; value && *value; value = parser_.next()) listener_(**value);
+  if (!value) reject_protocol({});
 }
 
 void Connection::on_failed(const Error& error) {
@@ -74,7 +83,27 @@ void Connection::wake() {
   if (is_waiting_) env_.wake();
 }
 
+// The output may end inside an argument, but never inside a line with a length.
+void Connection::insert_asking() {
+  std::string bytes;
+  output_.copy_to(bytes);
+  output_.clear();
+  for (std::string_view rest = bytes; !rest.empty();) {
+    size_t size = std::min<uint64_t>(bulk_left_, rest.size());
+    bulk_left_ -= size;
+    if (size == 0) {
+      size = rest.find('\n') + 1;
+      QUORIS_ASSERT(size > 3);
+      if (rest.front() == '*') send({"ASKING"});
+      if (rest.front() == '$') bulk_left_ = parse_uint64(rest.substr(1, size - 3)).value_or(0) + 2;
+    }
+    output_.append(rest.substr(0, size));
+    rest.remove_prefix(size);
+  }
+}
+
 void Connection::flush() {
+  if (is_asking_) insert_asking();
   if (is_open() && !output_.empty()) stream_->write(std::exchange(output_, {}));
   output_.clear();
 }
@@ -136,10 +165,14 @@ Result<std::string_view> Connection::read_line() {
   }
 }
 
+Result<std::string_view> Connection::read_first_line() {
+  const Result<std::string_view> line = read_line();
+  return line && is_asking_ ? read_line() : line;
+}
+
 // The parser gets no byte of the next reply, which the caller may want to read in parts.
 Result<resp::Value> Connection::receive() {
-  for (;;) {
-    const Result<std::string_view> line = read_line();
+  for (Result<std::string_view> line = read_first_line();; line = read_line()) {
     if (!line) return line.error();
     parser_.feed(*line);
     parser_.feed("\r\n");

@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/byte_chain.h"
 #include "base/env.h"
@@ -66,7 +67,17 @@ class Connection final : private ConnectHandler {
     return receive();
   }
 
+  // From now on, ASKING precedes each command, and its replies are skipped.
+  void prefix_asking() { is_asking_ = true; }
+
+  // From now on, all replies and pushes go to `listener`, also while another connection waits.
+  void listen(std::function<void(resp::Value&)> listener) { listener_ = std::move(listener); }
+
+  // Returns false if the connection fails first.
+  bool wait_until(const std::function<bool()>& is_done);
+
   // These read a reply that may be too large for memory. A view is valid until the next call.
+  [[nodiscard]] Result<std::string_view> read_first_line();
   [[nodiscard]] Result<std::string_view> read_line();
   [[nodiscard]] Result<std::string_view> read_some(uint64_t size_max);
 
@@ -93,8 +104,8 @@ class Connection final : private ConnectHandler {
   void on_closed() override;
 
   void wake();
-  // Returns false if the connection fails first.
-  bool wait_until(const std::function<bool()>& is_done);
+  void insert_asking();
+  void deliver(std::string_view bytes);
   Error reject_protocol(std::string_view received);
 
   const ClientEnvironment& env_;
@@ -107,6 +118,9 @@ class Connection final : private ConnectHandler {
   uint64_t received_ = 0;
   resp::ReplyParser parser_;
   Error failure_{Errc::io, {}};
+  std::function<void(resp::Value&)> listener_;
+  uint64_t bulk_left_ = 0;  // of the argument in which the last flush ended, while asking
+  bool is_asking_ = false;
   bool is_waiting_ = false;
   bool is_rejected_ = false;
   std::array<char, 64UL * 1024> buffer_{};

@@ -33,28 +33,39 @@ Status Filler::begin(DbIndex db) {
   const auto refused = [db](Errc code, std::string_view why) {
     return Error{code, fmt::format("cannot write to database {} of the target: {}", raw(db), why)};
   };
-  if (const Status selected = target_.select(db); !selected) {
+  if (begun_.empty()) {
+    if (Status found = site_.discover_if_sharded(); !found) return found;
+  }
+  if (const Status selected = site_.select(db); !selected) {
     return refused(selected.error().code, selected.error().message);
   }
   db_ = db;
   if (!begun_.insert(raw(db)).second) return ok();
-  const Result<resp::Value> size = target_.call({"DBSIZE"});
-  if (!size) return size.error();
-  if (size->kind != resp::Value::Kind::integer) return refused(Errc::invalid_argument, size->text);
-  if (size->integer == 0 || options_.replaces) return ok();
-  if (!options_.selection.patterns.empty()) return check_no_key_matches(db);
+  int64_t keys = 0;
+  Status read = site_.for_each_master([&](Client& master) -> Status {
+    const Result<resp::Value> size = master.call({"DBSIZE"});
+    if (!size) return size.error();
+    if (size->kind != resp::Value::Kind::integer)
+      return refused(Errc::invalid_argument, size->text);
+    keys += size->integer;
+    return ok();
+  });
+  if (!read || keys == 0 || options_.replaces) return read;
+  if (!options_.selection.patterns.empty()) {
+    return site_.for_each_master([&](Client& master) { return check_no_key_matches(master, db); });
+  }
   return Error{Errc::already_exists,
                fmt::format("the target has {} in database {} already. Pass --replace to "
                            "overwrite matching keys and keep the others",
-                           counted(static_cast<uint64_t>(size->integer), "key"), raw(db))};
+                           counted(static_cast<uint64_t>(keys), "key"), raw(db))};
 }
 
-Status Filler::check_no_key_matches(DbIndex db) {
+Status Filler::check_no_key_matches(Client& master, DbIndex db) {
   for (const std::string& pattern : options_.selection.patterns) {
     std::string cursor = "0";
     do {
       const Result<resp::Value> page =
-          target_.query({"SCAN", cursor, "MATCH", pattern, "COUNT", "10000"});
+          master.query({"SCAN", cursor, "MATCH", pattern, "COUNT", "10000"});
       if (!page) return page.error();
       if (page->items.size() != 2) return Error{Errc::io, "SCAN has an unexpected reply"};
       cursor = page->items[0].text;
@@ -130,7 +141,7 @@ Status Filler::verify(const KeySource& source) {
 
 void Filler::report() {
   if (!progress_.is_due()) return;
-  const std::string& problem = target_.problem();
+  const std::string& problem = site_.problem();
   print_(fmt::format("{}: {} %, {}{}", is_verifying_ ? "verifying" : "writing",
                      100 * seen_ / std::max({total_, seen_, uint64_t{1}}),
                      counted(is_verifying_ ? seen_ : writer_.written(), "key"),
@@ -138,8 +149,17 @@ void Filler::report() {
 }
 
 Result<resp::Value> Filler::load_library(std::string_view code) {
-  if (options_.replaces) return target_.call({"FUNCTION", "LOAD", "REPLACE", code});
-  return target_.call({"FUNCTION", "LOAD", code});
+  resp::Value worst;
+  const Status done = site_.for_each_master([&](Client& master) -> Status {
+    const Result<resp::Value> reply = options_.replaces
+                                          ? master.call({"FUNCTION", "LOAD", "REPLACE", code})
+                                          : master.call({"FUNCTION", "LOAD", code});
+    if (!reply) return reply.error();
+    if (worst.kind != resp::Value::Kind::error) worst = *reply;
+    return ok();
+  });
+  if (!done) return done.error();
+  return worst;
 }
 
 Error Filler::after_some(const Error& error) const {

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "tools/common/arguments.h"
-#include "tools/common/key_writer.h"
+#include "tools/common/site_writer.h"
 #include "tools/verify/outcome.h"
 
 namespace quoris::tools {
@@ -54,7 +54,7 @@ class Filler {
   [[nodiscard]] const Options& options() const { return options_; }
 
  private:
-  [[nodiscard]] Status check_no_key_matches(DbIndex db);
+  [[nodiscard]] Status check_no_key_matches(Client& master, DbIndex db);
   [[nodiscard]] bool is_selected(const SourceKey& key) const;
   [[nodiscard]] Status switch_to(DbIndex db);
   [[nodiscard]] Status write(SourceKey&& key);
@@ -66,7 +66,8 @@ class Filler {
   const LineSink& print_;
   ProgressTimer progress_;
   Client target_;
-  KeyWriter writer_{target_};
+  Site site_{target_};
+  SiteWriter writer_{site_};
   OutcomeCheck outcome_{target_};
   LeftOut* left_out_ = nullptr;
   std::set<uint16_t> begun_;

@@ -36,6 +36,10 @@ Status KeyWriter::settle() {
   return ok();
 }
 
+void KeyWriter::take_unwritten(const std::function<void(SourceKey&&, uint64_t)>& take) {
+  for (Job& job : std::exchange(unsent_, {})) take(std::move(job.key), job.index);
+}
+
 Status KeyWriter::run(bool settles) {
   return client_.retry([&](Connection& connection) -> Status {
     const Status done = advance(connection, settles);
@@ -114,7 +118,7 @@ Status KeyWriter::conclude_oldest() {
   unanswered_.pop_front();
   unanswered_bytes_ -= job.bytes();
   const std::string& error = job.attempt.error;
-  if (resp::passes(error)) {
+  if (client_.is_transient(error)) {
     transient_error_ = error;
   } else if (job.attempt.is_restore && (error.starts_with("ERR") || error.starts_with("NOPERM"))) {
     job.is_restore_refused = true;

@@ -36,6 +36,9 @@ class KeyWriter {
   // Waits until all keys are answered.
   [[nodiscard]] Status settle();
 
+  // After a failure, hands back the keys that may not have been written, with their indexes.
+  void take_unwritten(const std::function<void(SourceKey&&, uint64_t)>& take);
+
   [[nodiscard]] uint64_t written() const { return written_; }
 
   [[nodiscard]] bool has_skipped(uint64_t index) const {

@@ -127,6 +127,7 @@ Result<Endpoint> Arguments::endpoint(const std::vector<std::string>& addresses, 
   client.user = uses_flags && has("user") ? last("user") : url.user;
   client.password = uses_flags && has("password") ? last("password") : url.password;
   if (client.password.empty()) client.password = default_password;
+  client.is_password_optional = login == Login::prefer_url && url.password.empty();
   // redis-cli takes a lone word as the password. It is the user if a password is given too.
   if (!url.lone_word.empty() && url.lone_word != client.password) {
     if (client.user.empty() && !client.password.empty()) {

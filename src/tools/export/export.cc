@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "tools/common/download.h"
+#include "tools/common/site.h"
 
 namespace quoris::tools {
 
@@ -22,6 +23,12 @@ void report_export(const Download& download, const std::string& path, const Line
     print(fmt::format("the file needs Redis 7.4 or later: {} hashes have fields with a TTL",
                       download.timed_hashes));
   }
+}
+
+Status check_export_source(const Client::Edge& edge, Client::Options source) {
+  source.patience_us = 0;
+  Client server(edge, std::move(source), [] {});
+  return refuse_one_shard(server);
 }
 
 }  // namespace
@@ -70,6 +77,7 @@ Status run_export(Disk& disk, const Client::Edge& edge, const ExportOptions& opt
   for (int attempt = 1;; ++attempt) {
     Download download;
     Status done = write_whole_file(disk, options.path, [&](const ByteSink& sink) {
+      if (Status whole = check_export_source(edge, options.server.client); !whole) return whole;
       download = download_dump(edge, options.server.client, sink, print);
       return download.status;
     });

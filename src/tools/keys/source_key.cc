@@ -11,6 +11,7 @@
 namespace quoris::tools {
 
 Status SourceKey::for_each_part(const PartVisitor& visit) const {
+  if (read_pages) return read_pages(visit);
   ByteInput input = outline.is_whole ? ByteInput(bytes) : ByteInput(reopen());
   static_cast<void>(split_value(rdb_type, input, {.visit = visit}));
   return input.status();

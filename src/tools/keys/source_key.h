@@ -36,6 +36,8 @@ struct SourceKey {
   std::string bytes;       // the encoded value, if outline.is_whole
   // Otherwise this reads it, but only until the KeyVisitor returns.
   std::function<ByteSource()> reopen;
+  // Replaces `reopen` for a value that is read from a server in pages.
+  std::function<Status(const PartVisitor&)> read_pages;
 
   [[nodiscard]] Status for_each_part(const PartVisitor& visit) const;
 

@@ -45,6 +45,9 @@ Status restore_metadata(const Manifest& manifest, const Client::Edge& edge,
     return ok();
   }
   Client server(edge, options.filler.target.client, [] {});
+  if (options.restores_settings || options.restores_users) {
+    if (Status whole = refuse_one_shard(server); !whole) return whole;
+  }
   if (options.restores_settings) {
     if (Status written = write_settings(server, manifest); !written) return written;
     print("restored " + counted(manifest.settings.size(), "setting"));

@@ -11,6 +11,7 @@
 #include "base/log_line.h"
 #include "base/text.h"
 #include "tools/common/replies.h"
+#include "tools/common/site.h"
 #include "tools/status/following.h"
 #include "tools/status/older_servers.h"
 
@@ -77,6 +78,10 @@ Status gather_status(Client& server, StatusFindings& report) {
   if (info_field(*info, "redis_mode") == "sentinel") {
     return Error{Errc::invalid_argument,
                  "this is a sentinel port; give the address of a data port"};
+  }
+  if (describes_redis_cluster(*info)) {
+    return Error{Errc::unsupported,
+                 "this is one node of a Redis Cluster; use redis-cli --cluster check"};
   }
   const Result<resp::Value> conditions = server.query({"INFO", "conditions"});
   if (!conditions) return conditions.error();

@@ -87,7 +87,8 @@ Status Comparison::recheck() {
     const auto elements = [](const Fingerprint& key) { return key.size + key.timed_fields; };
     const bool is_cut =
         item.size > kValuePartBytes && elements(item.found) < elements(item.expected);
-    report_({.line = fmt::format("database {}, key {}: {}", raw(item.key.db),
+    report_({.key = item.key.name,
+             .line = fmt::format("database {}, key {}: {}", raw(item.key.db),
                                  quote_key(item.key.name), item.difference),
              .is_loss = item.found.type.empty() || is_cut});
   }
@@ -117,6 +118,7 @@ Status Comparison::compare_in_database(std::span<Item> items) {
   }
   if (Status done = read(target_, &Item::found); !done) return done;
   for (Item& item : items) {
+    if (options_.on_read) options_.on_read(item.key.name, item.expected);
     item.difference = describe_difference(item);
     const bool are_present = !item.expected.type.empty() && !item.found.type.empty();
     if (!item.difference.empty() || !are_present || item.expected.timed == item.found.timed)
@@ -127,7 +129,9 @@ Status Comparison::compare_in_database(std::span<Item> items) {
 }
 
 bool Comparison::is_same_time(int64_t expected_ms, int64_t found_ms) const {
-  if (expected_ms < 0 || found_ms < 0) return expected_ms == found_ms;
+  const bool is_exact = options_.needs_exact_times && source_ != nullptr &&
+                        source_->has_exact_times() && target_.has_exact_times();
+  if (is_exact || expected_ms < 0 || found_ms < 0) return expected_ms == found_ms;
   return std::abs(expected_ms - found_ms) <= options_.tolerance_ms;
 }
 
@@ -166,16 +170,24 @@ Status Comparison::compare_timed_fields(Item& item) {
   const std::string& name = item.key.name;
   uint64_t present = 0;
   const auto look_up = [&](const ValuePart& part) {
-    return compare_timed_part(item, *part.value, present);
+    return target_.site().with_key(
+        name, [&](Client& node) { return compare_timed_part(node, item, *part.value, present); });
+  };
+  const auto count_in_pages = [&name](ServerKeys& server, uint64_t& count,
+                                      const PartVisitor& visit) {
+    return server.site().with_key(name, [&](Client& node) {
+      count = 0;
+      return read_value_pages(node, name, store::Type::hash, visit);
+    });
   };
   Status done = ok();
   if (item.expected.timed_fields > 0) {
-    done = source_ != nullptr ? read_hash_pages(source_->shard_of(name), name, look_up)
+    done = source_ != nullptr ? count_in_pages(*source_, present, look_up)
                               : item.key.for_each_part(look_up);
   }
   if (!done || !item.difference.empty()) return done;
   uint64_t lasting = 0;
-  done = read_hash_pages(target_.shard_of(name), name, [&](const ValuePart& part) {
+  done = count_in_pages(target_, lasting, [&](const ValuePart& part) {
     const int64_t soon_ms = edge_.wall_ms() + options_.tolerance_ms;
     for (const int64_t time_ms : part.value->times) lasting += time_ms > soon_ms ? 1 : 0;
     return ok();
@@ -185,14 +197,15 @@ Status Comparison::compare_timed_fields(Item& item) {
 }
 
 // Counts in `present` the matching fields that outlast the tolerance in the target.
-Status Comparison::compare_timed_part(Item& item, const rdb::Value& part, uint64_t& present) {
+Status Comparison::compare_timed_part(Client& target, Item& item, const rdb::Value& part,
+                                      uint64_t& present) {
   if (!item.difference.empty()) return ok();
   const std::string& name = item.key.name;
   std::vector<size_t> timed;
   for (size_t i = 0; i < part.times.size(); ++i) {
     if (part.times[i] != store::kNoExpiry) timed.push_back(i);
   }
-  const auto replies = target_.shard_of(name).pipeline(2 * timed.size(), [&](Connection& out) {
+  const auto replies = target.pipeline(2 * timed.size(), [&](Connection& out) {
     for (const size_t i : timed) {
       out.send({"HGET", name, part.elements[2 * i]});
       out.send({"HPEXPIRETIME", name, "FIELDS", "1", part.elements[2 * i]});

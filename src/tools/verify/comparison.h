@@ -17,6 +17,7 @@
 namespace quoris::tools {
 
 struct Difference {
+  std::string key;
   std::string line;
   bool is_loss = false;  // the target lacks the key, or a part of a large value
 };
@@ -25,6 +26,9 @@ struct ComparisonOptions {
   int64_t tolerance_ms = 1'000;
   uint64_t rechecks = 3;
   bool allows_extra = false;
+  bool needs_exact_times = false;  // if both are servers that report absolute expiry times
+  // Sees each key that was read from a source server.
+  std::function<void(const std::string&, const Fingerprint&)> on_read = nullptr;
 };
 
 class Comparison {
@@ -70,7 +74,8 @@ class Comparison {
   [[nodiscard]] Status compare_in_database(std::span<Item> items);
   [[nodiscard]] std::string describe_difference(const Item& item) const;
   [[nodiscard]] Status compare_timed_fields(Item& item);
-  [[nodiscard]] Status compare_timed_part(Item& item, const rdb::Value& part, uint64_t& present);
+  [[nodiscard]] Status compare_timed_part(Client& target, Item& item, const rdb::Value& part,
+                                          uint64_t& present);
   [[nodiscard]] bool is_same_time(int64_t expected_ms, int64_t found_ms) const;
 
   const Client::Edge& edge_;

@@ -33,13 +33,16 @@ Status OutcomeCheck::verify(const KeySource& written, const LineSink& print) {
   constexpr uint64_t kDifferencesShown = 10;
   uint64_t shown = 0;
   uint64_t lost = 0;
-  ServerKeys keys(target_);
+  Site site(target_);
+  ServerKeys keys(site);
   Comparison comparison(target_.edge(), nullptr, keys, {.rechecks = 1, .allows_extra = true},
                         [&](const Difference& difference) {
                           if (shown++ < kDifferencesShown) print(difference.line);
                           if (difference.is_loss) ++lost;
                         });
-  Status done = written([&comparison](SourceKey&& key) { return comparison.add(std::move(key)); });
+  Status done = site.discover_if_sharded();
+  if (done)
+    done = written([&comparison](SourceKey&& key) { return comparison.add(std::move(key)); });
   if (done) done = comparison.finish();
   if (done && comparison.differences() == 0) {
     print("verified " + counted(comparison.compared(), "key"));
@@ -50,7 +53,9 @@ Status OutcomeCheck::verify(const KeySource& written, const LineSink& print) {
   }
   const Result<resp::Value> info = target_.call({"INFO"});
   if (!info) return info.error();
-  const std::string cause = lost > 0 || !done ? cause_of_loss(*info) : "";
+  std::string cause = lost > 0 || !done ? cause_of_loss(*info) : "";
+  if (cause.empty() && site.is_redis_cluster())
+    cause = "a shard may have evicted keys or failed over";
   if (lost > 0 && !cause.empty()) {
     return Error{Errc::not_found, fmt::format("the target lacks {} of {}: {}", lost,
                                               counted(comparison.compared(), "key"), cause)};

@@ -18,22 +18,26 @@ class ValuePager {
 
   [[nodiscard]] const Status& status() const { return status_; }
 
-  void read_string(Fingerprint& out) {
-    for (uint64_t at = 0; out.size == at; at += kValuePartBytes) {
+  void read_string(const PartVisitor& visit) {
+    for (uint64_t at = 0; status_; at += kValuePartBytes) {
       const resp::Value page =
           call({"GETRANGE", key_, std::to_string(at), std::to_string(at + kValuePartBytes - 1)});
-      out.add({.bytes = page.text});
+      if (status_) status_ = visit({.bytes = page.text});
+      if (page.text.size() < kValuePartBytes) return;
     }
   }
 
-  void read_list(Fingerprint& out) {
+  void read_list(const PartVisitor& visit) {
     const auto length = static_cast<uint64_t>(call({"LLEN", key_}).integer);
-    while (out.size < length) {
-      const resp::Value page = call_for_page(
-          {"LRANGE", key_, std::to_string(out.size), std::to_string(out.size + count_ - 1)});
+    for (uint64_t at = 0; at < length;) {
+      const resp::Value page =
+          call_for_page({"LRANGE", key_, std::to_string(at), std::to_string(at + count_ - 1)});
       if (page.items.empty()) return;
-      out.size += page.items.size();
-      for (const resp::Value& item : page.items) out.add_ordered(item.text);
+      at += page.items.size();
+      rdb::Value part;
+      part.type = store::Type::list;
+      for (const resp::Value& item : page.items) part.elements.push_back(item.text);
+      status_ = visit({.value = &part});
     }
   }
 
@@ -55,7 +59,7 @@ class ValuePager {
       }
       if (type == store::Type::zset) part.scores.resize(part.elements.size());
       if (type == store::Type::hash) read_field_times(part);
-      if (status_) status_ = visit({.value = &part});
+      if (status_ && !part.elements.empty()) status_ = visit({.value = &part});
     } while (cursor != "0");
   }
 
@@ -175,16 +179,9 @@ Result<bool> read_paged_value(Client& server, std::string_view key, Fingerprint&
   using store::Type;
   const auto is = [&out](Type type) { return out.type == store::type_name(type); };
   ValuePager pager(server, key);
-  if (is(Type::string)) {
-    pager.read_string(out);
-  } else if (is(Type::list)) {
-    pager.read_list(out);
-  } else if (is(Type::set)) {
-    pager.scan("SSCAN", Type::set, out.visitor());
-  } else if (is(Type::zset)) {
-    pager.scan("ZSCAN", Type::zset, out.visitor());
-  } else if (is(Type::hash)) {
-    pager.scan("HSCAN", Type::hash, out.visitor());
+  if (const std::optional<Type> type = type_with_pages(out.type)) {
+    const Status read = read_value_pages(server, key, *type, out.visitor());
+    if (!read) return read.error();
   } else if (is(Type::stream)) {
     pager.read_stream(out);
   } else if (is(Type::bloom)) {
@@ -196,9 +193,25 @@ Result<bool> read_paged_value(Client& server, std::string_view key, Fingerprint&
   return true;
 }
 
-Status read_hash_pages(Client& server, std::string_view key, const PartVisitor& visit) {
+std::optional<store::Type> type_with_pages(std::string_view name) {
+  using store::Type;
+  for (const Type type : {Type::string, Type::list, Type::set, Type::zset, Type::hash}) {
+    if (name == store::type_name(type)) return type;
+  }
+  return std::nullopt;
+}
+
+Status read_value_pages(Client& server, std::string_view key, store::Type type,
+                        const PartVisitor& visit) {
+  using store::Type;
   ValuePager pager(server, key);
-  pager.scan("HSCAN", store::Type::hash, visit);
+  if (type == Type::string) {
+    pager.read_string(visit);
+  } else if (type == Type::list) {
+    pager.read_list(visit);
+  } else {
+    pager.scan(type == Type::set ? "SSCAN" : type == Type::zset ? "ZSCAN" : "HSCAN", type, visit);
+  }
   return pager.status();
 }
 

@@ -1,11 +1,9 @@
 #include "tools/verify/server_keys.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "base/text.h"
-#include "cluster/topology/slot.h"
 #include "resp/refusals.h"
 #include "tools/common/replies.h"
 #include "tools/verify/paged_values.h"
@@ -14,15 +12,28 @@ namespace quoris::tools {
 
 namespace {
 
+Status receive_payload(Connection& connection, uint64_t length, const KeyRead& key) {
+  std::string& payload = *key.payload;
+  for (payload.clear(); payload.size() < length + 2;) {
+    const Result<std::string_view> bytes = connection.read_some(length + 2 - payload.size());
+    if (!bytes) return bytes.error();
+    payload += *bytes;
+  }
+  payload.resize(length);
+  key.out->type = "payload";
+  return ok();
+}
+
 // Parses the reply while it arrives, because the value may be far larger than expected.
 Status receive_dump(Connection& connection, const KeyRead& key) {
-  const Result<std::string_view> line = connection.read_line();
+  const Result<std::string_view> line = connection.read_first_line();
   if (!line) return line.error();
   *key.out = {};
   if (line->starts_with('-')) return check_read_reply(line->substr(1));
   if (*line == "$-1") return ok();
   const auto length = line->starts_with('$') ? parse_uint64(line->substr(1)) : std::nullopt;
   if (!length) return Error{Errc::corrupt, "DUMP has an unexpected reply"};
+  if (key.payload != nullptr) return receive_payload(connection, *length, key);
   uint64_t left = *length + 2;
   const ByteSource source = [&]() -> Result<std::string_view> {
     if (left == 0) return std::string_view();
@@ -55,36 +66,18 @@ Status read_dumps(Client& shard, std::span<const KeyRead> keys) {
   });
 }
 
-Status estimate_sizes(Client& shard, std::vector<KeyRead>& keys) {
-  // For a server without MEMORY USAGE.
-  constexpr uint64_t kGuessedBytes = uint64_t{16} << 10;
-  std::vector<KeyRead*> unknown;
-  for (KeyRead& key : keys) {
-    if (!key.size) unknown.push_back(&key);
-  }
-  const auto replies = shard.pipeline(unknown.size(), [&unknown](Connection& connection) {
-    for (const KeyRead* key : unknown) connection.send({"MEMORY", "USAGE", key->name});
-  });
-  if (!replies) return replies.error();
-  for (size_t i = 0; i < unknown.size(); ++i) {
-    const resp::Value& reply = (*replies)[i];
-    unknown[i]->size = reply.text.empty() ? static_cast<uint64_t>(reply.integer) : kGuessedBytes;
-  }
-  return ok();
-}
-
 }  // namespace
 
 Result<std::set<DbIndex>> ServerKeys::discover() {
   // A cluster node's INFO may count only its own keys.
   constexpr uint16_t kClusterDatabases = 16;
-  const Result<resp::Value> info = client_.query({"INFO"});
+  const Result<resp::Value> info = site_.masters().front()->query({"INFO"});
   if (!info) return info.error();
   std::set<DbIndex> databases{DbIndex{0}};
   const bool is_quoris = !info_field(*info, "quoris_version").empty();
-  const bool is_redis_cluster = !is_quoris && info_field(*info, "cluster_enabled") == "1";
+  const bool is_redis_cluster = describes_redis_cluster(*info);
   if (is_redis_cluster) {
-    if (const Status found = discover_shards(); !found) return found.error();
+    if (const Status found = site_.discover(); !found) return found.error();
   }
   if (is_quoris || is_redis_cluster) {
     for (uint16_t db = 0; db < kClusterDatabases; ++db) databases.insert(DbIndex{db});
@@ -93,65 +86,38 @@ Result<std::set<DbIndex>> ServerKeys::discover() {
     const auto db = parse_uint64(line.substr(0, line.find(':')));
     if (db && *db < UINT16_MAX) databases.insert(static_cast<DbIndex>(*db));
   }
-  for (Client* shard : shards_) {
-    // Where the server has this command, the comparison leaves its eviction order alone.
-    if (const auto reply = shard->call({"CLIENT", "NO-TOUCH", "ON"}); !reply) return reply.error();
-  }
+  if (is_redis_cluster) return databases;
+  // Where the server has this command, the comparison leaves its eviction order alone.
+  const auto reply = site_.masters().front()->call({"CLIENT", "NO-TOUCH", "ON"});
+  if (!reply) return reply.error();
   return databases;
 }
 
-Status ServerKeys::discover_shards() {
-  const Result<resp::Value> ranges = client_.query({"CLUSTER", "SLOTS"});
-  if (!ranges) return ranges.error();
-  shards_.clear();
-  slots_.resize(topology::kSlots);
-  for (const resp::Value& range : ranges->items) {
-    if (range.items.size() < 3 || range.items[2].items.size() < 2) continue;
-    const std::vector<resp::Value>& primary = range.items[2].items;
-    const HostPort address{
-        .host = primary[0].text.empty() ? client_.address().host : primary[0].text,
-        .port = static_cast<uint16_t>(primary[1].integer)};
-    auto shard = std::ranges::find(primaries_, address, &Client::address);
-    if (shard == primaries_.end()) {
-      shard = primaries_.emplace(shard, client_.edge(), client_.options().at(address), [] {});
-      shards_.push_back(&*shard);
-    }
-    const size_t last = std::min(static_cast<size_t>(range.items[1].integer), slots_.size() - 1);
-    for (auto slot = static_cast<size_t>(range.items[0].integer); slot <= last; ++slot) {
-      slots_[slot] = &*shard;
-    }
-  }
-  if (std::ranges::count(slots_, nullptr) == 0) return ok();
-  return Error{Errc::not_found, "some slots of the Redis Cluster have no primary"};
-}
-
-Client& ServerKeys::shard_of(std::string_view key) const {
-  return slots_.empty() ? client_ : *slots_[raw(topology::slot_of(key))];
-}
-
 Status ServerKeys::select(DbIndex db) {
-  has_database_ = true;
-  for (Client* shard : shards_) {
-    Status selected = shard->select(db);
-    if (selected) continue;
-    if (!selected.error().message.starts_with("ERR")) return selected;
-    has_database_ = false;
-  }
-  return ok();
+  const Status selected = site_.select(db);
+  has_database_ = selected.has_value();
+  return selected || selected.error().message.starts_with("ERR") ? ok() : selected;
 }
 
 Status ServerKeys::scan(DbIndex db, const PageVisitor& visit) {
-  for (Client* shard : shards_) {
+  for (const Client* shard : site_.masters()) {
     std::string cursor = "0";
     do {
       if (Status selected = select(db); !selected || !has_database_) return selected;
-      Result<resp::Value> page = shard->query({"SCAN", cursor, "COUNT", "1000"});
-      if (!page) return page.error();
-      if (page->items.size() != 2) return Error{Errc::corrupt, "SCAN has an unexpected reply"};
-      cursor = page->items[0].text;
+      // The scan of a node ends when that node is no master any more.
+      const std::string start = std::exchange(cursor, "0");
       std::vector<std::string> names;
-      for (resp::Value& name : page->items[1].items) names.push_back(std::move(name.text));
-      if (Status visited = visit(names); !visited) return visited;
+      Status done = site_.for_each_master([&](Client& master) -> Status {
+        if (&master != shard) return ok();
+        Result<resp::Value> page = master.query({"SCAN", start, "COUNT", "1000"});
+        if (!page) return page.error();
+        if (page->items.size() != 2) return Error{Errc::corrupt, "SCAN has an unexpected reply"};
+        cursor = page->items[0].text;
+        for (resp::Value& name : page->items[1].items) names.push_back(std::move(name.text));
+        return ok();
+      });
+      if (done) done = visit(names);
+      if (!done) return done;
     } while (cursor != "0");
   }
   return ok();
@@ -159,42 +125,59 @@ Status ServerKeys::scan(DbIndex db, const PageVisitor& visit) {
 
 Status ServerKeys::keep_missing(std::vector<std::string>& names) {
   if (!has_database_) return ok();
+  const auto replies =
+      site_.call_each({"EXISTS"}, std::vector<std::string_view>(names.begin(), names.end()));
+  if (!replies) return replies.error();
   std::vector<std::string> missing;
-  for (Client* shard : shards_) {
-    std::vector<std::string_view> own;
-    std::ranges::copy_if(names, std::back_inserter(own),
-                         [&](const std::string& name) { return &shard_of(name) == shard; });
-    const auto replies = shard->pipeline(own.size(), [&own](Connection& connection) {
-      for (const std::string_view name : own) connection.send({"EXISTS", name});
-    });
-    if (!replies) return replies.error();
-    for (size_t i = 0; i < own.size(); ++i) {
-      if ((*replies)[i].integer == 0) missing.emplace_back(own[i]);
-    }
+  for (size_t i = 0; i < names.size(); ++i) {
+    if ((*replies)[i].integer == 0) missing.push_back(std::move(names[i]));
   }
   names = std::move(missing);
   return ok();
 }
 
-Status ServerKeys::read(std::span<const KeyRead> keys) {
-  for (const KeyRead& key : keys) *key.out = {};
+Status ServerKeys::estimate_sizes(std::span<KeyRead> keys) {
+  // For a server without MEMORY USAGE.
+  constexpr uint64_t kGuessedBytes = uint64_t{16} << 10;
   if (!has_database_) return ok();
-  for (Client* shard : shards_) {
-    std::vector<KeyRead> own;
-    std::ranges::copy_if(keys, std::back_inserter(own),
-                         [&](const KeyRead& key) { return &shard_of(key.name) == shard; });
-    if (Status done = read_shard(*shard, own); !done) return done;
+  std::vector<std::string_view> unknown;
+  for (const KeyRead& key : keys) {
+    if (!key.size) unknown.push_back(key.name);
+  }
+  const auto replies = site_.call_each({"MEMORY", "USAGE"}, unknown);
+  if (!replies) return replies.error();
+  auto reply = replies->begin();
+  for (KeyRead& key : keys) {
+    if (key.size) continue;
+    key.size = reply->text.empty() ? static_cast<uint64_t>(reply->integer) : kGuessedBytes;
+    ++reply;
   }
   return ok();
 }
 
+Status ServerKeys::read(std::span<KeyRead> keys) {
+  std::vector<std::string_view> names;
+  for (const KeyRead& key : keys) {
+    *key.out = {};
+    names.push_back(key.name);
+  }
+  if (Status sized = estimate_sizes(keys); !sized || !has_database_) return sized;
+  return site_.for_each_shard(names, [&](Client& shard, std::span<const size_t> positions) {
+    std::vector<KeyRead> own;
+    for (const size_t i : positions) own.push_back(keys[i]);
+    return read_shard(shard, own);
+  });
+}
+
 Status ServerKeys::read_shard(Client& shard, std::vector<KeyRead>& keys) {
   constexpr uint64_t kPipelineBytes = 4 * kValuePartBytes;
-  Status done = estimate_sizes(shard, keys);
+  // A payload is consistent and restores faster than pages, so it may be larger.
+  constexpr uint64_t kPayloadBytes = 8 * kValuePartBytes;
+  Status done = ok();
   std::vector<KeyRead> small;
   uint64_t bytes = 0;
   for (size_t i = 0; i < keys.size() && done; ++i) {
-    if (keys[i].size > kValuePartBytes) {
+    if (keys[i].size > (keys[i].payload != nullptr ? kPayloadBytes : kValuePartBytes)) {
       done = read_large(shard, keys[i]);
       continue;
     }
@@ -212,7 +195,11 @@ Status ServerKeys::read_large(Client& shard, const KeyRead& key) {
   const Result<resp::Value> type = shard.call({"TYPE", key.name});
   if (!type) return type.error();
   if (Status allowed = check_read_reply(resp::error_in(*type)); !allowed) return allowed;
-  key.out->type = type->text;
+  *key.out = {.type = type->text};
+  if (key.payload != nullptr) {
+    key.payload->clear();
+    return type_with_pages(type->text) ? ok() : read_dumps(shard, {&key, 1});
+  }
   const Result<bool> is_read = read_paged_value(shard, key.name, *key.out);
   if (!is_read) return is_read.error();
   return *is_read ? ok() : read_dumps(shard, {&key, 1});

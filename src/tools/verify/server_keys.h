@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <optional>
 #include <set>
 #include <span>
@@ -14,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/common/client.h"
+#include "tools/common/site.h"
 #include "tools/verify/fingerprint.h"
 
 namespace quoris::tools {
@@ -24,13 +23,16 @@ struct KeyRead {
   std::optional<uint64_t> size =
       std::nullopt;  // an estimate; if there is none, the server is asked
   Fingerprint* out = nullptr;
+  // If set, it gets the reply to DUMP, and `out` tells only whether the key exists and when it
+  // expires. It stays empty for a large value that has pages, whose type `out` then names.
+  std::string* payload = nullptr;
 };
 
 class ServerKeys {
  public:
   using PageVisitor = std::function<Status(std::vector<std::string>& names)>;
 
-  explicit ServerKeys(Client& client) : client_(client), shards_{&client} {}
+  explicit ServerKeys(Site& site) : site_(site) {}
 
   // Finds the shards of a Redis Cluster, and returns the databases that may have keys.
   [[nodiscard]] Result<std::set<DbIndex>> discover();
@@ -38,26 +40,29 @@ class ServerKeys {
   // A database that the server lacks reads as empty.
   [[nodiscard]] Status select(DbIndex db);
 
-  // May visit a key twice. The visitor may select another database.
+  // May visit a key twice, and miss keys if the site is disturbed. The visitor may select another
+  // database.
   [[nodiscard]] Status scan(DbIndex db, const PageVisitor& visit);
 
-  [[nodiscard]] Status read(std::span<const KeyRead> keys);
+  // Sets the sizes that are missing.
+  [[nodiscard]] Status estimate_sizes(std::span<KeyRead> keys);
+
+  [[nodiscard]] Status read(std::span<KeyRead> keys);
 
   // Removes the names of the keys that exist.
   [[nodiscard]] Status keep_missing(std::vector<std::string>& names);
 
-  [[nodiscard]] Client& shard_of(std::string_view key) const;
+  [[nodiscard]] Site& site() const { return site_; }
+
+  // Returns false once the server has refused PEXPIRETIME.
+  [[nodiscard]] bool has_exact_times() const { return has_pexpiretime_; }
 
  private:
-  [[nodiscard]] Status discover_shards();
   [[nodiscard]] Status read_shard(Client& shard, std::vector<KeyRead>& keys);
   [[nodiscard]] Status read_large(Client& shard, const KeyRead& key);
   [[nodiscard]] Status read_expiry(Client& shard, std::span<const KeyRead> keys);
 
-  Client& client_;
-  std::list<Client> primaries_;  // of a Redis Cluster
-  std::vector<Client*> shards_;
-  std::vector<Client*> slots_;
+  Site& site_;
   bool has_database_ = true;
   bool has_pexpiretime_ = true;
 };

@@ -69,6 +69,8 @@ class VerifyRun {
   }
 
   Status scan(ServerKeys& server, const std::function<Status(DbIndex, Names&)>& visit) {
+    Site& site = server.site();
+    const uint64_t disturbances = site.disturbances();
     for (const DbIndex db : databases_) {
       if (!options_.selection.has(db)) continue;
       Status done = server.scan(db, [&](Names& names) {
@@ -79,7 +81,10 @@ class VerifyRun {
       });
       if (!done) return done;
     }
-    return ok();
+    if (Status read = site.refresh(); !read || !site.is_redis_cluster()) return read;
+    if (site.disturbances() == disturbances) return ok();
+    return Error{Errc::io,
+                 "the Redis Cluster has changed during the scan, which may have missed keys"};
   }
 
   Status add(DbIndex db, Names& names) {
@@ -177,7 +182,7 @@ class VerifyRun {
 
   void report() {
     if (!progress_.is_due()) return;
-    const std::string problem = source_client_.problem() + target_client_.problem();
+    const std::string problem = source_site_.problem() + target_site_.problem();
     env_.print(fmt::format("{} compared so far{}{}", counted(comparison_.compared(), "key"), phase_,
                            problem.empty() ? "" : "; trying again: " + problem));
   }
@@ -187,8 +192,10 @@ class VerifyRun {
   ProgressTimer progress_;
   Client source_client_;
   Client target_client_;
-  ServerKeys source_{source_client_};
-  ServerKeys target_{target_client_};
+  Site source_site_{source_client_};
+  Site target_site_{target_client_};
+  ServerKeys source_{source_site_};
+  ServerKeys target_{target_site_};
   Comparison comparison_;
   std::set<DbIndex> databases_;
   std::vector<Bucket> buckets_;
