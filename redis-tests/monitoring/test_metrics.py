@@ -156,5 +156,4 @@ class InACluster(ClusterTest, MetricsTest):
         self.assertGreater(len(set(asked)), 20)
         # following/test_following_monitoring.py checks these, which need a second site.
         self.assertEqual(set(asked) - set(metrics), {
-            "quoris_follower_lag_bytes", "quoris_standby_lag_seconds",
-            "quoris_standby_needs_operator"})
+            "quoris_follower_lag_bytes", "quoris_standby_lag_seconds"})

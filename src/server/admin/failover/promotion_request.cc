@@ -118,7 +118,7 @@ class PromotionRequest final : public Job {
     Session* const session = client();
     finish({});
     if (session == nullptr) return;
-    if (has_begun_ && !node_.followers->handshake(*session).is_quoris)
+    if (has_begun_ && node_.followers->handshake(*session).identity.empty())
       node_.failover->stranded_clients().release_at(former_source_);
     node_.followers->add(*session, id_, next_byte_);
   }
