@@ -18,7 +18,7 @@ class Standalone(FollowingTest):
             self.skipTest(reason)
         page = read(os.path.join(ROOT, "docs/migration.md"))
         section = page.split("## Move a running application")[1].split("\n## ")[0]
-        nodes, redis = self.site(), self.redis()
+        nodes, redis = self.site("--cluster-client-mode", "single"), self.redis()
         servers = {"6379": redis, "7001": nodes[-1]}
         command = script_command("moving_queue.cjs", redis.port)
         self.assertIn(re.search("reconnectOnError: .*", read(command[1]))[0], section)

@@ -9,6 +9,7 @@ from support.fixtures.replicaof import info_of
 from support.following import (PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs,
                                wait_for_link)
 from support.harness import need_quoris, start_quoris, wait_until
+from support.resp import encode
 
 LIBRARY = "#!lua name=lib\nredis.register_function('f', function() return 7 end)"
 
@@ -75,6 +76,8 @@ class TwoSites(FollowingTest):
         self.addCleanup(pool.shutdown, wait=False)
         worker = self.enterContext(old[-1].client())
         worker.send("BLPOP", "jobs", 0)
+        subscriber = self.enterContext(old[0].client())
+        subscriber.call("SUBSCRIBE", "news")
         await_field(old[-1], "blocked_clients", "1", "clients")
         writers = [pool.submit(count_until_refused, node, key) for node in old]
         wait_until(lambda: call(new[0], "EXISTS", key), "writes arrive", PATIENCE_S)
@@ -84,6 +87,7 @@ class TwoSites(FollowingTest):
         self.assertEqual({error.split()[0] for error in errors}, {b"-READONLY"})
         self.assertEqual(int(call(new[0], "GET", key)), sum(counts))
         self.assertRegex(worker.read().raw, b"^-UNBLOCKED")
+        self.assertEqual(subscriber.read_to_end(), b"")
         self.assert_same(old[0], new[0])
 
     def there_and_back(self, first, second):
@@ -104,6 +108,18 @@ class Standalone(TwoSites):
 
     def test_there_and_back_with_redis(self):
         self.there_and_back(self.site(), [self.redis()])
+
+    def test_a_redis_that_dropped_writes_takes_over_only_after_a_full_sync(self):
+        site, redis = self.site(), self.redis("--propagation-error-behavior", "ignore")
+        self.link(site, [redis])
+        call(site[0], "JSON.SET", "document", "$", "1")
+        call(site[0], "DEL", "document")
+        catch_up(redis, site[0])
+        self.assertIn("lacks the command JSON.SET", ask(site[0], "FAILOVER"))
+        call(redis, "REPLICAOF", "NO", "ONE")
+        self.link(site, [redis])
+        wait_until(lambda: ask(site[-1], "FAILOVER") == "+OK", "the sync is known", PATIENCE_S)
+        await_roles([redis], site)
 
     def test_a_frozen_target_takes_over_only_by_force(self):
         site, target = self.site(), self.node()
@@ -138,7 +154,8 @@ class Standalone(TwoSites):
         site, standby = self.site(), self.node()
         self.link(site, [standby])
         old, new = self.enterContext(site[0].client()), self.enterContext(standby.client())
-        old.pipeline([("SELECT", 3), ("RPUSH", "list", "shared")])
+        old.pipeline([("SELECT", 3), ("SET", "decoy", encode(["SELECT", 7]) * 30_000),
+                      ("RPUSH", "list", "shared")])
         new.call("SELECT", 3)
         wait_until(lambda: new.call("EXISTS", "list"), "the write arrives", PATIENCE_S)
         new.call("REPLICAOF", "NO", "ONE")
@@ -201,6 +218,29 @@ class Safeguards(TwoSites):
             self.assertIn(problem, info_of(source)["master_failover_problem"])
             call(target, "ACL", "SETUSER", "site", *remedy.split())
         self.switch_over([source], [target])
+
+    def test_the_target_is_asked_again_before_the_demotion(self):
+        source, redis = self.node(), self.redis("--propagation-error-behavior", "ignore")
+        self.link([source], [redis])
+        with source.client() as client:
+            client.pipeline([("MULTI",), ("BF.ADD", "seen", 1), ("FAILOVER",), ("EXEC",)])
+        await_field(source, "master_failover_problem", "lacks the command BF.")
+        call(redis, "ACL", "SETUSER", "default", "-command")
+        self.assertIn("did not answer COMMAND INFO", ask(source, "FAILOVER"))
+        call(source, "FAILOVER", "TO", "127.0.0.1", redis.port, "FORCE", "TIMEOUT", 30000)
+        await_roles([redis], [source])
+
+    def test_a_url_is_refused_and_its_password_is_not_kept(self):
+        node = self.node("--slowlog-log-slower-than", "0")
+        reply = ask(node, "REPLICAOF", "redis://:hunter2@127.0.0.1", node.port)
+        self.assertIn("not a URL", reply)
+        self.assertNotIn("hunter2", reply + ask(node, "SLOWLOG", "GET") + node.output())
+
+    def test_subscribers_at_a_standby_are_counted(self):
+        source, standby = self.node(), self.node()
+        self.link([source], [standby])
+        self.enterContext(standby.client()).call("SUBSCRIBE", "news")
+        self.assertIn("reach 1 subscriber here", ask(standby, "INFO", "conditions"))
 
     def test_roles_survive_restarts_with_the_old_configuration(self):
         first = self.node("--appendonly", "yes")

@@ -19,6 +19,7 @@ MARKS = {
     "serial": (
         # Bounds on elapsed time or on CPU time.
         "test_backup_transactions.Recover.test_a_prepared_part_*",
+        "test_beside_sentinel.*",
         "test_client_failover.*",
         "test_clients_cluster.Failover.*",
         "test_cluster.Faults.*",
@@ -60,6 +61,9 @@ MARKS = {
         "test_all_writes.OnePartition.*beyond_the_memory*",
         "test_rejoin.*forgotten*",
         "test_all_writes.Sharded.*",
+        "test_beside_sentinel.*.test_every_job_*",
+        "test_beside_sentinel.*.test_they_neither_*",
+        "test_beside_sentinel.OfValkey.*",
         "test_chart_installed.*",
         "test_command_memory.CommandTable.*",
         "test_cases_cluster.*AtSequencer.*",

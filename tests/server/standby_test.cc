@@ -200,6 +200,125 @@ TEST_CASE("standby: a command from Quoris that fails stops the link before it", 
   CHECK_FALSE(standby.source.is_connected());
 }
 
+TEST_CASE("standby: missing data outlasts a restart and stops a promotion", "[replica]") {
+  fails_with("roles: missing data is not stored");
+  const std::string_view gap = GENERATE("key", "command", "half a transaction");
+  Standby standby(gap == "half a transaction" ? "+QUORIS" : "-ERR unknown");
+  if (gap == "key") {
+    standby.source.hang_up();
+    standby.await_psync();
+    const std::string file = replica_test::dump({{"n", "1"}}, "\xFE\x20");  // in database 32
+    standby.say(fmt::format("+FULLRESYNC {} 0\r\n${}\r\n{}", kId, file.size(), file));
+  } else {
+    standby.say(request({"MULTI"}) + request({"INCR", "n"}) +
+                request({gap == "command" ? "NEWER" : "LPOP", "n"}) + request({"EXEC"}));
+  }
+  standby.machine.kill();
+  REQUIRE(standby.machine.start());
+  standby.await_psync();
+  REQUIRE_THAT(standby.ask({"REPLICAOF", "NO", "ONE"}), Catch::Contains("lacks data"));
+  CHECK_THAT(standby.ask({"PSYNC", kId, "1", "FAILOVER"}), Catch::Contains("lacks data"));
+  CHECK_THAT(standby.ask({"INFO", "conditions"}), Catch::Contains("source-data-skipped"));
+  SECTION("until a clean full sync") {
+    standby.offer_copy(kId, "7");
+    CHECK(standby.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+    CHECK(standby.journal().continues(kId, 0));
+  }
+  SECTION("until FORCE, which ends the common history") {
+    CHECK(standby.ask({"REPLICAOF", "NO", "ONE", "FORCE"}) == "+OK\r\n");
+    CHECK_FALSE(standby.journal().continues(kId, 0));
+    standby.machine.advance_ms(1'100);
+  }
+  CHECK(standby.machine.node().storage().journal().missing_data().empty());
+}
+
+TEST_CASE("standby: REPLICAOF releases workers and subscribers", "[replica]") {
+  fails_with("roles: clients keep waiting at a demoted site");
+  DurableMachine machine;
+  REQUIRE(machine.start());
+  auto worker = machine.connect();
+  auto subscriber = machine.connect();
+  auto writer = machine.connect();
+  machine.at_once(worker, {"BLPOP", "jobs", "0"});
+  machine.at_once(subscriber, {"SUBSCRIBE", "news"});
+  machine.ask({"CLIENT", "PAUSE", "60000", "WRITE"});
+  machine.at_once(writer, {"INCR", "n"});
+  machine.ask({"REPLICAOF", "source", "6379"});
+  auto newcomer = machine.connect();
+  machine.at_once(newcomer, {"SUBSCRIBE", "news"});
+  machine.ask({"REPLICAOF", "source", "6380"});
+  machine.advance_ms(200);
+  CHECK(worker.received().starts_with("-UNBLOCKED"));
+  CHECK(writer.received().starts_with("-READONLY"));
+  CHECK(worker.record->closed_after_write);
+  CHECK(subscriber.record->closed_after_write);
+  CHECK_FALSE(newcomer.record->closed_after_write);
+}
+
+TEST_CASE("standby: Sentinel repoints it only while it follows Redis", "[replica]") {
+  fails_with("roles: Sentinel undoes a promotion");
+  Standby standby("-ERR unknown");
+  DurableMachine& machine = standby.machine;
+  const auto send_slaveof = [&machine](std::string_view host, std::string_view port) {
+    auto client = machine.connect();
+    machine.ask(client, {"CLIENT", "SETNAME", "sentinel-0a1b2c3d-cmd"});
+    machine.ask(client, {"MULTI"});
+    machine.ask(client, {"SLAVEOF", host, port});
+    machine.ask(client, {"CLIENT", "KILL", "TYPE", "normal"});
+    machine.ask(client, {"EXEC"});
+    return client;
+  };
+  const auto reader = machine.connect();
+  standby.fill_memory();
+  auto sentinel = send_slaveof("source", "6380");
+  send_slaveof("NO", "ONE");
+  REQUIRE_FALSE(reader.record->destroyed);
+  CHECK(standby.shows("master_port:6380\r\nmaster_link_status:down"));
+  CHECK_THAT(machine.ask(sentinel, {"INFO"}), Catch::Contains("master_link_status:up"));
+  CHECK(machine.ask(sentinel, {"PING"}) == "+PONG\r\n");
+
+  standby.free_memory();
+  REQUIRE(standby.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  if (GENERATE(false, true)) {
+    machine.kill();
+    REQUIRE(machine.start());
+  }
+  sentinel = send_slaveof("source", "6380");
+  CHECK(standby.shows("role:master"));
+  CHECK(machine.ask(sentinel, {"PING"}).starts_with("-ERR"));
+  standby.ask({"REPLICAOF", "source", "6380"});
+  CHECK(machine.ask(sentinel, {"PING"}) == "+PONG\r\n");
+}
+
+TEST_CASE("standby: Sentinel can demote a node that has never followed", "[replica]") {
+  DurableMachine machine;
+  REQUIRE(machine.start());
+  auto sentinel = machine.connect();
+  machine.ask(sentinel, {"CLIENT", "SETNAME", "sentinel-0a1b2c3d-cmd"});
+  machine.ask(sentinel, {"MULTI"});
+  machine.ask(sentinel, {"SLAVEOF", "source", "6379"});
+  CHECK(machine.ask(sentinel, {"EXEC"}) == "*1\r\n+OK\r\n");
+  CHECK(machine.ask({"INCR", "n"}).starts_with("-READONLY"));
+}
+
+TEST_CASE("standby: it notices the Sentinels of its source", "[replica]") {
+  Standby standby("-ERR unknown");
+  const auto warns = Catch::Contains("sentinel-locked-out");
+  for (int i = 0; i < 8; ++i) {
+    CHECK_THAT(standby.ask({"INFO", "conditions"}), !warns);
+    standby.say(request({"PUBLISH", "__sentinel__:hello", "x"}));
+    standby.machine.advance_ms(1'800);
+  }
+  CHECK_THAT(standby.ask({"INFO", "conditions"}), warns);
+  auto sentinel = standby.machine.connect();
+  standby.machine.ask(sentinel, {"CLIENT", "SETNAME", "sentinel-0a1b2c3d-cmd"});
+  standby.machine.ask(sentinel, {"PING"});
+  CHECK_THAT(standby.ask({"INFO", "conditions"}), !warns);
+  CHECK(standby.ask({"PSYNC", kId, "1", "FAILOVER"}).starts_with("-ERR Sentinel monitors"));
+  standby.machine.advance_ms(3'100);
+  CHECK(standby.ask({"PSYNC", "other", "1", "FAILOVER"}).starts_with("-ERR PSYNC FAILOVER replid"));
+}
+
 TEST_CASE("standby: it tries the source's other nodes, unless a proxy is in between", "[replica]") {
   const bool is_direct = GENERATE(true, false);
   Standby standby(is_direct ? "+QUORIS source:6379 other:1" : "+QUORIS inner:6379 other:1");

@@ -640,8 +640,26 @@ TEST_CASE("cluster replicaof: a key from Quoris that is left out stops every hol
   members.kill(kHome);
   members.run(4'000);
   CHECK(members.shows(0, "master_link_needs_operator:1"));
-  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}).starts_with("-ERR this replica lacks data"));
+  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE", "FORCE"}) == "+OK\r\n");
   CHECK_FALSE(members.shows(0, std::string(kMark)));
+}
+
+TEST_CASE("cluster replicaof: the next holder knows that data is missing", "[replica]") {
+  FollowingMembers members(GENERATE(uint16_t{1}, uint16_t{8}));
+  members.copy(dump({{"n", "1"}}));
+  members.write({"LPOP", "n"});
+  // Only the holder knows yet.
+  REQUIRE(members.ask(0, {"REPLICAOF", "NO", "ONE"}).starts_with("-"));
+  members.run(1'500);
+  members.kill(kHome);
+  members.await_resume();
+  members.run(300);
+  CHECK(has(members.ask(2, {"REPLICAOF", "NO", "ONE"}), "failed with WRONGTYPE"));
+  members.stream.clear();
+  members.copy(dump({{"n", "2"}}));
+  members.run(300);
+  CHECK(members.ask(2, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
 }
 
 }  // namespace quoris::server::replica_test

@@ -1,6 +1,7 @@
 // A BullMQ application that keeps running while its data moves between servers.
 //
 //     node moving_queue.cjs <port>
+//     node moving_queue.cjs <port> <port> ...    sentinels, which it uses instead of the forwarder
 //
 // It connects through a forwarder, which stands for a DNS name: a port on stdin applies to new
 // connections only. It prints a line whenever more jobs have run there, and checks them all at the
@@ -24,8 +25,8 @@ run(async () => {
   });
   await once(forwarder.listen(0, "127.0.0.1"), "listening");
   const connection = {
-    host: "127.0.0.1",
-    port: forwarder.address().port,
+    ...(places.length > 1 ? { sentinels: places, name: "shop" }
+      : { host: "127.0.0.1", port: forwarder.address().port }),
     maxRetriesPerRequest: null,
     reconnectOnError: (error) => /READONLY|UNBLOCKED/.test(error.message) && 2,
   };
