@@ -99,6 +99,11 @@ void Connection::expect(const std::string& command, std::string_view reply) {
   if (ask(command) != reply) FAIL("expected the reply " << reply);
 }
 
+int Connection::info_field(const std::string& name) {
+  const std::string info = ask("INFO everything");
+  return std::stoi(info.substr(info.find(name + ':') + name.size() + 1));
+}
+
 void Connection::hang_up() {
   asker_.close();
   cluster_.run();

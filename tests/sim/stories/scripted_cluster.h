@@ -99,6 +99,7 @@ class Connection {
   std::string ask(const std::string& command);
   // Like ask(), but any other reply fails the test.
   void expect(const std::string& command, std::string_view reply);
+  [[nodiscard]] int info_field(const std::string& name);
   void hang_up();
 
   [[nodiscard]] bool has_reply() const { return !asker_.received.empty(); }

@@ -25,11 +25,6 @@ const Hold& hold_marked_change(ScriptedCluster& cluster) {
   return hold;
 }
 
-int info_field(Connection& client, const std::string& name) {
-  const std::string info = client.ask("INFO everything");
-  return std::stoi(info.substr(info.find(name + ':') + name.size() + 1));
-}
-
 constexpr int kWrites = 4;
 
 // Ends the epoch after the replicas have got `survivors` of a segment's writes. Another client then
@@ -66,10 +61,10 @@ bool runs_once_if_epoch_ends_after(int survivors) {
   cluster.release(hold);
   return client.replies() == fmt::format("{}", fmt::join(expected, ", ")) &&
          client.ask("LLEN x") == std::to_string(kWrites + 2) &&
-         info_field(client, "request_segments") == 1 &&
-         info_field(client, "request_segment_commands") == 2 * kWrites &&
-         info_field(client, "request_segments_expanded") == 1 &&
-         info_field(client, "open_requests") == 0;
+         client.info_field("request_segments") == 1 &&
+         client.info_field("request_segment_commands") == 2 * kWrites &&
+         client.info_field("request_segments_expanded") == 1 &&
+         client.info_field("open_requests") == 0;
 }
 
 TEST_CASE("segments: each command runs once wherever the epoch ends", "[sim][stories]") {
@@ -98,7 +93,7 @@ TEST_CASE("segments: a retry has its database and its watched versions", "[sim][
     cluster.release(change);
     CHECK(client.replies() ==
           (is_changed ? "OK, QUEUED, nil, 20, OK, 1" : "OK, QUEUED, 11, 11, OK, 1"));
-    CHECK(info_field(client, "request_segments_expanded") == 2);
+    CHECK(client.info_field("request_segments_expanded") == 2);
   }
 }
 
@@ -198,11 +193,11 @@ TEST_CASE("segments: each command counts against the limit of its connection", "
   Connection& observer = cluster.connect(kPrimaryX);
   const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
   for (int i = 0; i < 3; ++i) client.send_pipeline(std::vector<std::string>(500, "INCR x"));
-  CHECK(info_field(observer, "open_requests") == server::ReplyQueue::kOpenSlotsMax);
+  CHECK(observer.info_field("open_requests") == server::ReplyQueue::kOpenSlotsMax);
   cluster.release(change);
   CHECK(client.replies().ends_with("1499, 1500"));
-  CHECK(info_field(observer, "request_segment_commands") == 1500);
-  CHECK(info_field(observer, "request_segments") < 50);
+  CHECK(observer.info_field("request_segment_commands") == 1500);
+  CHECK(observer.info_field("request_segments") < 50);
 }
 
 }  // namespace

@@ -1,0 +1,186 @@
+// Forwarded commands that share one request: docs/protocol.md, "Bundles".
+#include <fmt/format.h>
+
+#include <catch2/catch.hpp>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "server/connection/reply_queue.h"
+#include "server/routing/bundles/bundle_runner.h"
+#include "tests/sim/stories/scripted_cluster.h"
+
+namespace quoris::sim::stories::bundles_test {
+namespace {
+
+constexpr Role kPrimary = kSequencer;
+
+Setup unsplit(Setup setup) {
+  setup.is_unsplit = true;
+  // A bundle's replies may take 4 KiB. The result table keeps 16 KiB, or 1 KiB of a single read.
+  setup.settings.emplace_back("replication-buffer-limit", "1mb");
+  return setup;
+}
+
+struct Fixture {
+  explicit Fixture(Setup setup = {}) : cluster(unsplit(std::move(setup))) {}
+
+  // Lets the commands run, and kills the primary before its replies arrive.
+  std::string ask_through_failover(const std::vector<std::string>& commands) {
+    Hold& answers = cluster.hold<data::Answer>(kPrimary, {kCoordinator});
+    answers.matches = [](const data::Item& item) {
+      const auto* const answer = std::get_if<data::Answer>(&item);
+      return answer != nullptr && answer->outcome == member::Outcome::done;
+    };
+    client.send_pipeline(commands);
+    cluster.await(answers);
+    cluster.kill({kPrimary});
+    return client.replies();
+  }
+
+  int info(const std::string& name) { return other.info_field(name); }
+
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  Connection& other = cluster.connect();
+};
+
+TEST_CASE("bundles: a failover keeps or loses all writes together", "[sim][stories]") {
+  tell("bundles: each write is a change", [] {
+    Fixture f({.tiny_limit = "data: each change has its own frame"});
+    Hold& hold = f.cluster.hold<data::Change>(kPrimary, kReplicas);
+    hold.matches = [](const data::Item& item) {
+      const auto* const change = std::get_if<data::ChangeWithResults>(&item);
+      return change != nullptr && change->batch.find("held") != std::string::npos;
+    };
+    f.client.send_pipeline({"INCR x", "GET x", "SET y held", "INCR x"});
+    f.cluster.await(hold);
+    f.cluster.kill({kPrimary});
+    return f.client.replies() == "1, 1, OK, 2" && f.info("request_bundles") == 1 &&
+           f.info("request_bundle_commands") == 4 && f.info("open_requests") == 0;
+  });
+}
+
+TEST_CASE("bundles: a retry gets the replies of the first run", "[sim][stories]") {
+  const auto story = [] {
+    Fixture f;
+    const std::string value(900, 'v');
+    f.client.expect("SET x " + value, "OK");
+    return f.ask_through_failover({"GET x", "GET x", "PING", "DEL x", "INCR x", "GET x"}) ==
+               fmt::format("{0}, {0}, PONG, 1, 1, 1", value) &&
+           f.info("request_bundles") == 2;
+  };
+  tell("bundles: a change carries no earlier bundle", story);
+  tell("bundles: reads share the limit of one reply", story);
+}
+
+TEST_CASE("bundles: large replies do not make a write uncertain", "[sim][stories]") {
+  tell("bundles: replies have no limit", [] {
+    Fixture f;
+    const std::string value(9000, 'v');
+    f.client.expect("SET x " + value, "OK");
+    return f.ask_through_failover({"INCR y", "GET x", "GET x"}) ==
+               fmt::format("1, {0}, {0}", value) &&
+           f.info("request_bundles_expanded") == 1 && f.info("open_requests") == 0;
+  });
+}
+
+TEST_CASE("bundles: later requests stay behind a bundle that expands", "[sim][stories]") {
+  tell("transactions: requests overtake a redirected script", [] {
+    Fixture f;
+    f.cluster.with_fault_point_once(server::kBundleExpansionPoint, [&] {
+      f.client.send_pipeline({"INCR x", "GET x", "INCRBYFLOAT x 1", "INCR x", "INCR x"});
+    });
+    f.client.send_pipeline({"INCR x", "INCR x"});
+    return f.client.replies() == "1, 1, 2, 3, 4, 5, 6" && f.info("request_bundles") == 2;
+  });
+}
+
+TEST_CASE("bundles: after a timeout only the writes are uncertain", "[sim][stories]") {
+  const auto time_out = [](const char* closes) {
+    Fixture f({.settings = {{"close-on-uncertain", closes}}});
+    f.cluster.hold<data::Change>(kPrimary, kReplicas);
+    f.client.send_pipeline({"GET x", "INCR x", "GET x"});
+    return f.client.replies();
+  };
+  tell("bundles: all commands fail like the first",
+       [&] { return time_out("no") == "-NOPRIMARY, -UNCERTAIN, -NOPRIMARY"; });
+  CHECK(time_out("yes") == "-NOPRIMARY, closed");
+}
+
+TEST_CASE("bundles: an error of the client's node keeps its place", "[sim][stories]") {
+  tell("bundles: a reply overtakes a local error", [] {
+    Fixture f;
+    f.client.send_pipeline({"INCR x", "INCR", "INCR x", "LLEN x", "INCR x"});
+    return f.client.replies() == "1, -ERR, 2, -WRONGTYPE, 3";
+  });
+}
+
+TEST_CASE("bundles: a blocked client is served before the next command", "[sim][stories]") {
+  tell("bundles: a push does not end its bundle", [] {
+    Fixture f;
+    f.cluster.connect(kPrimary).send("BLPOP y 0");
+    f.client.send_pipeline({"INCR x", "RPUSH y job", "LPOP y"});
+    return f.client.replies() == "1, 1, nil" && f.info("request_bundles") == 1;
+  });
+}
+
+TEST_CASE("bundles: keyspace events wait for the commit", "[sim][stories]") {
+  tell("bundles: an event leaves before its change", [] {
+    Fixture f({.settings = {{"notify-keyspace-events", "KA"}}});
+    Connection& listener = f.cluster.connect(kPrimary);
+    listener.ask("SUBSCRIBE __keyspace@0__:x");
+    const Hold& change = f.cluster.hold<data::Change>(kPrimary, kReplicas);
+    f.client.send_pipeline({"INCR x", "DEL x"});
+    const bool has_waited = !listener.has_reply();
+    f.cluster.release(change);
+    return has_waited && listener.unparsed().ends_with("del\r\n");
+  });
+}
+
+TEST_CASE("bundles: none is sent while a member runs an older release", "[sim][stories]") {
+  tell("bundles: an older release gets a bundle", [] {
+    Fixture f({.older_release = "0.4.0"});
+    f.client.send_pipeline({"INCR x", "INCR x"});
+    return f.client.replies() == "1, 2" && f.info("request_bundles") == 0;
+  });
+}
+
+TEST_CASE("bundles: the split waits for one, and ends their use", "[sim][stories]") {
+  Fixture f;
+  const Hold& request = f.cluster.hold<data::Request>(kCoordinator, {kPrimary});
+  f.client.send_pipeline({"INCR x", "INCR y"});
+  f.cluster.begin_split();
+  f.cluster.run(300);
+  f.client.send_pipeline({"INCR x", "INCR y"});
+  f.cluster.release(request);
+  f.cluster.await_split();
+  CHECK(f.client.replies() == "1, 1, 2, 2");
+  CHECK(f.info("request_bundles") == 1);
+}
+
+TEST_CASE("bundles: each command counts against the limit of its connection", "[sim][stories]") {
+  Fixture f;
+  const Hold& change = f.cluster.hold<data::Change>(kPrimary, kReplicas);
+  for (int i = 0; i < 3; ++i) f.client.send_pipeline(std::vector<std::string>(500, "INCR x"));
+  CHECK(f.info("open_requests") == server::ReplyQueue::kOpenSlotsMax);
+  f.cluster.release(change);
+  CHECK(f.client.replies().ends_with("1499, 1500"));
+  CHECK(f.info("request_bundle_commands") == 1500);
+  CHECK(f.info("request_bundles") < 50);
+}
+
+TEST_CASE("bundles: only the replicas are asked to confirm their reads", "[sim][stories]") {
+  Fixture f;
+  const Hold& spares = f.cluster.hold<data::MapCheckRequest>(kPrimary, {kCoordinator, kPrimaryX});
+  const Hold& replicas = f.cluster.hold<data::MapCheckRequest>(kPrimary, kReplicas);
+  f.client.send_pipeline({"GET x", "LPOP y"});
+  CHECK_FALSE(f.client.has_reply());
+  f.cluster.release(replicas);
+  CHECK_FALSE(spares.has_matched);
+  CHECK(f.client.replies() == "nil, nil");
+}
+
+}  // namespace
+}  // namespace quoris::sim::stories::bundles_test
