@@ -326,6 +326,7 @@ template <class Options>
 int run_client(const CommandLine& line, const tools::Syntax& syntax,
                Result<Options> (*parse)(const tools::Arguments&),
                int (*body)(const Options&, const ToolContext&), int failure = EXIT_FAILURE) {
+  net::exit_on_signals_as_init();
   Result<tools::Arguments> arguments = tools::parse_arguments(line.rest, syntax);
   if (!arguments) return fail(arguments.error(), failure);
   if (arguments->has("help")) return print(tools::help_for(syntax));

@@ -66,6 +66,13 @@ void set_handler(int signal, void (*handler)(int)) {
 
 }  // namespace
 
+void exit_on_signals_as_init() {
+  constexpr int kSignalledStatus = 128;  // as a shell reports it
+  if (getpid() != 1) return;
+  for (const int signal : kSignals)
+    set_handler(signal, [](int number) { _exit(kSignalledStatus + number); });
+}
+
 Result<std::unique_ptr<Signals>> Signals::open(EventLoop& loop, Callback callback) {
   QUORIS_ASSERT(signal_wake.load() == nullptr);
   std::unique_ptr<Signals> self(new Signals(std::move(callback)));

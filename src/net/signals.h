@@ -21,6 +21,10 @@
 
 namespace quoris::net {
 
+// Process 1 of a container gets only the signals that it handles. This makes it exit on those that
+// would end any other process.
+void exit_on_signals_as_init();
+
 class Signals {
  public:
   // Called on the loop with SIGHUP, or with SIGTERM or SIGINT unless a stop is under way.

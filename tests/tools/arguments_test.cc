@@ -42,6 +42,8 @@ TEST_CASE("arguments: operands and flags in any order", "[tools]") {
   CHECK_FALSE(parse({"--replace=false"})->has("replace"));
   CHECK(parse({"--help", "--nosuch"})->has("help"));
   CHECK(parse({"-h"})->has("help"));
+  CHECK_FALSE(parse({"-h", "node1"}));
+  CHECK_FALSE(parse({"-h", "node1", "-p", "7001"}));
 }
 
 TEST_CASE("arguments: addresses and URLs", "[tools]") {

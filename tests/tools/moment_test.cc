@@ -67,16 +67,23 @@ FlushPart part_at(uint16_t partition, int64_t ms) {
 
 TEST_CASE("moment: a time is Unix seconds or has a zone", "[restore]") {
   for (const char* text :
-       {"1772368205.25", "2026-03-01T12:30:05.250Z", "2026-03-01 12:30:05.2509 UTC",
-        "2026-03-01T13:30:05.25+01:00", "2026-03-01T07:00:05.25-05:30"}) {
+       {"1772368205.25", "1772368205250", "20260301T123005.25Z", "2026-03-01 12:30:05,250 UTC",
+        "2026-03-01T12:30:05.250Z", "2026-03-01 12:30:05.2509 UTC", "2026-03-01T13:30:05.25+01:00",
+        "2026-03-01T07:00:05.25-05:30"}) {
     CHECK(parse_time(text, kStartMs) == 1'772'368'205'250);
   }
   CHECK(format_time(1'772'368'205'050) == "2026-03-01T12:30:05.050Z");
   for (const char* text :
-       {"", ".5", "-1", "1.", "1772368205250", "2026-03-01T12:30:05", "2026-03-01",
-        "2026-02-30T12:30:05Z", "2026-03-01T24:00:00Z", "1969-03-01T12:30:05Z"}) {
+       {"", ".5", "-1", "1.", "177236820525", "20260301T123005", "1M ago", "2026-03-01T12:30:05",
+        "2026-03-01", "2026-02-30T12:30:05Z", "2026-03-01T24:00:00Z", "1969-03-01T12:30:05Z"}) {
     CHECK_FALSE(parse_time(text, kStartMs));
   }
+}
+
+TEST_CASE("moment: a duration that may mean months is refused", "[restore]") {
+  CHECK_FALSE(parse_duration("1M"));
+  CHECK(parse_duration("1m") == 60'000);
+  CHECK(parse_duration("2 Minutes") == 120'000);
 }
 
 TEST_CASE("moment: a time is read as people and programs write it", "[restore]") {

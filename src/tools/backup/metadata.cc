@@ -42,11 +42,18 @@ Result<resp::Value> read_cluster_config(Client& server) {
   return reply;
 }
 
+// A newer server may have libraries although FUNCTION is renamed.
+bool is_before_functions(Client& server, const Error& error) {
+  if (error.message.find("ERR unknown command") == std::string::npos) return false;
+  const Result<resp::Value> info = server.query({"INFO", "server"});
+  return info && info->text.find("redis_version:6.") != std::string::npos;
+}
+
 }  // namespace
 
 Status read_libraries(Client& server, Manifest& manifest) {
   const Result<resp::Value> reply = server.query({"FUNCTION", "LIST", "WITHCODE"});
-  if (!reply) return reply.error();
+  if (!reply) return is_before_functions(server, reply.error()) ? ok() : Status(reply.error());
   for (const resp::Value& library : reply->items) {
     manifest.libraries.push_back(field_of(library, "library_code").text);
   }

@@ -91,9 +91,10 @@ Result<Arguments> parse_arguments(std::span<const std::string> words, const Synt
     return arguments.error("a switch takes no value other than true or false");
   }
   // cxxopts also finds -h inside a mistyped flag such as -match.
-  if (std::ranges::count(words, "--help") + std::ranges::count(words, "-h") > 0 &&
-      arguments.has("help")) {
-    return arguments;
+  if (arguments.has("help")) {
+    if (std::ranges::count(words, "--help") > 0 || words.back() == "-h") return arguments;
+    if (std::ranges::count(words, "-h") > 0)
+      return arguments.error("-h takes no host; give the server as HOST:PORT, or use --help");
   }
   if (const Status checked = check_operands(arguments); !checked) return checked.error();
   return arguments;

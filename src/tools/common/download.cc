@@ -83,6 +83,8 @@ class Downloader {
       if (!reply) return disconnection(reply.error());
       if (!resp::error_in(*reply).empty()) return refusal(reply->text);
     }
+    // Valkey sends field TTLs only to version 9. Redis refuses the option, which does no harm.
+    static_cast<void>(connection.ask({"REPLCONF", "version", "9.0.0"}));
     connection.send({"SYNC"});
     return read_header(connection);
   }

@@ -166,11 +166,13 @@ class PointChooser {
     return too_early("the backup doesn't reach back to " + format_time(until_ms_));
   }
 
-  [[nodiscard]] Result<RecoveryPoint> before_flush() const {
+  [[nodiscard]] Result<RecoveryPoint> before_flush(int64_t now_ms) const {
+    int64_t end_ms = 0;
     for (size_t base = bases_.size(); base-- > 0;) {
       const Result<Archive> archive = reader_.open_base(base);
       if (!archive) return archive.error();
       const Findings found = survey(base, archive->manifest().stream_database);
+      end_ms = std::max(end_ms, found.last.time_ms);
       if (base + 1 == bases_.size() && !options_.until) {
         reader_.print(fmt::format("the backup ends at {}, and knows of no later flush",
                                   format_time(found.last.time_ms)));
@@ -179,6 +181,8 @@ class PointChooser {
         if (const Status whole = check_no_flush_is_hidden(found); !whole) return whole.error();
       }
       if (!found.flush) continue;
+      if (const Status current = check_is_current(end_ms, now_ms, *found.flush); !current)
+        return current.error();
       reader_.print(fmt::format("the moment is just before the flush of {} at about {}",
                                 found.flush->what, format_time(found.flush->before.time_ms)));
       if (found.previous_flush) {
@@ -212,6 +216,17 @@ class PointChooser {
           "WARNING: the backup has a gap. If the source lost data then, restore with --until " +
           format_time(survey(base).last.time_ms));
     }
+  }
+
+  // The flush to undo may have run after the backup stopped.
+  [[nodiscard]] Status check_is_current(int64_t end_ms, int64_t now_ms,
+                                        const JournalFlush& flush) const {
+    if (options_.is_partial || std::min(now_ms, until_ms_) - end_ms <= kMsPerMinute) return ok();
+    return Error{Errc::not_found,
+                 fmt::format("the backup is not current, so a flush after {} may be missing. "
+                             "Restore its end without --before-flush, or undo the last flush that "
+                             "it knows with --until {}",
+                             format_time(end_ms), format_time(flush.before.time_ms))};
   }
 
   [[nodiscard]] Status check_no_flush_is_hidden(const Findings& found) const {
@@ -275,7 +290,7 @@ Result<RecoveryPoint> choose_point(const Reader& reader, const restore::Options&
   const PointChooser chooser(
       reader, options,
       options.until ? restore::parse_time(*options.until, now_ms).value_or(0) : INT64_MAX);
-  if (options.is_before_flush) return chooser.before_flush();
+  if (options.is_before_flush) return chooser.before_flush(now_ms);
   return options.until ? chooser.at_time() : chooser.newest();
 }
 

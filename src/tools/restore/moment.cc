@@ -18,8 +18,9 @@ namespace {
 
 constexpr std::string_view kDigits = "0123456789";
 
-// More digits are milliseconds given by mistake.
+// Seconds have at most ten digits until the year 2286, and milliseconds thirteen since 2001.
 constexpr size_t kUnixDigitsMax = 10;
+constexpr std::string_view kUnixMsForm = "0000000000000";
 
 // In `form`, 0 stands for any digit.
 bool has_form(std::string_view text, std::string_view form) {
@@ -41,8 +42,9 @@ std::string_view take_digits(std::string_view& text) {
 }
 
 // Returns the milliseconds of a fraction at the front of `text`, or 0 if there is none.
-int64_t take_fraction(std::string_view& text) {
-  if (!has_form(text.substr(0, 2), ".0")) return 0;
+int64_t take_fraction(std::string_view& text, bool allows_comma = false) {
+  const std::string_view front = text.substr(0, 2);
+  if (!has_form(front, ".0") && !(allows_comma && has_form(front, ",0"))) return 0;
   text.remove_prefix(1);
   return number_of(fmt::format("{:0<3.3}", take_digits(text)));
 }
@@ -73,6 +75,7 @@ bool skip_separators(std::string_view& text) {
 
 std::optional<int64_t> parse_unix_time(std::string_view text) {
   skip_form(text, "@");
+  if (has_form(text, kUnixMsForm)) return number_of(text);
   const std::string_view seconds = take_digits(text);
   const int64_t fraction_ms = take_fraction(text);
   if (!text.empty() || seconds.empty() || seconds.size() > kUnixDigitsMax) return std::nullopt;
@@ -116,6 +119,22 @@ std::optional<int64_t> parse_age(std::string_view text) {
     age_ms = age_ms.value_or(0) + thousandths * *unit;
   }
   return age_ms;
+}
+
+// A lone M means months in systemd and Grafana, and minutes elsewhere.
+bool has_ambiguous_unit(std::string_view text) {
+  for (size_t at = text.find('M'); at != std::string_view::npos; at = text.find('M', at + 1)) {
+    if (!equals_ignoring_case(text.substr(at, 3), "min")) return true;
+  }
+  return false;
+}
+
+// Turns "20260301t123005z" into "2026-03-01t12:30:05z".
+std::string with_separators(std::string text) {
+  constexpr std::string_view kCompact = "00000000t000000";
+  if (has_form(std::string_view(text).substr(0, kCompact.size()), kCompact))
+    text.insert(13, 1, ':').insert(11, 1, ':').insert(6, 1, '-').insert(4, 1, '-');
+  return text;
 }
 
 // Reads the parts of a date and time in any order, each at most once.
@@ -182,7 +201,7 @@ class DateTimeParser {
   bool take_clock(int64_t hours) {
     const Field minutes = take_sixtieths();
     const Field seconds = take_sixtieths();
-    const int64_t rest_ms = seconds ? *seconds * kMsPerSecond + take_fraction(text_) : 0;
+    const int64_t rest_ms = seconds ? *seconds * kMsPerSecond + take_fraction(text_, true) : 0;
     skip_separators(text_);
     if (const bool is_pm = skip_form(text_, "pm"); is_pm || skip_form(text_, "am")) {
       if (hours < 1 || hours > 12) return false;
@@ -244,14 +263,16 @@ class DateTimeParser {
 
 std::optional<int64_t> parse_time(std::string_view text, int64_t now_ms) {
   if (const std::optional<int64_t> unix_ms = parse_unix_time(text)) return unix_ms;
-  const std::string lowered = to_lower(text);
+  const std::string lowered = with_separators(to_lower(text));
   const std::optional<int64_t> age_ms = parse_age(lowered);
+  if (age_ms && has_ambiguous_unit(text)) return std::nullopt;
   const std::optional<int64_t> time_ms =
       age_ms ? now_ms - *age_ms : DateTimeParser(lowered).parse(now_ms);
   return time_ms && *time_ms >= 0 ? time_ms : std::nullopt;
 }
 
 std::optional<int64_t> parse_duration(std::string_view text) {
+  if (has_ambiguous_unit(text)) return std::nullopt;
   return parse_age(to_lower(text) + " ago");
 }
 

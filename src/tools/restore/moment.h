@@ -12,12 +12,12 @@ inline constexpr std::string_view kTimeForms =
     "a time with a zone ('2026-03-01 13:30:05 +01:00', '12:30 UTC'), an age ('10 minutes ago') or "
     "Unix seconds";
 
-// Returns milliseconds since 1970. Takes Unix seconds, an age, or a time of day with a zone. The
+// Returns milliseconds since 1970. Takes a Unix time, an age, or a time of day with a zone. The
 // date is year-month-day, has a month's name, is "yesterday", or is today in that zone.
 // A time without a zone is refused, because the server and the operator may mean different zones.
 [[nodiscard]] std::optional<int64_t> parse_time(std::string_view text, int64_t now_ms);
 
-// Returns the milliseconds of "90s", "1h30m" or "2 days".
+// Returns the milliseconds of "90s", "1h30m" or "2 days". Refuses "1M".
 [[nodiscard]] std::optional<int64_t> parse_duration(std::string_view text);
 
 // Returns true if the text has one of these forms.

@@ -43,6 +43,8 @@ std::string set_replconf_option(Session& session, FollowerHandshake& handshake,
     handshake.host = value;
   } else if (is(name, "version")) {
     handshake.is_valkey_9 = parse_uint64(value.substr(0, value.find('.'))).value_or(0) >= 9;
+  } else if (is(name, "rdb-filter-only") && is(value, "functions")) {
+    handshake.wants_only_functions = true;
   } else if (!is(name, "rdb-only") && !is(name, "rdb-no-compress") &&
              !is(name, "rdb-no-checksum")) {
     return command::errors::unknown_replconf(name);
@@ -95,6 +97,10 @@ void handle_sync(NodeContext& context) {
   if (session.wants_to_follow) return context.reply().error(command::errors::kNoReplicas);
   if (!session.takes_unknown_lengths) return context.reply().error(command::errors::kNeedsEof);
   Modules& node = context.node();
+  if (node.followers->handshake(session).wants_only_functions) {
+    context.reply().raw(functions_snapshot(node.exec.functions().libraries_if_any()));
+    return session.close_after_reply();
+  }
   node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,
                                                  node.exec.exports(), session));
 }

@@ -4,9 +4,11 @@
 
 #include <utility>
 
+#include "script/libraries.h"
 #include "server/connection/connections.h"
 #include "server/runtime/random_hex.h"
 #include "server/runtime/runtime.h"
+#include "server/settings/versions.h"
 
 namespace quoris::server {
 
@@ -58,6 +60,16 @@ void SnapshotSender::on_end(std::string_view error) {
   if (!has_begun_) return finish(fmt::format("-{}\r\n", error));
   session->close_after_reply();
   finish({});
+}
+
+std::string functions_snapshot(const script::Libraries* libraries) {
+  rdb::FileWriter file(kRedisVersion);
+  if (libraries != nullptr) {
+    for (const auto& [name, library] : libraries->all()) file.add_library(library->code);
+  }
+  file.end();
+  const std::string bytes = file.take();
+  return fmt::format("${}\r\n{}", bytes.size(), bytes);
 }
 
 }  // namespace quoris::server

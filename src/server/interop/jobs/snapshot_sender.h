@@ -12,6 +12,10 @@
 #include "server/interop/jobs/job.h"
 #include "server/interop/jobs/snapshot_export.h"
 
+namespace quoris::script {
+class Libraries;
+}
+
 namespace quoris::server {
 
 class SnapshotSender final : public Job, private SnapshotExport::Sink {
@@ -31,5 +35,8 @@ class SnapshotSender final : public Job, private SnapshotExport::Sink {
   bool has_begun_ = false;  // the client has received bytes
   SnapshotExport export_;
 };
+
+// Returns the reply to SYNC for `redis-cli --functions-rdb`. `libraries` may be null.
+[[nodiscard]] std::string functions_snapshot(const script::Libraries* libraries);
 
 }  // namespace quoris::server

@@ -1,12 +1,11 @@
 // A dump that comes in parts.
-#include "rdb/file_stream.h"
-
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "rdb/crc64.h"
+#include "rdb/file_stream.h"
 
 namespace quoris::rdb::file_stream_test {
 namespace {
