@@ -63,6 +63,12 @@ class Matrix(ToolTest):
             if tool in cells:
                 self.assertEqual((output / file).exists(), cells[tool][0] == 0, tool)
 
+    def test_an_address_in_the_style_of_redis_cli(self):
+        for tool, status in (("backup", 1), ("export", 1), ("restore", 1), ("import", 1),
+                             ("leave", 1), ("verify", 2), ("copy", 2), ("status", 3)):
+            self.quoris(tool, "-h", "127.0.0.1", "-p", str(self.source.port), status=status,
+                        says="-h takes no host")
+
     def test_loading(self):
         node = self.cluster().add(seeds=[f"127.0.0.1:{free_port()}"])
         node.begin()

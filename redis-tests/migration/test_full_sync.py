@@ -16,7 +16,8 @@ class InterruptedLoadTest(MovingTest, Restoring):
             for node in nodes:
                 with node.client() as ours:
                     used = int(info_of(node, "memory")["used_memory"])
-                    ours.call("CONFIG", "SET", "maxmemory", used + 3_000_000)
+                    # So small a standby may take twice its maxmemory.
+                    ours.call("CONFIG", "SET", "maxmemory", (used + 3_000_000) // 2)
             client.call("DEBUG", "POPULATE", KEYS, "key", 50_000)
             client.call("DEBUG", "CHANGE-REPL-ID")
             client.call("CLIENT", "KILL", "TYPE", "replica")

@@ -76,7 +76,7 @@ class Seeds:
 
     def add_dump(self, dump):
         self.add("tools_files_fuzz", dump)
-        self.add("rdb_file_stream_fuzz", PARTS + dump)
+        self.add("types_dump_fuzz", PARTS + dump)
         self.add("server_replica_fuzz",
                  PARTS + b"+FULLRESYNC %s 0\r\n$%d\r\n" % (b"1" * 40, len(dump)) + dump)
 

@@ -29,6 +29,7 @@ void copy(uint8_t way, std::string_view bytes) {
   Source source;
   TestNode node;
   // Strings are as large as a command says.
+  node.give_flag("memory-limit", "16mb");
   QUORIS_ASSERT(node.set("proto-max-bulk-len", "1mb"));
   node.edge().outgoing = &source;
   TestClient client = node.connect();

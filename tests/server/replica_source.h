@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "rdb/crc64.h"
+#include "rdb/value_writer.h"
 #include "tests/server/node_fixture.h"
 
 namespace quoris::server::replica_test {
@@ -29,6 +30,18 @@ inline std::string dump(const std::vector<std::pair<std::string, std::string>>& 
   uint64_t checksum = rdb::crc64(file);
   for (int i = 0; i < 8; ++i, checksum >>= 8) file += static_cast<char>(checksum & 0xFF);
   return file;
+}
+
+// Returns a list for dump()'s `notes`. Element i has 10,000 bytes, and begins with i and a dot.
+inline std::string large_list(char key, size_t count) {
+  std::string list{'\1', '\1', key};
+  rdb::append_length(list, count);
+  for (size_t i = 0; i < count; ++i) {
+    std::string element = std::to_string(i);
+    element.resize(10'000, '.');
+    rdb::append_string(list, element);
+  }
+  return list;
 }
 
 // Takes the node's connections, one after the other.

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "server/interop/replicaof/replicaof.h"
+#include "tests/fails_with.h"
 #include "tests/server/replica_source.h"
 
 namespace quoris::server::replica_test {
@@ -240,6 +241,56 @@ TEST_CASE("replica: a stream that is no stream ends the link", "[replica]") {
   copying.source.say(copying.node, "*3\r\n$3\r\nSET\r\n:5\r\n");
   CHECK_FALSE(copying.source.is_connected());
   CHECK(copying.info("master_link_problem").find("damaged") != std::string::npos);
+}
+
+TEST_CASE("replica: a large value continues in order after a refused part", "[replica]") {
+  fails_with("server: a part of a large value overtakes a refused one");
+  Copying copying;
+  copying.node.set("maxmemory", "10mb");
+  // Memory is full until a part has been refused, and so has room for the next one.
+  copying.node.host().more_heap_bytes = [&node = copying.node.node()] {
+    const bool is_full =
+        node.storage().store().memory() > kMiB && node.runtime().stats().errors == 0;
+    return is_full ? 100 * kMiB : 0;
+  };
+  copying.copy(dump({}, large_list('l', 400)));
+  for (int turn = 0; turn < 200; ++turn) copying.node.advance_ms(5);
+  copying.node.host().more_heap_bytes = nullptr;
+  CHECK(copying.client.ask({"INFO", "errorstats"}).find("OOM") != std::string::npos);
+  CHECK(copying.source.connections == 1);
+  REQUIRE(copying.client.ask({"LLEN", "l"}) == ":400\r\n");
+  for (int i = 0; i < 400; i += 19) {
+    const std::string index = std::to_string(i);
+    CHECK(copying.client.ask({"LINDEX", "l", index}).starts_with("$10000\r\n" + index + "."));
+  }
+}
+
+TEST_CASE("replica: the link ignores the limits for clients", "[replica]") {
+  Copying copying;
+  for (const char* limit : {"proto-max-bulk-len", "client-query-buffer-limit"})
+    REQUIRE(copying.node.set(limit, "1mb"));
+  REQUIRE(copying.node.set("maxmemory", "100mb"));
+  copying.copy(dump({}));
+  copying.node.host().heap_bytes = 110 * kMiB;
+  copying.source.say(copying.node, request({"SET", "a", std::string(2'000'000, 'x')}) +
+                                       request({"APPEND", "a", "y"}));
+  CHECK(copying.client.ask({"STRLEN", "a"}) == ":2000001\r\n");
+  CHECK(copying.client.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(copying.client.ask({"SET", "b", "1"}).starts_with("-OOM"));
+}
+
+TEST_CASE("replica: the link pauses before memory-limit", "[replica]") {
+  Copying copying;
+  copying.node.give_flag("memory-limit", "256mb");
+  REQUIRE(copying.node.set("maxmemory", GENERATE("0", "192mb")));
+  copying.copy(dump({}));
+  for (const uint64_t megabytes : {220U, 228U}) {
+    copying.node.host().heap_bytes = megabytes * kMiB;
+    copying.source.say(copying.node, request({"INCR", "a"}));
+    CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
+  }
+  CHECK(copying.client.ask({"INFO", "everything"}).find("standby-memory-full") !=
+        std::string::npos);
 }
 
 TEST_CASE("replica: what the node can't take for a while waits, and is not lost", "[replica]") {

@@ -34,7 +34,10 @@ std::string encoded(const std::vector<std::string>& commands) {
 
 class Directory {
  public:
-  Directory() { add_base(0, 'A', true); }
+  Directory() {
+    env.clock().jump_wall_us(kStartS * 1'000'000 - env.clock().wall_us());
+    add_base(0, 'A', true);
+  }
 
   // The base holds one key in database 0.
   void add_base(int second, char key, bool begins_history = false) {
@@ -132,6 +135,15 @@ TEST_CASE_METHOD(Directory, "continuous backup: without the source's times, the 
   add({"PING"}, 9);
   CHECK(restored(at(2)) == "Aa");
   CHECK(restored(at(8)) == "Aab");
+}
+
+TEST_CASE_METHOD(Directory, "continuous backup: --before-flush distrusts a stale one", "[tools]") {
+  options.is_before_flush = true;
+  add({ping(1), "SET a 1", "FLUSHALL", "SET b 1", ping(2)});
+  env.advance(600'000'000);
+  CHECK(restored().ends_with("--until 2023-11-14T22:13:21.000Z"));
+  CHECK(restored(at(500)).starts_with("the backup is not current"));
+  CHECK(restored(at(1)) == "Aa");
 }
 
 TEST_CASE_METHOD(Directory, "continuous backup: --before-flush can name each flush", "[tools]") {

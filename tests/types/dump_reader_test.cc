@@ -1,16 +1,18 @@
 // A dump that comes in parts.
+#include "types/loader/dump_reader.h"
+
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>
 
 #include "rdb/crc64.h"
-#include "rdb/file_stream.h"
+#include "rdb/value_writer.h"
 
-namespace quoris::rdb::file_stream_test {
+namespace quoris::loader::dump_reader_test {
 namespace {
 
-using Found = FileStream::Found;
+using Found = DumpReader::Found;
 constexpr uint64_t kNoLimit = uint64_t{1} << 30;
 
 // `bytes` with zeros in them.
@@ -34,45 +36,45 @@ std::string dump() {
   file += "\xFE\x03";
   file += "\x01" + text("list") + "\x03" + text("a") + text("b") + text("c");
   file += "\xFF";
-  uint64_t checksum = crc64(file);
+  uint64_t checksum = rdb::crc64(file);
   for (int i = 0; i < 8; ++i, checksum >>= 8) file += static_cast<char>(checksum & 0xFF);
   return file;
 }
 
 // What it yields: a line for each key, and how it ends.
-std::vector<std::string> read(const std::string& file, size_t part, uint64_t key_max = kNoLimit) {
+std::vector<std::string> read(const std::string& file, size_t part) {
   std::vector<std::string> lines;
-  FileStream stream(key_max);
+  ByteInput input(kNoLimit);
+  DumpReader reader(input, true);
   for (size_t at = 0;; at += part) {
     const bool all_there = at + part >= file.size();
-    if (at < file.size()) stream.add(std::string_view(file).substr(at, part));
+    input.add(std::string_view(file).substr(at, part), all_there);
     while (true) {
-      FileKey key;
-      const Result<Found> found = stream.next(key, all_there);
+      const DumpKey& key = reader.key();
+      const Result<Found> found = reader.next();
       if (!found) {
         lines.push_back("error: " + found.error().message);
         return lines;
       }
       if (*found == Found::nothing) break;
       if (*found == Found::end) {
-        lines.push_back("end, " + std::to_string(stream.rest().size()) + " bytes behind it");
+        lines.push_back("end, " + std::to_string(input.rest().size()) + " bytes behind it");
         return lines;
       }
-      lines.push_back(std::to_string(raw(key.db)) + " " + std::string(key.key) + " " +
+      lines.push_back(std::to_string(raw(key.db)) + " " + key.name + " " +
                       std::to_string(key.expire_at_ms) + " " + std::to_string(key.idle_s) + " " +
-                      std::to_string(key.value.elements.size()) + " " +
-                      std::to_string(key.bytes_of_value.size()));
+                      std::to_string(key.outline.size) + " " + std::to_string(key.bytes.size()));
     }
     REQUIRE_FALSE(all_there);
   }
 }
 
-const std::vector<std::string> kWhole = {"0 plain -1 -1 1 4", "0 ends 21542142465 7 1 4",
-                                         "3 list -1 -1 3 7", "end, 0 bytes behind it"};
+const std::vector<std::string> kWhole = {"0 plain -1 -1 3 4", "0 ends 21542142465 7 3 4",
+                                         "3 list -1 -1 7 7", "end, 0 bytes behind it"};
 
 }  // namespace
 
-TEST_CASE("file stream: a dump cut anywhere is the same dump", "[rdb]") {
+TEST_CASE("dump reader: a dump cut anywhere is the same dump", "[rdb]") {
   const std::string file = dump();
   for (size_t part = 1; part <= file.size(); ++part) {
     CAPTURE(part);
@@ -80,7 +82,7 @@ TEST_CASE("file stream: a dump cut anywhere is the same dump", "[rdb]") {
   }
 }
 
-TEST_CASE("file stream: each damaged byte is an error, or tells another dump", "[rdb]") {
+TEST_CASE("dump reader: each damaged byte is an error, or tells another dump", "[rdb]") {
   const std::string file = dump();
   for (size_t at = 0; at < file.size(); ++at) {
     for (const char damage : {'\x00', '\x01', '\x7F', '\xFF'}) {
@@ -94,7 +96,7 @@ TEST_CASE("file stream: each damaged byte is an error, or tells another dump", "
   }
 }
 
-TEST_CASE("file stream: what only Redis 8 has is named and read over", "[rdb]") {
+TEST_CASE("dump reader: what only Redis 8 has is named and read over", "[rdb]") {
   // As redis-server 8.8 writes them: a library, a vector set, an array of each kind of element.
   const std::string vectors = raw("\x81\xBD\xE7\x2D\xA2\xBB\x1E\xB4\0\2\3\5\2el\0");
   const std::string elements =
@@ -110,23 +112,23 @@ TEST_CASE("file stream: what only Redis 8 has is named and read over", "[rdb]") 
   file += "\x1C" + text("array") + elements;
   file +=
       noted + std::string("\0", 1) + text("plain") + text("one") + "\xFF" + std::string(8, '\0');
-  FileStream stream(kNoLimit);
-  stream.add(file);
+  ByteInput input(kNoLimit);
+  DumpReader reader(input, true);
+  input.add(file, true);
   std::vector<std::string> lines;
   while (true) {
-    FileKey key;
-    const Result<Found> found = stream.next(key, true);
+    const DumpKey& key = reader.key();
+    const Result<Found> found = reader.next();
     REQUIRE(found);
     if (*found == Found::end) break;
-    lines.push_back(std::string(key.library) + std::string(key.key) + ": " + key.left_out +
-                    std::string(key.value.lacks));
+    lines.push_back(key.library + key.name + ": " + key.outline.left_out + std::string(key.lacks));
   }
   CHECK(lines == std::vector<std::string>{
                      "#!lua name=a\n: ", "vectors: a value of the module type vectorset",
                      "array: an array", "plain: a module's key metadata"});
 }
 
-TEST_CASE("file stream: a dump that ends too early is an error", "[rdb]") {
+TEST_CASE("dump reader: a dump that ends too early is an error", "[rdb]") {
   const std::string file = dump();
   for (size_t size = 0; size < file.size(); ++size) {
     CAPTURE(size);
@@ -134,15 +136,41 @@ TEST_CASE("file stream: a dump that ends too early is an error", "[rdb]") {
   }
 }
 
-TEST_CASE("file stream: a key above the limit is refused before it is there", "[rdb]") {
-  std::string file = "REDIS0010";
-  file += std::string("\0", 1) + text("big") + "\x80" + std::string("\x7F\0\0\0", 4) + "abc";
-  FileStream stream(1000);
-  stream.add(file);
-  FileKey key;
-  const Result<Found> found = stream.next(key, false);
+TEST_CASE("dump reader: an element above the limit is refused before it is there", "[rdb]") {
+  ByteInput input(1000);
+  input.add("REDIS0010\1" + text("big") + raw("\1\x80\0\1\0\0") + "abc", false);
+  const Result<Found> found = DumpReader(input, true).next();
   REQUIRE_FALSE(found);
   CHECK(found.error().code == Errc::limit_exceeded);
 }
 
-}  // namespace quoris::rdb::file_stream_test
+TEST_CASE("dump reader: a large value passes through an input that holds one part", "[rdb]") {
+  const size_t piece = GENERATE(size_t{997}, size_t{65'536});
+  std::string value;
+  const bool is_list = GENERATE(true, false);
+  if (is_list) {
+    rdb::append_length(value, 3'000);
+    for (int i = 0; i < 3'000; ++i) value += "\x43\xE8" + std::string(1'000, 'x');
+  } else {
+    // LZF: one literal byte, and references of 264 bytes each.
+    value = "\xC3";
+    rdb::append_length(value, 2 + 3 * 5'000);
+    rdb::append_length(value, 1 + 264 * 5'000);
+    value += raw("\0x");
+    for (int i = 0; i < 5'000; ++i) value += raw("\xE0\xFF\0");
+  }
+  const std::string file = "REDIS0010" + std::string(1, is_list ? '\1' : '\0') + text("k") + value;
+  ByteInput input(kValuePartBytes + 2'000);
+  std::string passed;
+  DumpReader reader(input, true, [&passed](std::string_view bytes) {
+    passed += bytes;
+    return ok();
+  });
+  for (size_t at = 0; reader.next().value() == Found::nothing; at += piece)
+    input.add(std::string_view(file).substr(at, piece), false);
+  CHECK_FALSE(reader.key().outline.is_whole);
+  CHECK(reader.key().outline.size == (is_list ? value.size() : 1 + 264 * 5'000));
+  CHECK((passed == value));
+}
+
+}  // namespace quoris::loader::dump_reader_test

@@ -239,6 +239,19 @@ TEST_CASE("cluster replicaof: every node answers LOADING during a full copy", "[
   for (size_t i = 0; i < 3; ++i) CHECK(members.ask(i, {"GET", "49"}) == "$1\r\nx\r\n");
 }
 
+TEST_CASE("cluster replicaof: each part of a large value is applied once", "[replica]") {
+  FollowingMembers members;
+  for (size_t i = 0; i < 3; ++i) members.machine(i).set("maxmemory", "1mb");
+  const std::string file = dump({}, replica_test::large_list('l', 400));
+  members.say(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n{}", kId, kFirstOffset, file.size(), file));
+  REQUIRE(
+      members.run_until([&] { return members.shows(members.holder, "master_link_problem:OOM"); }));
+  for (size_t i = 0; i < 3; ++i) members.machine(i).set("maxmemory", "0");
+  members.await_stream();
+  CHECK(members.ask(0, {"LLEN", "l"}) == ":400\r\n");
+  CHECK(members.ask(0, {"LINDEX", "l", "299"}).starts_with("$10000\r\n299."));
+}
+
 TEST_CASE("cluster replicaof: markers are not seen, counted or evicted", "[replica]") {
   FollowingMembers members;
   members.copy(dump({{"a", "1"}}));
