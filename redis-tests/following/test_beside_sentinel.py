@@ -77,9 +77,7 @@ class OfRedis(FollowingTest):
         catch_up(self.node, self.master)
         call(self.node, "REPLICAOF", "NO", "ONE")
         call(self.node, "SET", "order", "paid")
-        for sentinel in self.sentinels:
-            call(sentinel, "SENTINEL", "SET", NAME, "failover-timeout", 1000)
-        wait_until(lambda: "refused a role change" in self.node.output(), "they try", PATIENCE_S)
+        wait_until(lambda: "refusing the Redis" in self.node.output(), "a refusal", PATIENCE_S)
         self.fail_over()
         self.assertEqual(info_of(self.node)["site_role"], "source")
         self.assertEqual(call(self.node, "GET", "order"), b"paid")

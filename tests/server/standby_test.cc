@@ -279,6 +279,7 @@ TEST_CASE("standby: Sentinel repoints it only while it follows Redis", "[replica
 
   standby.free_memory();
   REQUIRE(standby.ask({"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(machine.ask(sentinel, {"PING"}).starts_with("-ERR"));
   if (GENERATE(false, true)) {
     machine.kill();
     REQUIRE(machine.start());

@@ -287,7 +287,7 @@ void LocalJournal::note_unportable(const store::TextUnit& unit) {
   constexpr auto kNote = store::JournalNote::unportable;
   auto known = store::UnportableCommands::decode(stored_->note(kNote), status());
   known.count += unit.unportable;
-  known.add_commands(unit.text, status().end);
+  known.add_commands(unit.text, status().end + unit.text.size() - 1);
   stored_->set_note(kNote, encode_fields(known));
 }
 

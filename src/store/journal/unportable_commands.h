@@ -27,7 +27,7 @@ struct UnportableCommands {
   };
 
   uint64_t count = 0;              // the part of JournalHeader::unportable that `commands` covers
-  std::vector<Mark> commands{};    // each with the journal's end before its last use
+  std::vector<Mark> commands{};    // each with an offset near the end of its last unit
   std::vector<Mark> full_syncs{};  // by the follower's address, oldest first
 
   // Release 0.4.0 only counts. For its commands, the result has one name of each family.

@@ -665,6 +665,7 @@ TEST_CASE("cluster replicaof: the next holder knows that data is missing", "[rep
   // Only the holder knows yet.
   REQUIRE(members.ask(0, {"REPLICAOF", "NO", "ONE"}).starts_with("-"));
   members.run(1'500);
+  if (members.sources[kHome].connections > 1) members.await_resume();
   members.kill(kHome);
   members.await_resume();
   members.run(300);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <string>
+#include <utility>
 
 #include "base/planted.h"
 #include "base/units.h"
@@ -75,8 +76,10 @@ bool ForeignSentinels::answer(NodeContext& context) {
   } else if (name == "multi") {
     reply.ok();
   } else if (name == "ping") {
-    if (obeys() || !refused_.contains(session.id())) return false;
-    reply.error(kNotManagedBySentinel);
+    // After a promotion, Sentinel should give up on this node before its next failover.
+    if (obeys()) managers_[session.id()] = false;
+    if (obeys() || !managers_.contains(session.id())) return false;
+    refuse(context);
   } else if (name == "slaveof" || name == "replicaof") {
     if (obeys() && !command::is(context.argument(2), "ONE")) return false;
     refuse(context);
@@ -92,16 +95,18 @@ bool ForeignSentinels::answer(NodeContext& context) {
 
 void ForeignSentinels::refuse(NodeContext& context) {
   context.reply().error(kNotManagedBySentinel);
-  if (!refused_.insert(context.session().id()).second) return;
-  node_.runtime.log().write(LogLevel::warning,
-                            "refused a role change by the Redis Sentinel at {}. To make it forget "
-                            "this node, send it SENTINEL RESET or SENTINEL REMOVE",
-                            context.session().address());
+  if (std::exchange(managers_[context.session().id()], true)) return;
+  node_.runtime.log().write(
+      LogLevel::warning,
+      "refusing the Redis Sentinel at {}, which takes this node for one of its replicas. To make "
+      "it forget this node, send it SENTINEL RESET or SENTINEL REMOVE",
+      context.session().address());
 }
 
 void ForeignSentinels::tick() {
-  std::erase_if(refused_,
-                [this](SessionId id) { return node_.connections.clients().find(id) == nullptr; });
+  std::erase_if(managers_, [this](const auto& entry) {
+    return node_.connections.clients().find(entry.first) == nullptr;
+  });
   if (!node_.replicaof.is_source_monitored())
     awaited_since_ns_ = node_.runtime.env().clock.monotonic_ns();
 }

@@ -9,8 +9,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 #include <string_view>
 
 #include "base/ids.h"
@@ -52,7 +52,9 @@ class ForeignSentinels {
   void refuse(NodeContext& context);
 
   Modules& node_;
-  std::set<SessionId> refused_;  // tick() drops the closed ones
+  // The connections that take this node for a replica, and whether a refusal has been logged.
+  // tick() drops the closed ones.
+  std::map<SessionId, bool> managers_;
   bool has_connected_ = false;
   uint64_t awaited_since_ns_ = 0;
 };
