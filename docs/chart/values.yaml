@@ -10,6 +10,13 @@ nodes: 3
 # The number of pods before this upgrade. Needed to scale down where Helm can't look it up.
 previousNodes: 0
 
+sentinel:
+  # Opens port 26379, and shows applications Redis with Sentinel instead of a cluster.
+  enabled: true
+  masterName: mymaster
+  # The key of that port's password in the Secret of `auth`. Empty: queries need no login.
+  passwordKey: ""
+
 sharding:
   # Splits the cluster once it has more than three nodes. A split can't be undone.
   enabled: false
@@ -44,7 +51,8 @@ users:
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt. The certificate must be valid as a client's too,
-  # and for the name RELEASE.NAMESPACE.svc. Empty: no TLS.
+  # and for the name RELEASE.NAMESPACE.svc. Sentinel clients that check names also need
+  # *.RELEASE-nodes.NAMESPACE.svc. Empty: no TLS.
   existingSecret: ""
   # The kubelet has no client certificate, so with this the HTTP port stays unencrypted.
   requireClientCertificates: false

@@ -29,7 +29,7 @@ class Rendered(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return {part["kind"]: part for part in yaml.safe_load_all(done.stdout)}
 
-    def test_the_example_is_the_chart_with_its_defaults(self):
+    def test_the_example_is_the_chart_without_the_sentinel_port(self):
         rendered = subprocess.check_output(os.path.join(ROOT, "scripts/render-chart"), text=True)
         self.assertEqual(rendered, pathlib.Path(ROOT, "docs/kubernetes.yaml").read_text())
 
@@ -45,8 +45,19 @@ class Rendered(unittest.TestCase):
                               capture_output=True, text=True)
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         for line in ("auto-split no", "appendonly no", "repl-backlog-size 100000000",
-                     "primary-rack a", "replicaof far 6379", "masteruser site"):
+                     "primary-rack a", "replicaof far 6379", "masteruser site",
+                     "sentinel-port 26379", "cluster-client-mode single"):
             self.assertIn(line, done.stdout.replace('"', "").splitlines())
+
+    def test_the_sentinel_port_gets_tls_and_its_password_in_any_client_mode(self):
+        parts = self.render(sentinel={"passwordKey": "watch"}, tls={"existingSecret": "tls"},
+                            settings={"cluster-client-mode": "any"})
+        variables = {each["name"]: each for each in container_of(parts["StatefulSet"])["env"]}
+        self.assertEqual(variables["QUORIS_TLS_SENTINEL"]["value"], "yes")
+        self.assertEqual(variables["QUORIS_CLUSTER_CLIENT_MODE"]["value"], "any")
+        self.assertEqual(variables["QUORIS_SENTINEL_PASSWORD"]["valueFrom"],
+                         {"secretKeyRef": {"name": "db", "key": "watch"}})
+        self.assertIn({"name": "sentinel", "port": 26379}, parts["Service"]["spec"]["ports"])
 
     def test_a_mistake_is_refused_by_name(self):
         for values, named in (

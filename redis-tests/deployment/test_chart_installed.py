@@ -167,5 +167,6 @@ class Installed(unittest.TestCase):
         self.plane.kubectl("create", "job", "now", "--from=cronjob/quoris-backup")
         self.plane.kubectl("wait", "--for=condition=complete", "job/now", "--timeout=2m")
         self.assertEqual(len(list(self.kubelet.volume("quoris-backups").glob("backup-*"))), 1)
-        self.plane.helm("install", "quoris", CHART, "--take-ownership", "--force-conflicts")
+        self.plane.helm("install", "quoris", CHART, "--take-ownership", "--force-conflicts",
+                        "--set", "sentinel.enabled=false")
         self.assert_whole()

@@ -112,6 +112,8 @@ MARKS = {
         "test_role_changes.OnePartition.*frozen*",
         "test_role_changes.Sharded.*is_down",
         "test_role_changes.Sharded.*with_redis",
+        "test_sentinel_failover.*.test_redis_rb",
+        "test_sentinel_failover.*_isolated_*",
         "test_slots_port.Changes.*_isolated_*",
         "test_slots_port.Changes.*_proxy_*",
         "test_slots_port.Changes.*_tls_*",

@@ -12,7 +12,7 @@ from support.http_client import Http
 
 MARKER = "s3cr3t-marker"
 SECRETS = ("requirepass", "masterauth", "cluster-secret", "cluster-secret-alternate",
-           "tls-key-file-pass", "tls-client-key-file-pass")
+           "tls-key-file-pass", "tls-client-key-file-pass", "sentinel-password")
 ADMIN = ("default", f"{MARKER}-requirepass")
 REPORTS = ("CONFIG GET *", "CONFIG GET primaryauth " + " ".join(SECRETS).upper(), "INFO everything",
            "CLUSTER CONFIG GET *", "ACL LIST", "ACL LOG", "SLOWLOG GET -1", "CLIENT LIST",

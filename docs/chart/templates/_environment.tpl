@@ -26,6 +26,20 @@
   valueFrom: {secretKeyRef: {{ include "quoris.password" . }}}
 - name: QUORIS_CLUSTER_SECRET
   valueFrom: {secretKeyRef: {name: {{ include "quoris.secret" . | quote }}, key: {{ .Values.auth.clusterSecretKey | quote }}}}
+{{- if .Values.sentinel.enabled }}
+- {name: QUORIS_SENTINEL_PORT, value: "26379"}
+- {name: QUORIS_SENTINEL_MASTER_NAME, value: {{ quote .Values.sentinel.masterName }}}
+{{- if not (hasKey .Values.settings "cluster-client-mode") }}
+- {name: QUORIS_CLUSTER_CLIENT_MODE, value: single}
+{{- end }}
+{{- if .Values.sentinel.passwordKey }}
+- name: QUORIS_SENTINEL_PASSWORD
+  valueFrom: {secretKeyRef: {name: {{ include "quoris.secret" . | quote }}, key: {{ .Values.sentinel.passwordKey | quote }}}}
+{{- end }}
+{{- if .Values.tls.existingSecret }}
+- {name: QUORIS_TLS_SENTINEL, value: "yes"}
+{{- end }}
+{{- end }}
 {{- if .Values.sharding.slotsPort }}
 {{- if not .Values.sharding.enabled }}{{ fail "sharding.slotsPort needs sharding.enabled" }}{{ end }}
 - {name: QUORIS_{{ if .Values.tls.existingSecret }}TLS_{{ end }}SLOTS_PORT, value: "6479"}

@@ -9,6 +9,9 @@ spec:
   ports:
     - {name: redis, port: 6379}
     - {name: slots, port: 6479} # for cluster-aware clients, if QUORIS_SLOTS_PORT is set
+{{- if .Values.sentinel.enabled }}
+    - {name: sentinel, port: 26379}
+{{- end }}
 ---
 # Names for the nodes, by which they find each other also before they are ready.
 apiVersion: v1
@@ -23,5 +26,8 @@ spec:
   ports:
     - {name: redis, port: 6379}
     - {name: slots, port: 6479}
+{{- if .Values.sentinel.enabled }}
+    - {name: sentinel, port: 26379}
+{{- end }}
     - {name: cluster, port: 16379}
     - {name: http, port: 8080}

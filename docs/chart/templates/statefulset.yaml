@@ -47,6 +47,9 @@ spec:
           ports:
             - {name: redis, containerPort: 6379}
             - {name: slots, containerPort: 6479}
+{{- if .Values.sentinel.enabled }}
+            - {name: sentinel, containerPort: 26379}
+{{- end }}
             - {name: cluster, containerPort: 16379}
             - {name: http, containerPort: 8080}
           # Kubernetes removes a terminating pod from the Service while this hook runs. After it, the

@@ -60,6 +60,16 @@ DurableMachine::Client subscribe_to_switches(Members& members, size_t index) {
 
 }  // namespace
 
+TEST_CASE("one master: an isolated node is neither master nor standby in INFO", "[server]") {
+  ThreeMembers members;
+  members.world.isolate(2);
+  members.run(5'000);
+  const std::string info = members.ask(2, {"INFO", "replication"});
+  CHECK(has(info, "\nrole:unavailable\r"));
+  CHECK(has(info, "\nsite_role:source\r"));
+  CHECK(has(members.ask(1, {"INFO", "replication"}), "\nrole:master\r"));
+}
+
 TEST_CASE("one master: it changes only when it fails, and stays when the former one returns",
           "[server]") {
   ThreeMembers members;

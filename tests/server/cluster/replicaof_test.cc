@@ -447,6 +447,24 @@ TEST_CASE("cluster replicaof: every node shows the link, unless it is cut off", 
   CHECK(members.shows(0, "master_link_status:down"));
 }
 
+TEST_CASE("cluster replicaof: SENTINEL names the source, or nobody", "[replica]") {
+  fails_with("sentinel: a standby names itself as master");
+  FollowingMembers members;
+  const auto named = [&members] {
+    members.run(500);
+    return members.ask(0, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"});
+  };
+  REQUIRE(named() == "*-1\r\n");
+  members.copy(dump({}));
+  CHECK(named() == TestClient::request_of({"source", "6379"}));
+  CHECK(members.ask(0, {"SENTINEL", "REPLICAS", "mymaster"}) == "*0\r\n");
+  members.sources[kHome].hang_up();
+  CHECK(named() == "*-1\r\n");
+  CHECK(members.ask(0, {"SENTINEL", "MASTERS"}) == "*0\r\n");
+  REQUIRE(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
+  CHECK(has(named(), "10.0.0."));
+}
+
 TEST_CASE("cluster replicaof: the next holder knows that the source is Redis 8", "[replica]") {
   FollowingMembers members;
   members.copy(dump({}, "\xFA\011redis-ver\0058.2.1"));

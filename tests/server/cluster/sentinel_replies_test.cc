@@ -7,6 +7,7 @@
 #include "cluster/topology/tls_ports.h"
 #include "tests/server/cluster/cluster_views_by_hand.h"
 #include "tests/server/node_fixture.h"
+#include "cluster/topology/sentinel_ports.h"
 
 namespace quoris::server::sentinel_replies_test {
 namespace {
@@ -14,7 +15,6 @@ namespace {
 using resp::Protocol;
 using testing::bytes_of;
 using testing::id;
-using testing::view_of;
 using topology::testing::TestCluster;
 
 // Three nodes at 10.0.0.1 to 10.0.0.3.
@@ -26,6 +26,10 @@ class Trio : public TestCluster {
   }
 };
 
+SentinelView view_of(const topology::ClusterMap& map, uint16_t self = 1) {
+  return {.cluster = testing::view_of(map, self), .names = master_names(map, "", SentinelChannel::data_port)};
+}
+
 std::string bulk(std::string_view text) { return fmt::format("${}\r\n{}\r\n", text.size(), text); }
 
 // A field and its value, as they follow each other in both protocols.
@@ -33,17 +37,18 @@ bool has_field(const std::string& reply, std::string_view name, std::string_view
   return reply.find(bulk(name) + bulk(value)) != std::string::npos;
 }
 
-std::string replicas_of(const ClusterView& view) {
-  return bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) { write_replicas(reply, view); });
+std::string replicas_of(const SentinelView& view) {
+  return bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) { write_replicas(reply, view, "mymaster"); });
 }
 
-std::string master_of(const ClusterView& view, bool serves) {
+std::string master_of(SentinelView view, bool serves) {
+  view.knows_master = serves;
   return bytes_of(Protocol::resp2,
-                  [&](resp::ReplyWriter& reply) { write_master(reply, view, "mymaster", serves); });
+                  [&](resp::ReplyWriter& reply) { write_master(reply, view, "mymaster"); });
 }
 
-std::string quorum_of(const ClusterView& view) {
-  return bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) { write_quorum(reply, view); });
+std::string quorum_of(const SentinelView& view) {
+  return bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) { write_quorum(reply, view, "mymaster"); });
 }
 
 }  // namespace
@@ -51,7 +56,7 @@ std::string quorum_of(const ClusterView& view) {
 TEST_CASE("SENTINEL: a node names itself as the master, by host and port", "[server]") {
   const Trio cluster;
   const std::string address = bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) {
-    write_master_address(reply, view_of(cluster.map, 2));
+    write_master_address(reply, view_of(cluster.map, 2), "mymaster");
   });
   CHECK(address == "*2\r\n$8\r\n10.0.0.2\r\n$4\r\n7001\r\n");
 }
@@ -61,10 +66,10 @@ TEST_CASE("SENTINEL: a client that speaks TLS is told ports for that", "[server]
   for (const NodeNumber number : topology::testing::nodes({1, 2})) {
     cluster.must(topology::tls_port_is(number, 6380));
   }
-  ClusterView view = view_of(cluster.map, 2);
-  view.is_for_tls = true;
+  SentinelView view = view_of(cluster.map, 2);
+  view.cluster.is_for_tls = true;
   const std::string address = bytes_of(
-      Protocol::resp2, [&](resp::ReplyWriter& reply) { write_master_address(reply, view); });
+      Protocol::resp2, [&](resp::ReplyWriter& reply) { write_master_address(reply, view, "mymaster"); });
   CHECK(address == "*2\r\n$8\r\n10.0.0.2\r\n$4\r\n6380\r\n");
   const std::string replicas = replicas_of(view);
   CHECK(has_field(replicas, "name", "10.0.0.1:6380"));
@@ -75,17 +80,18 @@ TEST_CASE("SENTINEL: a client that speaks TLS is told ports for that", "[server]
 TEST_CASE("SENTINEL: the cluster answers to its own name and to mymaster", "[server]") {
   Trio cluster;
   cluster.map.name = "shop";
-  const ClusterView view = view_of(cluster.map);
-  CHECK(is_master_name(view, "shop"));
-  CHECK(is_master_name(view, "mymaster"));
-  CHECK_FALSE(is_master_name(view, "Shop"));
+  SentinelView view = view_of(cluster.map);
+  CHECK(view.has_name("shop"));
+  CHECK(view.has_name("mymaster"));
+  CHECK_FALSE(view.has_name("Shop"));
   const auto masters = [&](Protocol protocol) {
-    return bytes_of(protocol, [&](resp::ReplyWriter& reply) { write_masters(reply, view, true); });
+    return bytes_of(protocol, [&](resp::ReplyWriter& reply) { write_masters(reply, view, "mymaster"); });
   };
   CHECK(masters(Protocol::resp2).starts_with("*2\r\n*40\r\n$4\r\nname\r\n$8\r\nmymaster\r\n"));
   CHECK(masters(Protocol::resp3).starts_with("*2\r\n%20\r\n$4\r\nname\r\n$8\r\nmymaster\r\n"));
   CHECK(has_field(masters(Protocol::resp2), "name", "shop"));
   cluster.map.name = "mymaster";
+  view = view_of(cluster.map);
   CHECK(masters(Protocol::resp3).starts_with("*1\r\n%20\r\n"));
 }
 
@@ -105,20 +111,34 @@ TEST_CASE("SENTINEL: a master counts the others that live, and is down without a
 TEST_CASE("SENTINEL: sentinels and replicas are the others, without those under suspicion",
           "[server]") {
   const Trio cluster;
-  ClusterView view = view_of(cluster.map, 2);
+  SentinelView view = view_of(cluster.map, 2);
   std::string replicas = replicas_of(view);
   CHECK(replicas.starts_with("*2\r\n*42\r\n"));
   CHECK(has_field(replicas, "name", "10.0.0.1:7001"));
   CHECK(has_field(replicas, "master-host", "10.0.0.2"));
-  view.statuses[0].state = member::DisplayState::suspect;
+  view.cluster.statuses[0].state = member::DisplayState::suspect;
   replicas = replicas_of(view);
   CHECK(replicas.starts_with("*1\r\n"));
   CHECK(has_field(replicas, "name", "10.0.0.3:7001"));
   const std::string sentinels =
-      bytes_of(Protocol::resp3, [&](resp::ReplyWriter& reply) { write_sentinels(reply, view); });
+      bytes_of(Protocol::resp3, [&](resp::ReplyWriter& reply) { write_sentinels(reply, view, "mymaster"); });
   CHECK(sentinels.starts_with("*1\r\n%14\r\n"));
   CHECK(has_field(sentinels, "name", id(3)));
   CHECK(has_field(sentinels, "flags", "sentinel"));
+}
+
+TEST_CASE("SENTINEL: the sentinel port lists only members that still have one", "[server]") {
+  Trio cluster;
+  for (const NodeNumber number : topology::testing::nodes({2, 3})) {
+    cluster.must(topology::announce_sentinel_port(number, 26379));
+  }
+  cluster.map.find(NodeNumber{2})->program = "0.5.0";
+  cluster.map.find(NodeNumber{3})->program = "0.4.0";
+  SentinelView view = view_of(cluster.map);
+  view.channel = SentinelChannel::sentinel_port;
+  CHECK(has_field(master_of(view, true), "num-other-sentinels", "1"));
+  CHECK(replicas_of(view).starts_with("*1\r\n"));
+  CHECK(has_field(replicas_of(view), "name", "10.0.0.2:7001"));
 }
 
 TEST_CASE("SENTINEL CKQUORUM: a majority lives, or not", "[server]") {

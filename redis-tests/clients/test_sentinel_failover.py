@@ -1,0 +1,97 @@
+"""Programs that check a node's role follow a failover: HAProxy, ioredis and redis-rb."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import unittest
+
+from support.applications import PROGRAMS
+from support.applications.installed import works
+from support.applications.job_places import JobTest
+from support.cluster import ClusterTest
+from support.fixtures.sentinel_port import start_with_sentinels
+from support.following import PATIENCE_S
+from support.harness import PEERS, ROOT, quoris_is_oracle
+from support.node_packages import install, script_command, script_environment
+from support.ports import free_port
+from support.resp import Client, Closed
+
+HAPROXY = shutil.which("haproxy", path=os.pathsep.join([PEERS, os.environ["PATH"], "/usr/sbin"]))
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("Redis has no sentinel port")
+
+
+class ReplicaReaders(ClusterTest, JobTest):
+    def setUp(self):
+        self.nodes = start_with_sentinels(self.addCleanup)
+        self.master = self.nodes.master()
+        self.ports = [str(node.sentinel[1])
+                      for node in (self.master, *self.nodes.others(self.master))]
+
+    def strike(self):
+        self.master.kill()
+
+    def test_ioredis(self):
+        if reason := install():
+            self.skipTest(reason)
+        self.run_job(script_command("sentinel_replicas.cjs", *self.ports), script_environment())
+
+    def test_redis_rb(self):
+        if not works("ruby", "-e", "require 'redis'"):
+            self.skipTest("ruby-redis is not installed")
+        self.run_job(["ruby", os.path.join(PROGRAMS, "ruby/sentinel_replicas.rb"), *self.ports],
+                     os.environ)
+
+
+@unittest.skipUnless(HAPROXY, "no haproxy: run scripts/peers haproxy")
+class BehindHaproxy(ClusterTest):
+    """Runs the configuration in docs/clients.md."""
+
+    def start_proxy(self, cluster):
+        self.port = free_port()
+        page = pathlib.Path(ROOT, "docs/clients.md").read_text(encoding="utf-8")
+        (config,) = re.findall(r"```haproxy\n(.*?)```", page, re.DOTALL)
+        for number, node in enumerate(cluster.nodes, 1):
+            config = config.replace(f"10.0.0.{number}:6379", node.address)
+        config = config.replace("bind :6379", f"bind 127.0.0.1:{self.port}")
+        self.assertNotIn(":6379", config)
+        path = pathlib.Path(cluster.nodes[0].folder, "haproxy.cfg")
+        path.write_text(config.replace("inter 1s", "inter 200ms"))
+        proxy = self.enterContext(subprocess.Popen([HAPROXY, "-db", "-n", "100", "-f", path]))
+        self.addCleanup(proxy.kill)
+
+    def write_through_proxy(self):
+        """Returns the port of the node that took a write, or None."""
+        try:
+            with Client(("127.0.0.1", self.port)) as client:
+                client.call("INCR", "writes")
+                return int(client.call("CONFIG", "GET", "port")[1])
+        except (OSError, Closed):
+            return None
+
+    def await_backends(self, cluster, *nodes):
+        cluster.wait(lambda: {self.write_through_proxy() for _ in range(6)}
+                     == {node.port for node in nodes}, "HAProxy uses the nodes", PATIENCE_S, 0.1)
+
+    def test_with_a_sentinel_port_it_follows_the_master(self):
+        cluster = start_with_sentinels(self.addCleanup)
+        self.start_proxy(cluster)
+        old = cluster.master()
+        self.await_backends(cluster, old)
+        old.kill()
+        self.await_backends(cluster, cluster.master())
+
+    def test_without_one_it_drops_an_isolated_node(self):
+        cluster = self.cluster(3)
+        self.start_proxy(cluster)
+        self.await_backends(cluster, *cluster.nodes)
+        lost, *others = cluster.primary_first()
+        cluster.cut_off(lost)
+        self.await_backends(cluster, *others)
+        lost.ask("FAULT", "HEAL")
+        self.await_backends(cluster, *cluster.nodes)
