@@ -66,7 +66,9 @@ Status Client::enter_cluster() {
   if (info_field(*info, "cluster_id") != options_.cluster_id) {
     return connection_->close("it is no member of the cluster");
   }
-  Status done = handshake_step({"ASKING"}, "ASKING");
+  // In mode `single`, a node neither redirects nor accepts ASKING.
+  const bool is_single = info_field(*info, "cluster_enabled") == "0";
+  Status done = is_single ? ok() : handshake_step({"ASKING"}, "ASKING");
   if (!done) return done;
   return handshake_step({"CONSISTENCY", "READ", "QUORUM", "WRITE", "QUORUM"}, "CONSISTENCY");
 }
