@@ -93,5 +93,5 @@ class BehindHaproxy(ClusterTest):
         lost, *others = cluster.primary_first()
         cluster.cut_off(lost)
         self.await_backends(cluster, *others)
-        lost.ask("FAULT", "HEAL")
+        lost.ask("FAULT", "CLEAR")
         self.await_backends(cluster, *cluster.nodes)

@@ -144,7 +144,8 @@ class WithoutLogin(unittest.TestCase):
 
     def test_connections_count_against_maxclients(self):
         wait_until(lambda: self.node.info("clients")["connected_clients"] == "1"
-                   and self.node.info("tables")["sentinel_clients"] == "0", "the others have gone")
+                   and self.node.info("tables")["table_sentinel_clients"].startswith("size=0,"),
+                   "the others have gone")
         self.node.ask("CONFIG", "SET", "maxclients", 2)
         self.addCleanup(self.node.ask, "CONFIG", "SET", "maxclients", 100)
         self.connect().call("PING")
@@ -271,6 +272,6 @@ class Isolated(unittest.TestCase):
                          ["slave", "down", "source"])
         self.assertIsNone(cluster.named_port(old))
         self.assertRegex(outside.read().raw.decode(), rf"(?s)\+sdown.* {old.port}")
-        old.ask("FAULT", "HEAL")
+        old.ask("FAULT", "CLEAR")
         self.assertRegex(outside.read().raw.decode(), rf"(?s)-sdown.* {old.port}")
         cluster.master()

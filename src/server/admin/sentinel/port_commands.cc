@@ -203,7 +203,7 @@ void port_info(PortCall& call) {
     out.add("maxclients", runtime.values().maxclients);
   }
   if (begin_section("Sentinel")) write_sentinel_section(out, call.view());
-  call.reply.verbatim("txt", text);
+  call.reply.bulk(text);
 }
 
 template <SentinelReply kWrite>
