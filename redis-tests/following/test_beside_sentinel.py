@@ -1,14 +1,14 @@
 """A cluster follows a master that three real Sentinels monitor, as in docs/migration.md."""
 
 import os
-import pathlib
 import re
 import subprocess
 
 from support.cluster import steady_port
 from support.fixtures.replicaof import info_of
+from support.fixtures.sentinel_port import RealSentinel
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow, wait_for_link
-from support.harness import ORACLE, ROOT, Server, wait_until
+from support.harness import ORACLE, ROOT, wait_until
 from support.links import read
 from support.node_packages import install, script_command, script_environment
 from support.peers import newest
@@ -16,12 +16,7 @@ from support.peers import newest
 NAME = "shop"
 
 
-class Sentinel(Server):
-    def _command(self):
-        path = pathlib.Path(self.folder, "sentinel.conf")
-        path.write_text(f"port {self.port}\nbind 127.0.0.1\n")
-        return [self.binary, str(path), "--sentinel"]
-
+class Sentinel(RealSentinel):
     def view(self):
         words = call(self, "SENTINEL", "MASTER", NAME)
         return {name.decode(): value.decode() for name, value in zip(words[::2], words[1::2])}

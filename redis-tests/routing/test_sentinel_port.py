@@ -1,7 +1,6 @@
 """`sentinel-port`: its replies, its login, and the roles that nodes report while it is set."""
 
 import os
-import pathlib
 import socket
 import unittest
 
@@ -9,10 +8,10 @@ import redis
 from redis.sentinel import Sentinel
 
 from support.cluster import SHARDED, text
-from support.fixtures.sentinel_port import SentinelCluster, start_with_sentinels
+from support.fixtures.sentinel_port import RealSentinel, SentinelCluster, start_with_sentinels
 from support.fixtures.tools import ToolTest, url
-from support.following import PATIENCE_S, catch_up, follow
-from support.harness import ORACLE, Server, quoris_is_oracle, start_oracle, wait_until
+from support.following import PATIENCE_S, call, catch_up, follow
+from support.harness import ORACLE, quoris_is_oracle, start_oracle, wait_until
 from support.peers import newest
 from support.ports import free_port
 from support.resp import Client, Closed
@@ -34,14 +33,6 @@ EQUAL_REPLIES = """PING; PING a; PING a b; ROLE; ROLE a; GET a; SET a b; SELECT 
 def setUpModule():
     if quoris_is_oracle():
         raise unittest.SkipTest("Redis has no sentinel port")
-
-
-class RealSentinel(Server):
-    def _command(self):
-        config = pathlib.Path(self.folder, "sentinel.conf")
-        config.write_text(f"bind 127.0.0.1\nport {self.port}\n"
-                          f"sentinel monitor mymaster 127.0.0.1 {self.arguments[0]} 2\n")
-        return [self.binary, config, "--sentinel"]
 
 
 def shape_of(reply):
@@ -72,8 +63,10 @@ class WithoutLogin(unittest.TestCase):
     def test_replies_are_those_of_a_real_sentinel(self):
         master = self.keep(start_oracle("--repl-diskless-sync-delay", "0"))
         follow(self.keep(start_oracle()), master)
-        real = self.keep(RealSentinel(ORACLE, master.port))
-        valkey = self.keep(RealSentinel(newest("valkey").path, master.port))
+        real = self.keep(RealSentinel(ORACLE))
+        valkey = self.keep(RealSentinel(newest("valkey").path))
+        for sentinel in (real, valkey):
+            call(sentinel, "SENTINEL", "MONITOR", "mymaster", "127.0.0.1", master.port, 2)
         with real.client(3) as client:
             wait_until(lambda: [each[b"flags"] for kind in ("REPLICAS", "SENTINELS")
                                 for each in client.call("SENTINEL", kind, "mymaster")]

@@ -1,4 +1,4 @@
-// Ports: where clients come in: `port`, `tls-port`, a cluster's ports, `unixsocket` and `http-port`.
+// Ports: the listeners: `port`, `tls-port`, a cluster's ports, `unixsocket` and `http-port`.
 //
 // CONFIG SET moves them all or none. What can't be had is an error in Redis's words, and the reason
 // stands in the log; all listens as before then, as far as the system allows.

@@ -4,10 +4,10 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/topology/sentinel_ports.h"
 #include "cluster/topology/tls_ports.h"
 #include "tests/server/cluster/cluster_views_by_hand.h"
 #include "tests/server/node_fixture.h"
-#include "cluster/topology/sentinel_ports.h"
 
 namespace quoris::server::sentinel_replies_test {
 namespace {
@@ -27,7 +27,8 @@ class Trio : public TestCluster {
 };
 
 SentinelView view_of(const topology::ClusterMap& map, uint16_t self = 1) {
-  return {.cluster = testing::view_of(map, self), .names = master_names(map, "", SentinelChannel::data_port)};
+  return {.cluster = testing::view_of(map, self),
+          .names = master_names(map, "", SentinelChannel::data_port)};
 }
 
 std::string bulk(std::string_view text) { return fmt::format("${}\r\n{}\r\n", text.size(), text); }
@@ -38,7 +39,8 @@ bool has_field(const std::string& reply, std::string_view name, std::string_view
 }
 
 std::string replicas_of(const SentinelView& view) {
-  return bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) { write_replicas(reply, view, "mymaster"); });
+  return bytes_of(Protocol::resp2,
+                  [&](resp::ReplyWriter& reply) { write_replicas(reply, view, "mymaster"); });
 }
 
 std::string master_of(SentinelView view, bool serves) {
@@ -48,7 +50,8 @@ std::string master_of(SentinelView view, bool serves) {
 }
 
 std::string quorum_of(const SentinelView& view) {
-  return bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) { write_quorum(reply, view, "mymaster"); });
+  return bytes_of(Protocol::resp2,
+                  [&](resp::ReplyWriter& reply) { write_quorum(reply, view, "mymaster"); });
 }
 
 }  // namespace
@@ -68,8 +71,9 @@ TEST_CASE("SENTINEL: a client that speaks TLS is told ports for that", "[server]
   }
   SentinelView view = view_of(cluster.map, 2);
   view.cluster.is_for_tls = true;
-  const std::string address = bytes_of(
-      Protocol::resp2, [&](resp::ReplyWriter& reply) { write_master_address(reply, view, "mymaster"); });
+  const std::string address = bytes_of(Protocol::resp2, [&](resp::ReplyWriter& reply) {
+    write_master_address(reply, view, "mymaster");
+  });
   CHECK(address == "*2\r\n$8\r\n10.0.0.2\r\n$4\r\n6380\r\n");
   const std::string replicas = replicas_of(view);
   CHECK(has_field(replicas, "name", "10.0.0.1:6380"));
@@ -85,7 +89,8 @@ TEST_CASE("SENTINEL: the cluster answers to its own name and to mymaster", "[ser
   CHECK(view.has_name("mymaster"));
   CHECK_FALSE(view.has_name("Shop"));
   const auto masters = [&](Protocol protocol) {
-    return bytes_of(protocol, [&](resp::ReplyWriter& reply) { write_masters(reply, view, "mymaster"); });
+    return bytes_of(protocol,
+                    [&](resp::ReplyWriter& reply) { write_masters(reply, view, "mymaster"); });
   };
   CHECK(masters(Protocol::resp2).starts_with("*2\r\n*40\r\n$4\r\nname\r\n$8\r\nmymaster\r\n"));
   CHECK(masters(Protocol::resp3).starts_with("*2\r\n%20\r\n$4\r\nname\r\n$8\r\nmymaster\r\n"));
@@ -120,8 +125,8 @@ TEST_CASE("SENTINEL: sentinels and replicas are the others, without those under 
   replicas = replicas_of(view);
   CHECK(replicas.starts_with("*1\r\n"));
   CHECK(has_field(replicas, "name", "10.0.0.3:7001"));
-  const std::string sentinels =
-      bytes_of(Protocol::resp3, [&](resp::ReplyWriter& reply) { write_sentinels(reply, view, "mymaster"); });
+  const std::string sentinels = bytes_of(
+      Protocol::resp3, [&](resp::ReplyWriter& reply) { write_sentinels(reply, view, "mymaster"); });
   CHECK(sentinels.starts_with("*1\r\n%14\r\n"));
   CHECK(has_field(sentinels, "name", id(3)));
   CHECK(has_field(sentinels, "flags", "sentinel"));

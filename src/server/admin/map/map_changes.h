@@ -39,7 +39,7 @@ void change_map(NodeContext& context, std::vector<ChangeStep> steps,
                 std::function<void(resp::ReplyWriter&)> reply = {},
                 std::function<void(const ChangeDone&)> then = {});
 
-// The same for a client without a session. Dropping the result skips the remaining steps and `done`.
+// The same for a client without a session. Dropping the result skips later steps and `done`.
 [[nodiscard]] std::shared_ptr<void> start_map_change(Modules& node, std::vector<ChangeStep> steps,
                                                      std::function<void(const ChangeDone&)> then,
                                                      ChangeDone done);
