@@ -7,6 +7,7 @@ import subprocess
 import unittest
 
 from support.fixtures.bank import DEADLINE_S
+from support.fixtures.redis_cluster import RedisCluster
 from support.fixtures.tools import ToolTest, call, url
 from support.harness import QUORIS, clean_environment, quoris_is_oracle, start_quoris, wait_until
 from support.ports import free_port
@@ -14,7 +15,7 @@ from support.tls_server import Certificates, TlsServer
 
 KEYS = 300
 FAILURE = {"backup": 1, "export": 1, "restore": 1, "import": 1, "verify_from": 2, "verify_to": 2,
-           "status": 2}
+           "status": 2, "copy_to": 2}
 # The cells of a server that answers reads, and lacks some of the source's keys.
 READABLE = {"backup": (0, "backed up"), "export": (0, "exported"),
             "verify_from": (1, "only in the target"), "verify_to": (1, "missing in the target")}
@@ -48,6 +49,7 @@ class Matrix(ToolTest):
                  "import": ("import", self.dump, "--replace", "--to", address),
                  "verify_from": ("verify", address, url(self.source), "--rechecks=0"),
                  "verify_to": ("verify", self.backup, address, "--rechecks=0"),
+                 "copy_to": ("copy", url(self.source), address, "--overwrite"),
                  "status": ("status", address)}
         running = {}
         for tool in cells:
@@ -88,12 +90,13 @@ class Matrix(ToolTest):
         link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(dump), dump[:100_000]))
         with self.target.client() as client:
             wait_until(lambda: client.ask("DBSIZE").is_error, "it loads", DEADLINE_S)
-        self.check(self.target.port, failures("(?i)loading"), timeout_s=2)
+        self.check(self.target.port, {**failures("(?i)loading"), "copy_to": (2, "standby")},
+                   timeout_s=2)
 
     def test_full(self):
         call(self.target, "CONFIG", "SET", "maxmemory", 1)
         self.check(self.target.port, {**READABLE, "restore": (1, "OOM"), "import": (3, "OOM"),
-                                      "status": (1, "maxmemory is reached")})
+                                      "copy_to": (2, "OOM"), "status": (1, "maxmemory is reached")})
 
     def test_another_member_is_full_or_evicts(self):
         nodes = self.cluster(2, "--partitions", "16")
@@ -114,6 +117,7 @@ class Matrix(ToolTest):
         for tool in ("restore", "import"):
             said = rf"lacks \d+ of {KEYS} keys: .* has evicted.*\n.*Fix the cause"
             self.check(cache.port, {tool: (1, said)})
+        self.check(cache.port, {"copy_to": (2, "has evicted")})
         self.check(cache.port, {"status": (0, "^healthy")})
         self.check(cache.port, READABLE)
 
@@ -138,6 +142,21 @@ class Matrix(ToolTest):
             node.kill()
         wait_until(lambda: first.info("cluster")["cluster_state"] == "fail", "it knows", DEADLINE_S)
         self.check(first.port, failures("UNAVAILABLE|NOPRIMARY|majority"), timeout_s=3)
+
+    def test_one_shard_of_a_redis_cluster(self):
+        shards = RedisCluster(self)
+        self.check(shards.port, {**failures("one shard of a Redis Cluster", ("backup", "export")),
+                                 "status": (3, "one node of a Redis Cluster")})
+        for tool in ("restore", "import", "copy_to"):
+            for node in shards.nodes:
+                call(node, "FLUSHALL")
+            self.check(shards.port, {tool: (0, f"verified.* {KEYS} keys")})
+            self.assertEqual(len(shards.call("KEYS", "*")), KEYS)
+        self.check(shards.port, dict.fromkeys(("verify_from", "verify_to"), (0, f"{KEYS} keys")))
+        call(shards.nodes[0], "FLUSHALL")
+        self.quoris("restore", self.backup, "--to", url(shards), status=1, says="already")
+        call(shards.nodes[0], "ACL", "SETUSER", "default", "-info", "-cluster")
+        self.check(shards.port, failures("one shard of a Redis Cluster", ("backup", "export")))
 
     def test_the_wrong_kind_of_port(self):
         http_port, bus_port, certificates = free_port(), free_port(), Certificates()

@@ -176,7 +176,7 @@ WRITES_AT_ONCE = 100
 WRITES_PER_S = 50_000
 
 
-def write_load(port, keys, seed):
+def write_load(port, keys, seed, rate=WRITES_PER_S):
     """SETs of random keys at an even rate, until it is terminated."""
     os.sched_setaffinity(0, {CLIENT_CORE})
     rng = random.Random(seed)
@@ -189,13 +189,14 @@ def write_load(port, keys, seed):
         left = WRITES_AT_ONCE * len(b"+OK\r\n")
         while left > 0:
             left -= len(stream.recv(left))
-        due = max(due + WRITES_AT_ONCE / WRITES_PER_S, time.monotonic() - 0.1)
+        due = max(due + WRITES_AT_ONCE / rate, time.monotonic() - 0.1)
         time.sleep(max(0, due - time.monotonic()))
 
 
 @contextlib.contextmanager
-def writers(server, keys):
-    process = multiprocessing.Process(target=write_load, args=(server.port, keys, 1), daemon=True)
+def writers(server, keys, rate=WRITES_PER_S):
+    process = multiprocessing.Process(target=write_load, args=(server.port, keys, 1, rate),
+                                      daemon=True)
     process.start()
     try:
         yield

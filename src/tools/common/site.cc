@@ -85,8 +85,8 @@ Client& Site::node_at(const HostPort& address, Client::Mode mode) {
 
 Status Site::refresh() {
   std::vector<Client*> candidates = known_;
-  std::stable_partition(candidates.begin(), candidates.end(),
-                        [](Client* node) { return node->problem().empty(); });
+  std::partition(candidates.begin(), candidates.end(),
+                 [](Client* node) { return node->problem().empty(); });
   Status first = ok();
   for (Client* node : candidates) {
     Status read = read_slots(*node);

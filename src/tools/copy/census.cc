@@ -87,8 +87,7 @@ std::string_view Census::gap_since(const Census& before) const {
     if (earlier == nullptr) return "has restarted or failed over";
     if (QUORIS_PLANTED("copy: only the feeds tell of changes")) continue;
     // Each census calls INFO itself.
-    const uint64_t infos = calls_of(*earlier, "info");
-    if (infos > 0 && calls_of(master, "info") <= infos) return "has reset its statistics";
+    if (calls_of(master, "info") < calls_of(*earlier, "info")) return "has reset its statistics";
     for (const auto& [command, gap] : kUnannouncedCommands) {
       if (calls_of(master, command) != calls_of(*earlier, command)) return gap;
     }

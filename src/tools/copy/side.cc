@@ -106,8 +106,9 @@ Result<MasterReport> Side::ask_master(Client& master) {
     connection.send({"INFO"});
     connection.send({"INFO", "commandstats"});
     Result<resp::Value> info = connection.receive();
+    if (!info) return info.error();
     const Result<resp::Value> statistics = connection.receive();
-    if (!info || !statistics) return statistics.error();
+    if (!statistics) return statistics.error();
     if (!resp::error_in(*info).empty()) return Error{Errc::invalid_argument, info->text};
     if (info_number(*info, "loading") != 0) return connection.close("it is loading");
     if (is_standby_site(info->text)) return connection.close("it has become a replica");

@@ -1,0 +1,391 @@
+"""`quoris copy`: status 0 means that both sides are equal, whatever has happened meanwhile."""
+
+import contextlib
+import os
+import signal
+import subprocess
+import tempfile
+import unittest
+
+from support.datasets.all_types import FAR_MS, fill, fill_streams
+from support.datasets.contents import contents, without_seen_times
+from support.fixtures.bank import DEADLINE_S
+from support.fixtures.redis_cluster import RedisCluster
+from support.fixtures.tools import ToolTest, call, url
+from support.harness import (QUORIS, clean_environment, quoris_is_oracle, start_oracle,
+                             start_quoris, wait_until)
+from support.peers import newest, peers
+from support.ports import free_port
+from support.tls_server import Certificates, TlsServer
+
+LIBRARY = "#!lua name=%s\nredis.register_function('answer', function() return 42 end)"
+FORBIDDEN = ("SYNC", "PSYNC", "REPLCONF", "REPLICAOF", "CONFIG", "MIGRATE", "DEBUG", "MONITOR")
+# The permissions that docs/copy.md lists.
+READER = "~* &* +@read +@connection +@pubsub +info +time +cluster +function|list"
+WRITER = READER + " +@write +@transaction"
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("Redis has no such commands")
+
+
+def without(*commands):
+    return [word for command in commands for word in ("--rename-command", command, "")]
+
+
+def write(site, *lines):
+    with site.client() as client:
+        for line in lines:
+            client.call(*line.split())
+
+
+def seed(site):
+    write(site, *(f"SET key:{number} {number} PXAT {FAR_MS}" for number in range(40)),
+          "XADD queue 1-1 job a", "XADD queue 2-1 job b", "XGROUP CREATE queue group 0",
+          "XREADGROUP GROUP group ann STREAMS queue >")
+
+
+def change(site):
+    write(site, *(f"DEL key:{number}" for number in range(10)),
+          *(f"INCR key:{number}" for number in range(10, 20)), f"PEXPIREAT key:20 {FAR_MS + 1}")
+
+
+def everything(site):
+    is_sharded = isinstance(site, RedisCluster)
+    with site.client() as client:
+        found = without_seen_times(contents(client, range(1 if is_sharded else 16)))
+    found["functions"] = {
+        frozenset(library[-1] for library in call(master, "FUNCTION", "LIST", "WITHCODE"))
+        for master in (site.masters() if is_sharded else [site])}
+    return found
+
+
+class CopyTest(ToolTest):
+    def redis(self, *arguments):
+        server = self.server(start_oracle, *arguments)
+        seed(server)
+        return server
+
+    def begin(self, *words, **environment):
+        self.log = self.enterContext(tempfile.TemporaryFile())
+        self.tool = self.enterContext(subprocess.Popen(
+            [QUORIS, *words], stdout=self.log, stderr=self.log,
+            env={**clean_environment(), **environment}))
+        self.addCleanup(self.tool.kill)
+
+    def said(self):
+        return os.pread(self.log.fileno(), 1 << 20, 0).decode(errors="replace")
+
+    def wait(self, holds, what):
+        wait_until(lambda: self.tool.poll() is not None or holds(), what, DEADLINE_S, 0.05)
+        self.assertIsNone(self.tool.poll(), self.said())
+
+    def follow(self, source, target, *flags):
+        self.begin("copy", url(source), url(target), "--follow", *flags)
+        self.wait(lambda: "\nready: " in self.said(), "it is ready")
+
+    def check_flows(self, source, target, key="flow"):
+        token = os.urandom(8)
+        call(source, "SET", key, token)
+        self.wait(lambda: call(target, "GET", key) == token, "a write arrives")
+
+    @contextlib.contextmanager
+    def frozen(self):
+        self.tool.send_signal(signal.SIGSTOP)
+        yield
+        self.tool.send_signal(signal.SIGCONT)
+
+    def check_ends(self, status, says):
+        wait_until(lambda: self.tool.poll() is not None, "it ends", 2 * DEADLINE_S, 0.05)
+        self.assertEqual(self.tool.returncode, status, self.said())
+        self.assertIn(says, self.said())
+
+    def check_equal(self, source, target):
+        one, other = everything(source), everything(target)
+        self.assertEqual([key for key in {*one, *other} if one.get(key) != other.get(key)], [])
+
+    def finish(self, source, target):
+        self.tool.terminate()
+        self.check_ends(0, "verified: both sides are equal")
+        self.check_equal(source, target)
+
+    def copy(self, source, target, *flags, **outcome):
+        return self.quoris("copy", url(source), url(target), *flags, **outcome).decode()
+
+
+class Servers(CopyTest):
+    def test_changes_that_no_feed_names_and_writes_to_the_target(self):
+        source = self.redis()
+        with source.client() as client:
+            fill(client)
+        call(source, "FUNCTION", "LOAD", LIBRARY % "old")
+        self.follow(source, self.target)
+        write(source, "SWAPDB 4 9")
+        self.wait(lambda: "ready: " in self.said().partition("swapped")[2], "it is ready again")
+        write(self.target, "SET stray 1", "DEL key:30")
+        write(source, "XACK queue group 1-1", "FUNCTION FLUSH", "SELECT 7", "SET first 1")
+        call(source, "FUNCTION", "LOAD", LIBRARY % "new")
+        change(source)
+        self.finish(source, self.target)
+
+    def test_a_lost_feed_and_a_restarted_target(self):
+        source = self.redis()
+        self.follow(source, self.target)
+        with self.frozen():
+            self.assertEqual(call(source, "CLIENT", "KILL", "TYPE", "pubsub"), 1)
+            change(source)
+        self.wait(lambda: everything(source) == everything(self.target), "it catches up")
+        self.target.kill()
+        self.target.launch()
+        self.finish(source, self.target)
+
+    def test_a_backlog_beyond_its_limit_causes_a_comparison(self):
+        source = self.redis("--client-output-buffer-limit", "pubsub 0 0 0")
+        self.follow(source, self.target)
+        call(source, "EVAL", """
+            redis.call('INCR', 'key:1')
+            for i = 1, 64 do
+              local name = string.rep('z', 2^20) .. i
+              redis.call('SET', name, 1)
+              redis.call('DEL', name)
+            end""", 0)
+        self.finish(source, self.target)
+        self.assertIn("changes faster than keys are copied", self.said())
+
+    def test_a_source_that_restarts_empty_erases_nothing(self):
+        source = self.redis()
+        self.follow(source, self.target)
+        with self.frozen():
+            write(source, "INCR key:1")
+            source.kill()
+            source.launch()
+        self.check_ends(2, "only 0 of 41 keys left")
+        self.copy(source, self.target, "--overwrite", status=2, says="the source is empty")
+        self.assertEqual(call(self.target, "DBSIZE"), 41)
+
+    def test_a_second_signal_aborts_and_overwrite_resumes(self):
+        source = self.redis()
+        self.follow(source, self.target)
+        os.kill(source.pid, signal.SIGSTOP)
+        self.addCleanup(source.kill)
+        self.tool.terminate()
+        self.wait(lambda: "a second signal" in self.said(), "it has the first signal")
+        self.tool.terminate()
+        self.check_ends(2, "aborted")
+        os.kill(source.pid, signal.SIGCONT)
+        change(source)
+        self.copy(source, self.target, "--overwrite")
+        self.check_equal(source, self.target)
+
+    def test_writers_that_go_on_rule_out_status_0(self):
+        source = self.redis()
+        self.begin("copy", url(source), url(self.target))
+        with source.client() as client:
+            wait_until(lambda: client.call("INCR", "busy") and self.tool.poll() is not None,
+                       "it gives up", DEADLINE_S, 0.01)
+        self.check_ends(1, 'key "busy"')
+
+    def test_large_values_are_read_in_pages(self):
+        source, words = self.redis(), [os.urandom(10_000) for _ in range(1000)]
+        pairs = [word for pair in enumerate(words) for word in pair]
+        for command in (("SET", b"".join(words)), ("RPUSH", *words), ("SADD", *words),
+                        ("HSET", *pairs), ("ZADD", *pairs)):
+            call(source, command[0], command[0], *command[1:])
+            call(source, "PEXPIREAT", command[0], FAR_MS)
+        for word in words:
+            call(source, "XADD", "log", "*", "field", word)
+        self.follow(source, self.target)
+        self.assertIn(b"cmdstat_zadd", call(self.target, "INFO", "commandstats"))
+        self.wait(lambda: call(source, "RPUSH", "RPUSH", 1) and 'hot keys: "RPUSH"' in self.said(),
+                  "it names the hot key")
+        self.finish(source, self.target)
+
+    def test_each_version_there_and_back(self):
+        for peer in peers():
+            with self.subTest(str(peer)):
+                source, target = self.server(peer.start), self.server()
+                write(source, f"SET timed 1 PXAT {FAR_MS}", "SADD set a", "ZADD zset 0.1 a",
+                      "RPUSH list a", "HSET hash a 1 b 2")
+                if peer.version >= (7, 4):
+                    write(source, f"HPEXPIREAT hash {FAR_MS} FIELDS 1 a")
+                self.follow(source, target)
+                self.check_flows(source, target)
+                self.tool.terminate()
+                self.check_ends(0, "equal, with 6 keys")
+                write(target, "DEL flow", "HSET hash c 3", "SADD set b", "RPUSH list b")
+                self.copy(target, source, "--overwrite", says="equal, with 5 keys")
+                self.assertEqual(call(source, "HMGET", "hash", "a", "c"), [b"1", b"3"])
+                if peer.version >= (7, 0):
+                    self.check_equal(source, target)
+
+    def test_an_unsupported_value_is_named(self):
+        source = self.server(newest("redis").start)
+        write(source, "SET plain 1", "VADD vectors VALUES 2 1 0 a")
+        said = self.copy(source, self.target, status=1, says='key "vectors": can\'t be copied')
+        self.assertIn("the target lacks VADD (1 call)", said)
+        self.assertEqual(call(self.target, "KEYS", "*"), [b"plain"])
+
+
+class Services(CopyTest):
+    """Imitations: a Redis without the commands that managed services forbid."""
+
+    def test_tls_and_a_user_on_each_side(self):
+        certificates = Certificates()
+        self.addCleanup(certificates.remove)
+        certificates.make("server", by="ca")
+        source = self.redis(*without(*FORBIDDEN))
+        target = self.server(TlsServer, certificates, "--tls-auth-clients", "no")
+        write(source, f"ACL SETUSER reader on >one {READER}")
+        write(target, f"ACL SETUSER writer on >two {WRITER}")
+        call(source, "FUNCTION", "LOAD", LIBRARY % "library")
+        self.begin("copy", url(source, "reader:one@"), "--follow",
+                   f"rediss://writer:two@127.0.0.1:{target.tls_port}",
+                   "--cacert", certificates.path("ca.crt"))
+        self.wait(lambda: "\nready: " in self.said(), "it is ready")
+        change(source)
+        self.finish(source, target)
+        self.assertNotIn("full comparison", self.said())
+
+    def test_keyspace_events_replace_tracking(self):
+        source = self.redis(*without(*FORBIDDEN, "CLIENT", "MEMORY"),
+                            "--notify-keyspace-events", "KAm")
+        write(source, "SELECT 1", "SET flushed 1")
+        self.follow(source, self.target)
+        self.check_flows(source, self.target)
+        write(source, "XACK queue group 1-1", "SELECT 1", "FLUSHDB")
+        self.finish(source, self.target)
+
+    def test_events_that_are_switched_off_meanwhile(self):
+        source = self.redis(*without("CLIENT"), "--notify-keyspace-events", "EA")
+        self.follow(source, self.target)
+        write(source, "CONFIG SET notify-keyspace-events Eg")
+        self.wait(lambda: "ready: " in self.said().partition("events off")[2], "it is ready again")
+        change(source)
+        self.finish(source, self.target)
+
+    def test_without_a_feed_it_copies_only_once(self):
+        source = self.redis(*without(*FORBIDDEN, "CLIENT"), "--notify-keyspace-events", "Eg$lsht")
+        self.copy(source, self.target, "--follow", status=2, says="no keyspace event for zadd;")
+        self.assertEqual(call(self.target, "DBSIZE"), 0)
+        self.copy(source, self.target, says="equal, with 41 keys")
+        self.check_equal(source, self.target)
+
+
+class Checks(CopyTest):
+    def test_refusals_come_before_any_write(self):
+        source, target = self.redis("--databases", "20"), self.target
+        self.quoris("copy", url(source), status=2, says="name a source and a target")
+        self.quoris("copy", url(source), f"localhost:{source.port}", "--overwrite", status=2,
+                    says="the same server")
+        write(source, f"ACL SETUSER ann on >word {READER} -dump")
+        self.quoris("copy", url(source, "ann:word@"), url(target), status=2, says="source: DUMP")
+        call(target, "FUNCTION", "LOAD", LIBRARY % "own")
+        self.copy(source, target, status=2, says="has other functions already")
+        write(target, "SELECT 5", "SET own 1")
+        self.copy(source, target, status=2, says="has 1 key already")
+        write(source, "SELECT 19", "SET far 1")
+        self.copy(source, target, "--overwrite", status=2, says="database 19 has keys")
+        self.assertEqual(call(target, "DBSIZE"), 0)
+        call(target, "REPLICAOF", "127.0.0.1", free_port())
+        self.copy(source, target, "--overwrite", status=2, says="target: it is a replica")
+
+    def test_a_target_in_use_is_refused(self):
+        self.begin("copy", url(self.redis()), url(self.target), "--overwrite")
+        with self.target.client() as client:
+            wait_until(lambda: client.call("INCR", "busy") and self.tool.poll() is not None,
+                       "it refuses", DEADLINE_S, 0.01)
+        self.check_ends(2, "other clients are writing")
+        self.assertEqual(call(self.target, "KEYS", "*"), [b"busy"])
+
+    def test_check_lists_what_the_target_lacks(self):
+        source = self.redis()
+        self.copy(source, self.target, "--check", says="no warnings")
+        self.assertEqual(call(self.target, "DBSIZE"), 0)
+        write(source, "SETRANGE large 6000000 x")
+        small = self.server(start_oracle, *without("XADD"), "--maxmemory", "4mb",
+                            "--maxmemory-policy", "allkeys-lru")
+        said = self.copy(source, small, "--check", status=1)
+        for warning in ("the target lacks XADD (2 calls)", "maxmemory-policy", "the source uses"):
+            self.assertIn(f"WARNING: {warning}", said)
+
+    def test_a_password_in_the_environment_may_be_for_one_side(self):
+        locked = self.server(start_quoris, "--requirepass", "word")
+        for other in (self.target, self.server(start_oracle)):
+            self.begin("verify", url(locked), url(other), REDISCLI_AUTH="word")
+            self.check_ends(0, "no differences")
+        self.begin("verify", url(self.target), url(locked), REDISCLI_AUTH="wrong")
+        self.check_ends(2, "authentication failed")
+
+
+class Clusters(CopyTest):
+    def reshard_and_fail_over(self, cluster, source, target):
+        first, second, empty, replica = cluster.nodes
+        cluster.replicate(replica, first)
+        seed(source)
+        write(source, "SET {a}moved 1", "SET {a}stays 1")
+        for master in cluster.masters() if source is cluster else [source]:
+            call(master, "FUNCTION", "LOAD", LIBRARY % "library")
+        self.follow(source, target)
+        with cluster.moving("{a}moved", second, empty):
+            call(source, "RPUSH", "{a}list", *[b"\r\n*1\r\n$3\r\n" * 10_000] * 20)
+            call(source, "SET", "{a}text", b"\r\n*1\r\n$3\r\n" * 200_000)
+            for key in ("{a}moved", "{a}stays", "{a}new"):
+                self.check_flows(source, target, key)
+            self.wait(lambda: call(target, "LLEN", "{a}list") == 20, "the list arrives")
+        self.check_flows(source, target, "{a}stays")
+        # The failover loses these writes.
+        write(replica, "CONFIG SET masterauth wrong", "CLIENT KILL TYPE master")
+        self.check_flows(source, target, "{b}lost")
+        with self.frozen():
+            cluster.fail_over(first, replica)
+            change(source)
+        self.check_flows(source, target, "{b}later")
+        self.finish(source, target)
+
+    def test_from_a_redis_cluster(self):
+        cluster = RedisCluster(self, spares=2)
+        self.reshard_and_fail_over(cluster, cluster, self.target)
+
+    def test_into_a_valkey_cluster(self):
+        cluster = RedisCluster(self, spares=2, start=newest("valkey").start)
+        self.reshard_and_fail_over(cluster, self.server(), cluster)
+
+    def test_a_slots_port_yields_all_keys(self):
+        cluster = self.cluster(0, "--partitions", "16", "--replication-factor", "1")
+        ports = [free_port(), free_port()]
+        for port in ports:
+            cluster.add("--slots-port", str(port)).begin()
+        cluster.wait_agreed(2)
+        cluster.wait_formed()
+        cluster.wait_settled()
+        source = cluster.nodes[0]
+        seed(source)
+        write(source, f"ACL SETUSER ann on >word {READER} +consistency +nodes", "SELECT 3",
+              "SET other 1")
+        self.begin("copy", f"redis://ann:word@127.0.0.1:{ports[0]}", url(self.target), "--follow")
+        self.wait(lambda: "\nready: " in self.said(), "it is ready")
+        change(source)
+        self.finish(source, self.target)
+
+    def test_quoris_clusters_lose_the_given_nodes(self):
+        old, new = self.bank_cluster(3, factor=3), self.cluster(3)
+        new.wait_settled()
+        sources, targets = old.nodes, new.primary_first()
+        seed(sources[0])
+        with sources[0].client() as client:
+            fill_streams(client)
+        write(sources[0], 'JSON.SET json $ {"a":[1]}', "BF.ADD bloom a", "SELECT 2", "SET b 1")
+        self.follow(sources[0], targets[0])
+        for key in "abcdef":
+            self.check_flows(sources[1], targets[1], key)
+        sources[0].kill()
+        targets[0].kill()
+        change(sources[1])
+        self.check_flows(sources[1], targets[1])
+        write(sources[2], "SELECT 2", "FLUSHDB")
+        self.finish(sources[1], targets[1])
+
+
+if __name__ == "__main__":
+    unittest.main()
