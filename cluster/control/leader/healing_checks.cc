@@ -106,6 +106,18 @@ VacateCheck first_obstacle(const HealingFacts& facts, const std::vector<NodeNumb
           .is_only_spread = true};
 }
 
+// Returns true if a member already holds that many replicas within that `maxmemory`.
+bool fits_on_peer(const ClusterMap& map, const LeaderView& view,
+                  const std::vector<topology::ReplicaCounts>& counts, size_t replicas,
+                  uint64_t maxmemory) {
+  for (size_t i = 0; i < counts.size(); ++i) {
+    if (counts[i].now < replicas || !can_take_data(map.members[i])) continue;
+    const auto load = view.look(map.members[i].number).load;
+    if (load && load->maxmemory != 0 && load->maxmemory <= maxmemory) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 VacateCheck check_vacating(const HealingFacts& facts, const std::vector<NodeNumber>& dead) {
@@ -139,6 +151,8 @@ std::string lack_of_room(const ClusterMap& map, const LeaderView& view,
     const uint64_t needed = (counts[i].now == 0 ? 0 : seen.load->memory) +
                             (counts[i].planned - counts[i].now) * replica_bytes;
     if (needed <= seen.load->maxmemory / 100 * kHealedMemoryPercentMax) continue;
+    // Otherwise a full cluster could not replace a machine with an equal one.
+    if (fits_on_peer(map, view, counts, counts[i].planned, seen.load->maxmemory)) continue;
     return fmt::format("{} would use more than {}% of its maxmemory", name,
                        kHealedMemoryPercentMax);
   }

@@ -201,6 +201,7 @@ TEST_CASE("healer: a receiver needs memory, unless it may evict any key", "[cont
   CHECK_FALSE(cluster.vacated(3));
   SECTION("more memory") { cluster.views[4].load->maxmemory = 1'200; }
   SECTION("a cache") { cluster.views[4].flags |= Notes::kEvicts; }
+  SECTION("as much as a member that has the data") { cluster.views[1].load->maxmemory = 1'100; }
   cluster.run(3);
   CHECK_FALSE(cluster.holds(3));
 }

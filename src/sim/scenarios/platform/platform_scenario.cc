@@ -164,7 +164,8 @@ class PlatformScenario final : public Scenario {
   }
 
   void on_node_log(Machine& machine, LogLevel level, std::string_view line) override {
-    if (level < LogLevel::notice) return;
+    const bool is_routine = line.starts_with("saving a snapshot") || line.starts_with("DB saved");
+    if (level < LogLevel::notice || is_routine) return;
     if (log_.size() == kQuotedLinesMax) log_.pop_front();
     log_.push_back(fmt::format("\n    {} us, {}: {}", world().now_us(), address_of(machine), line));
   }
