@@ -50,6 +50,9 @@ NOT_WITH_PARTITIONS = {
                        "another connection takes the messages"},
 }
 
+# CLIENT KILL with these filters closes only the connections of its own node (docs/clients.md).
+NOT_BALANCED = {"acl": {"logging in"}, "pubsub": {"CLIENT KILL TYPE pubsub"}}
+
 
 class ClusterPlayer(Player):
     """Lets a command that will block reach its keys before the transcript goes on."""
@@ -71,6 +74,11 @@ class ClusterPlayer(Player):
 class BalancedPlayer(ClusterPlayer):
     def settle(self):
         self.servers[0].settle()
+
+    def _play_line(self, line):
+        if "PUBLISH" in line.upper():
+            self.servers[0].share_subscriptions()
+        super()._play_line(line)
 
 
 class ClusterCases:
@@ -179,11 +187,12 @@ class Balanced:
 
 class BalancedOnePartition(Balanced, ClusterCases, unittest.TestCase):
     ARGUMENTS, PROTOCOLS = (), (2,)
-    LEFT_OUT = (NOT_IN_A_CLUSTER,)
+    LEFT_OUT = (NOT_IN_A_CLUSTER, NOT_BALANCED)
 
 
 class BalancedSharded(Balanced, ClusterCases, unittest.TestCase):
     PROTOCOLS = (3,)
+    LEFT_OUT = (*ClusterCases.LEFT_OUT, NOT_BALANCED)
 
 
 def add_all_tests():

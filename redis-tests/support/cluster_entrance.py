@@ -63,3 +63,9 @@ class Balancer:
         for entrance in self.entrances:
             for client in entrance.others:
                 client.pipeline(BARRIER)
+
+    def share_subscriptions(self):
+        """PUBLISH counts the subscribers that its node knows of. PUBSUB asks the other nodes."""
+        for entrance in self.entrances:
+            for client in entrance.others:
+                client.ask("PUBSUB", "NUMPAT")

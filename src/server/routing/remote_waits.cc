@@ -291,7 +291,16 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
       }
     }
   }
+  // The next turn may be another node's. A poll finds that out more cheaply than a retry.
+  const bool polls = keys.size() == 1 && !wait.has_next_turn && queue.type != store::Type::stream &&
+                     !serves_in_place() && reporter_.is_supported();
   connections_.clients().unblock(*connections_.clients().find(id), UnblockReason::ready);
+  if (polls) {
+    const WaitKeyView key{queue.database, keys.front(), queue.type};
+    watched_.erase({key.db, keys.front(), key.type});
+    if (waits_.index().next(key)) watch(key);
+    return;
+  }
   // Wake the next clients, because the keys may hold more elements.
   for (const std::string& key : keys) wake_queue(key, queue);
 }
@@ -416,7 +425,13 @@ void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
     nodes.erase(runtime_.cluster()->number());
     wake(database, key);
   }
-  for (const NodeNumber node : nodes) shared_.notifier().notify_key_ready(node, database, key);
+  for (const NodeNumber node : nodes) {
+    if (arbiter_.awaits_offer(database, key, node)) {
+      note_interest(node, db, {&key, 1});
+    } else {
+      shared_.notifier().notify_key_ready(node, database, key);
+    }
+  }
 }
 
 // After SWAPDB, wakes all clients blocked in either database, so that they recheck their keys.

@@ -137,8 +137,9 @@ class RemoteWaits final : public store::KeyWaiters {
     bool is_served = false;     // the request in flight has run here, and only its reply waits
     bool is_sequenced = false;  // the latest retry went to the sequencer
     bool is_stalled = false;
-    size_t last_polls = 0;  // the retries that may still follow the timeout
-    std::string asked{};    // the key of the latest request
+    bool has_next_turn = false;  // the primary has offered the turn to a later client of this node
+    size_t last_polls = 0;       // the retries that may still follow the timeout
+    std::string asked{};         // the key of the latest request
     std::string reply{};
     std::function<void()> resume{};  // set while the plan is suspended
 

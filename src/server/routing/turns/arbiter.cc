@@ -180,6 +180,22 @@ void TurnArbiter::key_filled(DbIndex database, std::string_view key) {
   }
 }
 
+bool TurnArbiter::awaits_offer(DbIndex database, std::string_view key, NodeNumber node) const {
+  const auto is_of_key = [&](auto at) {
+    return at != queues_.end() && at->first.database == database && at->first.key == key;
+  };
+  const auto at = queues_.lower_bound({database, std::string(key)});
+  // A stream also has readers without a group, and wakes its clients when it is deleted.
+  if (!is_of_key(at) || is_of_key(std::next(at)) || at->first.type == store::Type::stream ||
+      !shared_.replication().supports(topology::Feature::wait_turns)) {
+    return false;
+  }
+  const auto entry = std::ranges::find(at->second, node, &Entry::node);
+  const std::optional<size_t> front = front_of(at->second);
+  return entry != at->second.end() && !entry->is_skipped() && front &&
+         at->second[*front].node != node;
+}
+
 void TurnArbiter::send_offers() {
   if (changed_.empty()) return;
   for (const TurnQueue& queue : std::exchange(changed_, {})) {

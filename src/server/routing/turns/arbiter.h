@@ -59,6 +59,8 @@ class TurnArbiter {
 
   // --- offers -----------------------------------------------------------------------------------
   void key_filled(DbIndex database, std::string_view key);
+  // Returns true if all the node's clients of the key wait behind others, so an offer wakes them.
+  [[nodiscard]] bool awaits_offer(DbIndex database, std::string_view key, NodeNumber node) const;
 
   [[nodiscard]] bool has_work() const { return !changed_.empty(); }
 

@@ -146,7 +146,9 @@ void TurnReporter::on_offer(const TurnOffer& offer) {
   if (first.arrival == kNoArrival) waits_.woken_ticket(queue.key) = waits_.last_ticket_;
   if (first.arrival == kNoArrival || first.arrival > offer.first) return report_later(queue);
   if (!first.blocked) return resume(queue, first.ticket);
-  const RemoteWaits::QueueId blocked = waits_.waits_.at(*first.blocked).queue;
+  RemoteWaits::Wait& wait = waits_.waits_.at(*first.blocked);
+  if (first.arrival < offer.first) wait.has_next_turn = true;
+  const RemoteWaits::QueueId blocked = wait.queue;
   waits_.wake_queue(queue.key, blocked, first.ticket - 1);
 }
 
