@@ -212,7 +212,7 @@ class Observed(ClusterTest):
                 self.assertEqual(node.ask("OBJECT", "ENCODING", key), "embstr")
                 self.assertGreater(node.ask("MEMORY", "USAGE", key), 0)
             cluster.wait(lambda: all(node.info("keyspace").get("db0", "").startswith("keys=1,")
-                                     for node in cluster.nodes), "every node shows the key")
+                                     for node in cluster.nodes), "every node shows the key", 5)
 
 
 class Shrinking(Failures):

@@ -67,7 +67,7 @@ class ReplicaReader {
   // Runs the command. REQUIRES: prepare() has just returned `ready`.
   void read(Session& session, const command::Command& command, Arguments arguments, PlannedKey key,
             resp::ReplyWriter& reply);
-  // Pauses the session until its barrier is confirmed. REQUIRES: prepare() has just returned `waits`.
+  // Pauses the session until its barrier is confirmed. REQUIRES: prepare() has returned `waits`.
   void await_barrier(Session& session);
 
   // Pauses the session and returns true if the command would have to wait. Doesn't run the command.
