@@ -289,7 +289,7 @@ TEST_CASE("replica: the link pauses before memory-limit", "[replica]") {
     copying.source.say(copying.node, request({"INCR", "a"}));
     CHECK(copying.client.ask({"GET", "a"}) == "$1\r\n1\r\n");
   }
-  CHECK(copying.client.ask({"INFO", "everything"}).find("standby-memory-full") !=
+  CHECK(copying.client.ask({"INFO", "conditions"}).find("standby-memory-full") !=
         std::string::npos);
 }
 

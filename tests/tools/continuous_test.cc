@@ -140,7 +140,7 @@ TEST_CASE_METHOD(Directory, "continuous backup: without the source's times, the 
 TEST_CASE_METHOD(Directory, "continuous backup: --before-flush distrusts a stale one", "[tools]") {
   options.is_before_flush = true;
   add({ping(1), "SET a 1", "FLUSHALL", "SET b 1", ping(2)});
-  env.advance(600'000'000);
+  env.clock().jump_wall_us(600'000'000);
   CHECK(restored().ends_with("--until 2023-11-14T22:13:21.000Z"));
   CHECK(restored(at(500)).starts_with("the backup is not current"));
   CHECK(restored(at(1)) == "Aa");

@@ -321,6 +321,23 @@ TEST_CASE("conformance: COPY gives an independent value, and RENAME moves one", 
   for_each_subject(test, {kSmallSize, kLargeSize, 8 * kLargeSize}, 1);
 }
 
+TEST_CASE("conformance: the loader can wait for any byte of a value", "[types]") {
+  const auto test = [](Subject& subject) {
+    age(subject);
+    std::string encoded;
+    rdb::append_value(encoded, *entry_of(subject.node), [](size_t /*count*/) {});
+    loader::ByteInput input(UINT32_MAX);
+    const loader::SplitOptions options{.validates = true};
+    loader::ValueSplitter splitter(static_cast<uint8_t>(encoded.front()), input, options);
+    for (size_t at = 1; !splitter.advance() && input.is_good(); ++at)
+      input.add(std::string_view(encoded).substr(at, 1), at + 1 == encoded.size());
+    CHECK(input.is_good());
+    CHECK(input.position() == encoded.size() - 1);
+    CHECK(splitter.take_outline().left_out.empty());
+  };
+  for_each_subject(test, {kSmallSize, kLargeSize}, 1);
+}
+
 void restore_by_commands(Bench& source, Bench& target) {
   ByteChain out;
   const size_t count = tools::testing::write_entry(*entry_of(source), out);

@@ -146,7 +146,7 @@ bool ValueSplitter::read_number(uint64_t& number) {
 // --- fields and strings --------------------------------------------------------------------------
 
 // `layout` has a letter per field: s an element, r a string that is visited in runs, n a length,
-// t a score as text, and a digit for so many bytes.
+// t a score as text, and 4 or 8 for so many bytes.
 void ValueSplitter::expect_fields(std::string_view layout, Step then) {
   fields_ = layout;
   step_ = then;
@@ -159,7 +159,7 @@ bool ValueSplitter::read_field(char field) {
     if (field == 'n') {
       static_cast<void>(rdb::read_length(reader));
     } else if (field != 't') {
-      reader.take(static_cast<uint64_t>(field - '0'));
+      reader.take(field == '4' ? sizeof(float) : sizeof(double));
     } else if (const uint8_t length = reader.byte(); length < kFirstSpecialScore) {
       reader.take(length);
     }
