@@ -201,7 +201,7 @@ class BesideAStandby(ContinuousTest):
         return standby
 
     def test_both_outlive_the_nodes_that_they_began_with(self):
-        cluster = self.cluster(1)
+        cluster = self.cluster(1, "--replication-factor", "1")
         old, = cluster.nodes
         standby = self.attach(old)
         new = cluster.add()
@@ -210,7 +210,7 @@ class BesideAStandby(ContinuousTest):
         self.wait(lambda: self.said().count("following") > 1)
         self.wait(lambda: any(new.address in path.read_text()
                               for path in Path(standby.folder).rglob("quoris.role")))
-        new.call("CLUSTER", "LEAVE", old.name, "FORCE")
+        new.call("CLUSTER", "LEAVE", old.name)
         old.wait_for_the_end(LEAVE_S + PATIENCE_S)
         catch_up(standby, new)
         standby.kill()

@@ -6,7 +6,8 @@ large strings. Throughout, a client adds small strings, and changes the hash and
 in place. While a node is absent, all small strings are replaced.
 
 Each shape runs again with a standby and a continuous backup, which must need no second full copy.
-The large strings of a sharded cluster then have a hundredth of the limit (docs/followers.md).
+The large strings then have a fortieth of the limit, because making room for their journal entries
+would evict the hash. With many partitions they have a hundredth (docs/followers.md).
 
 A cell shows the highest peak of any node as a share of the limit, and the CPU time of the longest
 event loop turn during the background work. The limit is declared with `memory-limit`, and not
@@ -146,8 +147,8 @@ def report(limit_mb, partitions, is_followed, pace_s):
         stack.callback(cluster.remove)
         cluster.start(3)
         followers = Followers(stack, cluster.nodes[2], *settings) if is_followed else None
-        cache = Cache(cluster, limit, limit // (100 if followers and partitions > 1 else 20),
-                      pace_s)
+        large_share = (100 if partitions > 1 else 40) if followers else 20
+        cache = Cache(cluster, limit, limit // large_share, pace_s)
         client = stack.enter_context(cluster.nodes[0].client())
         with repeating(lambda: cache.write_small(client), 0.05):
             results = [cache.measure(step) for step in STEPS.values()]

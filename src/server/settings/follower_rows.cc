@@ -30,14 +30,14 @@ constexpr SettingRow kFollowerRows[] = {
              "0 and `SHUTDOWN NOW` skip the wait."},
     {.name = "replica-announce-ip",
      .alias = "slave-announce-ip",
-     .group = SettingGroup::data,
+     .group = SettingGroup::cluster,
      .kind = Text{.field = &V::replica_announce_ip, .rule = Text::Rule::line},
      .help =
          "Name or address at which the `replicaof` source reaches this site, such as that of "
          "a load balancer. It applies from the link's next connection. Empty: `announce-host`."},
     {.name = "replica-announce-port",
      .alias = "slave-announce-port",
-     .group = SettingGroup::data,
+     .group = SettingGroup::cluster,
      .kind = Integer{.field = &V::replica_announce_port, .low = 0, .high = UINT16_MAX},
      .help = "Port that goes with `replica-announce-ip`. 0: this node's client port."},
 };
