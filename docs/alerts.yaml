@@ -156,6 +156,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: maxmemory is reached, so writes get -OOM. Delete keys, raise `maxmemory`, or change `maxmemory-policy`.
+      - alert: QuorisStandbyMemoryFull
+        expr: >-
+          quoris_condition{name="standby-memory-full"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: the standby has no memory left, so replication is paused. Give the standby at least the source's `maxmemory` and `memory-limit`.
       - alert: QuorisMemoryHigh
         expr: >-
           quoris_condition{name="memory-high"}
@@ -379,7 +387,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            Data of the source was skipped. Search the logs for `NOT TAKEN`, and move that data another way before you switch over.
+            Data of the source was skipped. Search the logs for `NOT TAKEN`, and move that data another way. A promotion needs `FORCE`, until a full sync skips nothing.
+      - alert: QuorisSentinelLockedOut
+        expr: >-
+          max by (job) (quoris_condition{name="sentinel-locked-out"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Redis Sentinel monitors the source but has not logged in here, so this site would miss its failover. Let the Sentinels reach every node, with the login that they use for Redis.
       - alert: QuorisFollowerLagging
         expr: >-
           max by (job) (quoris_condition{name="follower-lagging"})

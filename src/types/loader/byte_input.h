@@ -60,7 +60,7 @@ class ByteInput {
 
   // Extends rest() to `size` bytes. Otherwise returns false, and the input waits or has failed.
   bool require(uint64_t size);
-  // Extends rest() for a parser that has lacked `missing` bytes. Returns false if they aren't there.
+  // Extends rest() for a parser that has lacked `missing` bytes. Returns false if it can't.
   bool grow(uint64_t missing);
   std::string_view take(uint64_t size);
 

@@ -54,7 +54,7 @@ class ValueSplitter {
   // REQUIRES: input.held() is empty, and both references outlive this object.
   ValueSplitter(uint8_t rdb_type, ByteInput& input, const SplitOptions& options);
 
-  // Reads on until a part was visited, or the input waits or fails. Returns true at the value's end.
+  // Reads on until a part was visited, or the input waits or fails. Returns true at the end.
   [[nodiscard]] bool advance();
 
   [[nodiscard]] ValueOutline take_outline() { return std::move(outline_); }
