@@ -360,7 +360,7 @@ class From040(AnyRelease, MovingTest, Ends):
     VERSION = "0.4.0"
 
 
-class UnsplitFrom040(AnyLayout, Ends):
+class UnsplitFrom040(AnyLayout, MovingTest, Ends):
     """The default cluster, which starts with one partition."""
 
     VERSION = "0.4.0"
@@ -396,6 +396,23 @@ class UnsplitFrom040(AnyLayout, Ends):
         lost.kill()
         for node in older, newer:
             wait_for(node, f"degraded: {lost.name} is DOWN")
+
+    def test_a_follower_with_missing_data_can_be_rolled_back(self):
+        source, cluster = self.source("--databases", "32"), self.older_cluster(3)
+        *upgraded, older = cluster.primary_first()
+        for node in upgraded:
+            self.restart_as(cluster, node, QUORIS)
+        if cluster.primary_of("") is older:
+            self.restart_as(cluster, older, self.older)
+        client = self.enterContext(source.client())
+        client.pipeline([("SELECT", 20), ("SET", "skipped", 1), ("SELECT", 0)])
+        self.follow(upgraded[0], source)
+        self.assertIn("lacks data", upgraded[0].reply("REPLICAOF", "NO", "ONE"))
+        for node in upgraded:
+            self.restart_as(cluster, node, self.older)
+        client.call("SET", "key", "later")
+        cluster.wait(lambda: older.ask("GET", "key") == "later", "it still follows", PATIENCE_S)
+        self.assertEqual(info_of(source, "stats")["sync_full"], "1")
 
     def test_a_mixed_cluster_splits(self):
         cluster = self.older_cluster(3)

@@ -9,6 +9,7 @@
 #include "tests/fails_with.h"
 #include "tests/server/durable_machine.h"
 #include "tests/server/replica_source.h"
+#include "server/admin/failover/failover.h"
 
 namespace quoris::server::standby_test {
 namespace {
@@ -283,6 +284,7 @@ TEST_CASE("standby: Sentinel repoints it only while it follows Redis", "[replica
   if (GENERATE(false, true)) {
     machine.kill();
     REQUIRE(machine.start());
+    REQUIRE(machine.node().modules().failover->restore_role());
   }
   sentinel = send_slaveof("source", "6380");
   CHECK(standby.shows("role:master"));

@@ -256,8 +256,7 @@ void SourceLink::take_answer(std::string_view line) {
   if (asks_for_cluster && peer_.is_quoris) return end_greeting();
   if (asks_for_cluster && line.front() == ':') {
     return fail(
-        "the source is a Redis Cluster node, which holds only one shard: run `quoris import` with "
-        "the files of each shard");
+        "the source is a Redis Cluster node, which holds only one shard: use `quoris copy`");
   }
   const bool is_needed = greetings_.front().front() != "REPLCONF" && !asks_for_cluster;
   if (line.front() == '-' && is_needed) {
