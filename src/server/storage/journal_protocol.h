@@ -42,7 +42,7 @@ struct JournalRequest {
     // Stores `bytes` as the note of missing data. Release 0.4.0 answers this action and the next
     // with `mismatch`.
     note_missing = 9,
-    // Records that the follower whose address is `bytes` has loaded a snapshot at `id` and `offset`.
+    // Records that the follower at address `bytes` has loaded a snapshot at `id` and `offset`.
     note_full_sync = 10,
   };
 

@@ -1,8 +1,8 @@
-// ForeignSentinels: how a node treats the Redis Sentinels that monitor its present or former source.
+// ForeignSentinels: how a node treats the Redis Sentinels of its present or former source.
 //
 // Sentinel takes a follower for one of its replicas. It sends SLAVEOF, CONFIG REWRITE and CLIENT
 // KILL in one MULTI, ignores the replies, and watches INFO. Its failover waits for every replica
-// that answers PING. So a node either obeys at once, or refuses and then fails that Sentinel's PINGs.
+// that answers PING. So a node either obeys at once, or refuses and fails that Sentinel's PINGs.
 //
 // The MULTI opens no transaction: a cluster can't change its map inside EXEC, and a full or stale
 // standby would refuse it. docs/replicaof.md, "Beside Redis Sentinel".
