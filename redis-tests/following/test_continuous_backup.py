@@ -167,7 +167,8 @@ class Standalone(ContinuousTest):
         with tarfile.open(os.path.join(FOLDER, "format10-backup.tar.xz")) as archive:
             archive.extractall(self.folder)
         self.quoris("check", self.backup, says="sound")
-        self.quoris("restore", self.backup, "--before-flush", "--partial", *self.to)  # it is old
+        said = self.quoris("restore", self.backup, "--before-flush", "--partial", *self.to)
+        self.assertNotRegex(said, b"WARNING|MAY LACK", "--partial excuses only its age")
         self.assertEqual(call(self.target, "MGET", "greeting", "order:1"), [b"hello", b"paid"])
 
 
