@@ -84,6 +84,15 @@ TEST_CASE("client scenarios: a failover causes no error at the other nodes", "[s
   }
 }
 
+TEST_CASE("client scenarios: a failover causes no error in bundles", "[sim]") {
+  const SimOptions options =
+      options_of({"--search", "--scenario", "failover", "--time", "20s", "--partitions", "1",
+                  "--nodes", "4", "--replication-factor", "3", "--clients", "1"});
+  check_fails_only_with(
+      {{"bundles: a change carries no earlier bundle", {.count = 60, .likely = 2}}}, options,
+      {.checker = "failover"});
+}
+
 TEST_CASE("client scenarios: reads at ALL hide and repair damaged values", "[sim]") {
   const SimOptions options =
       small_cluster_with("damaged-values", {"--faults", "kill,cancel_wish", "--partitions", "2"});
