@@ -89,6 +89,23 @@ class Bundles(FollowingTest):
         self.assertTrue(replies[1::2] == [large] * 40)
         self.assertGreater(counter(self.spare, "request_bundles_expanded"), 0)
 
+    def test_one_large_element_among_small_ones_expands_a_bundle(self):
+        large = b"v" * 300_000
+        self.nodes.wait_takes_streams()
+        self.primary.call("HSET", "hash", "large", large, *range(2000))
+        self.primary.call("RPUSH", "list", 0, large, *range(1000), large, 0)
+        self.primary.call("XADD", "stream", "1-1", "field", large)
+        self.primary.call("XGROUP", "CREATE", "stream", "group", 0)
+        self.primary.call("XREADGROUP", "GROUP", "group", "first", "STREAMS", "stream", ">")
+        for line, expansions in [("HGET hash 0", 0), ("HGET hash large", 1),
+                                 ("HMGET hash 0 large", 1), ("LPOP list", 1), ("LPOP list", 0),
+                                 ("RPOP list", 1), ("XCLAIM stream group second 0 1-1", 1)]:
+            with self.subTest(line):
+                before = counter(self.spare, "request_bundles_expanded")
+                self.pipeline([line.split()] * 2)
+                self.assertEqual(counter(self.spare, "request_bundles_expanded"),
+                                 before + expansions)
+
     def test_each_command_runs_once_if_the_primary_is_killed(self):
         self.nodes.wait_settled()
         self.spare.call("CONFIG", "SET", "request-timeout", 20_000)

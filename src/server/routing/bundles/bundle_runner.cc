@@ -9,6 +9,8 @@
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/collections/hash/hash_value.h"
+#include "store/collections/list/list_value.h"
 #include "store/large_value.h"
 
 namespace quoris::server {
@@ -25,19 +27,39 @@ bool may_return_data(const command::Command& command, std::span<const std::strin
     const auto is_get = [](std::string_view word) { return equals_ignoring_case(word, "GET"); };
     return arguments.size() > 3 && std::ranges::any_of(arguments.subspan(3), is_get);
   }
+  if (command.spec->name == "XCLAIM") return true;  // as in Redis, its key lacks the flag
   const auto& keys = command.spec->keys;
   return keys.empty() || (keys.front().flags & command::key_access) != 0;
 }
 
+size_t bytes_of_named_fields(const store::HashView& hash,
+                             std::span<const std::string_view> fields) {
+  size_t bytes = 0;
+  for (const std::string_view field : fields) {
+    if (const auto value = hash.find(field)) bytes += value->size();
+  }
+  return bytes;
+}
+
 // A fast command returns one element per argument at most, unless it pops with a count. Any other
-// may return the whole value.
-size_t estimate_reply(const command::Command& command, size_t words, const store::Entry& entry) {
+// may return the whole value. `repeats` counts the bundle's earlier such commands for this key.
+size_t estimate_reply(const command::Command& command, std::span<const std::string_view> arguments,
+                      const store::Entry& entry, size_t repeats) {
   const bool returns_few =
-      command.has(command::fast) && (command.has(command::readonly) || words == 2);
+      command.has(command::fast) && (command.has(command::readonly) || arguments.size() == 2);
   if (!returns_few || !entry.is_large() || entry.type() == store::Type::string) {
     return entry.memory();
   }
-  return entry.memory() / std::max<size_t>(entry.large().size(), 1) * (words - 1);
+  // Hashes and lists hold payloads, whose sizes can be far from their average.
+  if (entry.type() == store::Type::hash) {
+    return bytes_of_named_fields(store::HashView(entry), arguments.subspan(2));
+  }
+  if (entry.type() == store::Type::list) {
+    const store::ListView list(entry);
+    if (repeats >= list.size()) return 0;
+    return list.at(command.spec->name == "LPOP" ? repeats : list.size() - 1 - repeats).size();
+  }
+  return entry.memory() / std::max<size_t>(entry.large().size(), 1) * (arguments.size() - 1);
 }
 
 }  // namespace
@@ -75,7 +97,13 @@ bool BundleRunner::has_large_replies(DbIndex db) const {
     const std::span<const std::string_view> arguments = arguments_of(call);
     if (!may_return_data(*call.command, arguments)) continue;
     const store::Entry* const entry = keyspace.find({.bytes = arguments[1], .hash = call.key.hash});
-    if (entry != nullptr) bytes += estimate_reply(*call.command, call.words, *entry);
+    if (entry == nullptr) continue;
+    const auto is_same = [&call](const Call& other) {
+      return other.command == call.command && other.key.hash == call.key.hash;
+    };
+    const auto repeats =
+        entry->type() == store::Type::list ? std::count_if(calls_.data(), &call, is_same) : 0;
+    bytes += estimate_reply(*call.command, arguments, *entry, static_cast<size_t>(repeats));
   }
   const uint64_t share = runtime_.values().replication_buffer_limit / kBundleReplyShare;
   return bytes > std::min(share, kBundleReplyBytesMax) || QUORIS_FAULT_POINT(kBundleExpansionPoint);
