@@ -10,7 +10,8 @@ namespace {
 
 // The first node is the primary of `queue`.
 struct TurnBench : ThreeMembers {
-  explicit TurnBench(int partitions) : ThreeMembers(0, static_cast<uint16_t>(partitions), "0.5.0") {
+  explicit TurnBench(int partitions, std::string_view release = "0.5.0")
+      : ThreeMembers(0, static_cast<uint16_t>(partitions), release) {
     REQUIRE(ask(0, {"SINTER", queue, "other"}) == "*0\r\n");
   }
 
@@ -28,6 +29,30 @@ struct TurnBench : ThreeMembers {
   InlineClient producer{*this, 0};
   std::deque<InlineClient> clients;
 };
+
+// Returns how many jobs 30 workers on all nodes finish in 150 ms, if each job causes a new one.
+size_t jobs_done(TurnBench& bench, std::string_view pop, int jobs) {
+  std::deque<InlineClient> workers;
+  for (size_t i = 0; i < 30; ++i) workers.emplace_back(bench, i % 3).send(bench.with_queue(pop));
+  bench.run(40);
+  std::string push = "RPUSH " + bench.queue;
+  for (int i = 0; i < jobs; ++i) push += " job";
+  bench.producer.send(push);
+  size_t done = 0;
+  for (int ms = 0; ms < 150; ++ms) {
+    bench.run(1);
+    for (InlineClient& worker : workers) {
+      const std::string reply = worker.received();
+      if (reply.empty()) continue;
+      if (has(reply, "job")) ++done;
+      worker.send(bench.with_queue(has(reply, "job") ? "RPUSH {0} job" : pop));
+    }
+  }
+  for (InlineClient& worker : workers) worker.hang_up();
+  bench.run(100);
+  bench.producer.ask("DEL " + bench.queue);
+  return done;
+}
 
 }  // namespace
 
@@ -118,6 +143,18 @@ TEST_CASE("turns: a new pop waits for an offered element, but not for a backlog"
   CHECK(bench.producer.ask(pop, 100).empty());
   bench.run(200);
   CHECK(bench.producer.received().ends_with(" b"));
+}
+
+TEST_CASE("turns: a busy queue keeps most of its throughput", "[server]") {
+  TurnBench ordered(1);
+  TurnBench racing(1, "0.4.0");
+  const std::string_view pop = "BLPOP other {0} 0";
+  for (const int jobs : {20, 100}) {
+    CAPTURE(jobs);
+    CHECK(jobs_done(ordered, pop, jobs) > jobs_done(racing, pop, jobs) / 2);
+  }
+  // Without a backlog each job needs a turn, which takes less than two round trips of 2 ms.
+  CHECK(jobs_done(ordered, pop, 4) > 150 / 4);
 }
 
 TEST_CASE("turns: the order survives a failover", "[server]") {

@@ -487,14 +487,13 @@ TEST_CASE("CONFIG SET takes settings of Redis that change nothing here, CONFIG G
   CHECK(value_of(from_file, "oom-score-adj-values") == "0 200 800");
 }
 
-TEST_CASE("settings: a file may have names of later versions of Redis", "[settings]") {
+TEST_CASE("settings: a file and CONFIG SET take names of later versions of Redis", "[settings]") {
   Settings settings{command_table()};
   const Assignment line = {
       .name = "max-new-connections-per-cycle", .words = {"128"}, .where = "file:1"};
   CHECK(settings.apply_all({&line, 1}));
-  CHECK(
-      change(settings, "max-new-connections-per-cycle", "64") ==
-      "ERR Unknown option or number of arguments for CONFIG SET - 'max-new-connections-per-cycle'");
+  CHECK(change(settings, "max-new-connections-per-cycle", "64") == "OK");
+  CHECK(reason("server-cpulist", "0") == "can't set immutable config");
 }
 
 TEST_CASE("settings page: every setting has its section", "[settings]") {
