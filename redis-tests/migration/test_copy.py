@@ -161,6 +161,7 @@ class Servers(CopyTest):
             source.kill()
             source.launch()
         self.check_ends(2, "only 0 of 41 keys left")
+        self.assertNotIn("--overwrite", self.said())
         self.copy(source, self.target, "--overwrite", status=2, says="the source is empty")
         self.assertEqual(call(self.target, "DBSIZE"), 41)
 

@@ -41,7 +41,8 @@ class CopyRun {
     done = first_pass();
     if (done && options_.follows) done = follow();
     Result<bool> is_equal = done ? finish() : Result<bool>(done.error());
-    if (is_equal) return is_equal;
+    // If the source has lost its keys, --overwrite would delete their only copy.
+    if (is_equal || is_equal.error().code == Errc::not_found) return is_equal;
     return Error{is_equal.error().code, is_equal.error().message +
                                             "\nThe target may be incomplete. A run with "
                                             "--overwrite makes it equal to the source"};
