@@ -150,7 +150,8 @@ class ImportTest(unittest.TestCase):
 
     def test_a_module_whose_data_is_skipped_is_named(self):
         module = base64.urlsafe_b64decode("ft_index0AAA")[:8]
-        path = self.file("stack.rdb", b"REDIS0011\xf7\x81%s\x02\x01\x00\xff" % module + bytes(8))
+        record = b"\xf7\x81%s\x02\x01\x02\x01\x00" % module
+        path = self.file("stack.rdb", b"REDIS0011%s\xff" % record + bytes(8))
         self.assertIn('data, 1 time: "ft_index0"', self.imported(path, status=SOME_LEFT_OUT))
 
     def test_damage_is_named_with_its_place(self):

@@ -23,6 +23,18 @@ constexpr std::string_view kValkey = "VALKEY";
 constexpr size_t kModuleNamesMax = 100;
 constexpr unsigned kFirstWithChecksum = 5;
 
+// The modules of Redis Stack write a count of zero into every file, even if they were never used.
+bool is_empty_module_record(std::string_view record) {
+  ByteReader reader(record);
+  static_cast<void>(ModuleReader(reader).read_unsigned());  // before or after the keys
+  while (reader.is_good()) {
+    const auto item = static_cast<ModuleItem>(read_length(reader));
+    if (item == ModuleItem::end) return true;
+    if (item != ModuleItem::unsigned_integer || read_length(reader) != 0) break;
+  }
+  return false;
+}
+
 }  // namespace
 
 bool is_file(std::string_view bytes) {
@@ -164,7 +176,9 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
       return reader_.is_good() && !key.library.empty() ? Found::library : Found::damage;
     case module_data: {
       const uint64_t id = read_length(reader_);
+      const std::string_view record = reader_.rest();
       if (!skip_module_data(reader_)) return Found::damage;
+      if (is_empty_module_record(record)) break;
       if (++module_data_ <= kModuleNamesMax) modules_.push_back(decode_module_id(id).name);
       break;
     }

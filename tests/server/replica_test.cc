@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <string>
 
+#include "rdb/module_value.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "tests/fails_with.h"
 #include "tests/server/replica_source.h"
@@ -263,6 +264,20 @@ TEST_CASE("replica: a large value continues in order after a refused part", "[re
     const std::string index = std::to_string(i);
     CHECK(copying.client.ask({"LINDEX", "l", index}).starts_with("$10000\r\n" + index + "."));
   }
+}
+
+TEST_CASE("replica: only a module that has data stops a promotion", "[replica]") {
+  const uint64_t indexes = GENERATE(0U, 1U);
+  std::string record = "\xF7";
+  rdb::append_length(record, rdb::encode_module_id("ft_index0", 0));
+  rdb::ModuleWriter writer(record);
+  writer.write_unsigned(1);  // before the keys
+  writer.write_unsigned(indexes);
+  writer.write_end();
+  Copying copying;
+  copying.copy(dump({{"k", "v"}}, record));
+  CHECK_THAT(copying.client.ask({"REPLICAOF", "NO", "ONE"}),
+             Catch::Contains(indexes == 0 ? "+OK" : "a module's data"));
 }
 
 TEST_CASE("replica: the link ignores the limits for clients", "[replica]") {
