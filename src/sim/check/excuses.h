@@ -36,6 +36,7 @@ namespace quoris::sim {
   X(health_repeated, "health: a member is degraded again (skipped)") \
   X(hints_later_epoch, "hints: the write's epoch has ended (skipped)") \
   X(liveness_relay, "liveness: a slow reply may have been relayed (skipped)") \
+  X(liveness_thin_link, "liveness: a thin link stays below degraded-latency") \
   X(long_script_failure, "long-scripts: a write is uncertain after a failure") \
   X(loss_discarded, "losses: the operator has discarded replicas") \
   X(loss_power_cut, "losses: a power cut without appendfsync always") \
@@ -82,6 +83,7 @@ namespace quoris::sim {
   X(service_blocking, "service: the command blocks on purpose") \
   X(service_long_wait, "service: the client allows long waits") \
   X(service_replicaof, "service: -LOADING during the full sync of REPLICAOF") \
+  X(service_tiny_backlog, "service: ALL awaits a resync that a tiny backlog caused") \
   X(session_ended, "sessions: the node has stopped or is leaving") \
   X(session_failure, "sessions: some request has failed") \
   X(session_forming, "sessions: the cluster was forming") \

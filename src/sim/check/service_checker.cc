@@ -8,6 +8,7 @@
 #include "base/fault_point.h"
 #include "command/errors.h"
 #include "server/interop/replicaof/replicaof.h"
+#include "server/runtime/runtime.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
 
@@ -31,6 +32,25 @@ bool may_block(std::string_view command) {
 
 }  // namespace
 
+bool has_outrun_tiny_backlog(World& world) {
+  constexpr uint64_t kTinyBacklogBytes = uint64_t{64} << 10;
+  const topology::ClusterMap* const map = newest_map(world);
+  if (map == nullptr) return false;
+  for (size_t i = 0; i < map->partitions.size(); ++i) {
+    const topology::Partition& entry = map->partitions[i];
+    Machine* const primary = machine_of(world, entry.primary.node);
+    if (primary == nullptr || partitions_on(*primary) != map->partitions.size()) continue;
+    if (primary->node()->runtime().values().repl_backlog_size > kTinyBacklogBytes) continue;
+    const data::Partition& partition = partition_on(*primary, static_cast<PartitionIndex>(i));
+    const auto is_outrun = [&partition](NodeNumber node) {
+      return !partition.leadership().progress().has_acknowledged(node, 0) &&
+             partition.replica().resync_sender().resyncs_with(node);
+    };
+    if (partition.is_led_here() && std::ranges::any_of(entry.replicas, is_outrun)) return true;
+  }
+  return false;
+}
+
 void ServiceChecker::note_fault() {
   faulty_until_us_ = std::max(faulty_until_us_, world().now_us());
   calm_since_us_ = kNever;
@@ -53,12 +73,18 @@ void ServiceChecker::on_turn(Machine& machine) {
   if (machine.runs_long_script()) note_fault();
   const uint64_t now_us = world().now_us();
   if (now_us < next_check_us_) return;
+  const bool was_outrun = outrun_until_us_ == next_check_us_;
   next_check_us_ = now_us + kCheckUs;
   if (is_disturbed()) {
     calm_since_us_ = kNever;
   } else if (calm_since_us_ == kNever && now_us > world().forming_until_us() + kCheckUs &&
              is_healthy(world())) {
     calm_since_us_ = now_us;
+  }
+  if (calm_since_us_ == kNever) return;
+  // The replica's installation outlasts the primary's part of the resync.
+  if ((was_outrun && !copies_in_disorder(world()).empty()) || has_outrun_tiny_backlog(world())) {
+    outrun_until_us_ = next_check_us_;
   }
 }
 
@@ -72,9 +98,12 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
   const uint64_t waited_us = now_us - std::max(reply.awaited_since_us, calm_since_us_);
   const bool is_full_sync = reply.error == command::errors::kCopyingSource ||
                             reply.error == server::kPromotionWhileLoading;
+  const bool awaits_resync = reply.sent_us < outrun_until_us_ &&
+                             reply.error.find("ALL needs every replica") != std::string_view::npos;
   const bool has_failed = is_outage &&
                           !excuse_if(reply.sent_us < calm_since_us_, Excuse::service_not_calm) &&
-                          !excuse_if(is_full_sync, Excuse::service_replicaof);
+                          !excuse_if(is_full_sync, Excuse::service_replicaof) &&
+                          !excuse_if(awaits_resync, Excuse::service_tiny_backlog);
   if (!has_failed) {
     if (waited_us <= kWaitMaxUs) return;
     if (may_block(reply.command)) return excuse(Excuse::service_blocking);

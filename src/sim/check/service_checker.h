@@ -4,6 +4,7 @@
 // The cluster becomes calm when every fault's grace period has ended and all replicas are in sync.
 // It stays calm until the next fault. So nothing that the cluster does by itself, such as an
 // election or a primary transfer, excuses an error, and neither does the load of other clients.
+// The exception is a refused write at ALL during a resync that a tiny backlog causes.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,10 @@
 #include "sim/observer.h"
 
 namespace quoris::sim {
+
+// Returns true if a primary with a tiny backlog runs a Merkle resync for a replica that has yet to
+// join its epoch. The epoch's first write may overflow such a backlog before the replica reports.
+[[nodiscard]] bool has_outrun_tiny_backlog(World& world);
 
 class ServiceChecker final : public Checker {
  public:
@@ -41,6 +46,7 @@ class ServiceChecker final : public Checker {
   uint64_t faulty_until_us_;  // the end of the last fault that Disturbances may not know; 0: none
   uint64_t calm_since_us_ = kNever;
   uint64_t next_check_us_ = 0;
+  uint64_t outrun_until_us_ = 0;  // the end of the last resync that a tiny backlog caused
 };
 
 }  // namespace quoris::sim

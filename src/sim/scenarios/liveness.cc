@@ -9,10 +9,12 @@
 #include <algorithm>
 #include <numeric>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/fault_point.h"
 #include "base/units.h"
+#include "cluster/topology/degraded.h"
 #include "sim/cluster_looks.h"
 #include "sim/faults/lasting_fault.h"
 #include "sim/scenarios/outage_scenario.h"
@@ -45,6 +47,7 @@ class LivenessScenario final : public OutageScenario {
   static constexpr uint64_t kPipelinePauseMaxUs = 400'000;
   static constexpr uint64_t kProbePauseMeanUs = 40'000;
   static constexpr uint64_t kProbeKeys = 16;
+  static constexpr size_t kLargeValueBytes = 2 * LastingFault::kMtuBytes;
   static constexpr uint64_t kSlowUnawaitedSyncUs = 600'000;
   static constexpr size_t kLeaderChangesMax = 1;
 
@@ -102,7 +105,7 @@ class LivenessScenario final : public OutageScenario {
     Words command = {"GET", fmt::format("probe:{}:{}", node, rng.below(kProbeKeys))};
     if (rng.chance(700)) {
       command[0] = "SET";
-      command.emplace_back(rng.chance(200) ? 2 * LastingFault::kMtuBytes : 10, 'v');
+      command.emplace_back(rng.chance(200) ? kLargeValueBytes : 10, 'v');
     }
     const Words shown = {command[0], command[1]};
     send(client, {command}, [this, &client, node, shown](const Replies& replies) {
@@ -119,7 +122,7 @@ class LivenessScenario final : public OutageScenario {
     partitions_ = partitions_on(*leader);
     split_us_ = world().now_us();
     after_.clear();
-    direct_replies_ = slow_replies_ = 0;
+    direct_replies_ = slow_replies_ = tolerated_replies_ = 0;
   }
 
   void record(const Reply& reply) {
@@ -137,7 +140,30 @@ class LivenessScenario final : public OutageScenario {
       return;
     }
     ++direct_replies_;
-    if (after_.back() > slow_us_) ++slow_replies_;
+    if (after_.back() <= slow_us_) return;
+    ++slow_replies_;
+    if (after_.back() <= slow_us_ + tolerated_delay_us(reply.node)) ++tolerated_replies_;
+  }
+
+  // A node may keep its partitions if its thin link carries the largest value within
+  // `degraded-latency`. Returns that setting while `node` has a link to such a node, or else 0.
+  [[nodiscard]] uint64_t tolerated_delay_us(size_t node) {
+    const topology::ClusterMap* const map = newest_map(world());
+    if (map == nullptr) return 0;
+    const uint64_t limit_us = topology::degraded_latency_us(*map);
+    const HostId own = world().machine(node).host();
+    for (size_t sick = 0; sick < world().nodes(); ++sick) {
+      if (fault_.is_in_core(sick)) continue;
+      const topology::Member* const member = member_of(world().machine(sick), *map);
+      if (member == nullptr || topology::is_degraded(*map, member->number)) continue;
+      const HostId other = world().machine(sick).host();
+      for (const auto& [from, to] : {std::pair(own, other), std::pair(other, own)}) {
+        const uint64_t rate = world().network().quality(from, to).bytes_per_second;
+        const bool is_thin = rate != world().options().link.bytes_per_second;
+        if (is_thin && kLargeValueBytes * kUsPerSecond < rate * limit_us) return limit_us;
+      }
+    }
+    return 0;
   }
 
   [[nodiscard]] bool may_fail(const Reply& reply) const override {
@@ -164,8 +190,11 @@ class LivenessScenario final : public OutageScenario {
       return;
     QUORIS_REACHED("sim: a healthy core is judged beside a lasting fault");
     const uint64_t rate_percent = 100 * cycle_us(before_) / cycle_us(after_);
-    const bool has_few_slow = 100 * slow_replies_ <= kSlowPercentMax * direct_replies_;
-    if (rate_percent >= kRatePercentMin && has_few_slow) return;
+    const size_t slow_max = kSlowPercentMax * direct_replies_ / 100;
+    if (rate_percent >= kRatePercentMin) {
+      if (slow_replies_ <= slow_max) return;
+      if (slow_replies_ - tolerated_replies_ <= slow_max) return excuse(Excuse::liveness_thin_link);
+    }
     complain(
         fmt::format("the core's clients get {} % of their former rate, and {} of {} replies take "
                     "over {} us; {}",
@@ -180,11 +209,12 @@ class LivenessScenario final : public OutageScenario {
   uint64_t began_us_ = kNotYet;
   size_t partitions_ = 1;
   uint64_t split_us_ = 0;
-  uint64_t slow_us_ = 0;       // a reply that takes longer is slow
-  Latencies before_;           // in the healthy cluster
-  Latencies after_;            // in the core, once the cluster has had time to recover
-  size_t direct_replies_ = 0;  // those of `after_` from nodes that need no relay
-  size_t slow_replies_ = 0;    // among the direct ones
+  uint64_t slow_us_ = 0;          // a reply that takes longer is slow
+  Latencies before_;              // in the healthy cluster
+  Latencies after_;               // in the core, once the cluster has had time to recover
+  size_t direct_replies_ = 0;     // those of `after_` from nodes that need no relay
+  size_t slow_replies_ = 0;       // among the direct ones
+  size_t tolerated_replies_ = 0;  // among the slow ones; see tolerated_delay_us()
 };
 
 void configure_liveness(SimRng& rng, SimOptions& options) {
