@@ -11,6 +11,7 @@ from support.datasets.all_types import FAR_MS, fill, fill_streams
 from support.datasets.contents import contents, without_seen_times
 from support.fixtures.bank import DEADLINE_S
 from support.fixtures.redis_cluster import RedisCluster
+from support.fixtures.sentinel_port import RealSentinel
 from support.fixtures.tools import ToolTest, call, url
 from support.harness import (QUORIS, clean_environment, quoris_is_oracle, start_oracle,
                              start_quoris, wait_until)
@@ -290,6 +291,19 @@ class Checks(CopyTest):
         self.assertEqual(call(target, "DBSIZE"), 0)
         call(target, "REPLICAOF", "127.0.0.1", free_port())
         self.copy(source, target, "--overwrite", status=2, says="target: it is a replica")
+
+    def test_a_sentinel_is_refused(self):
+        for name in ("redis", "valkey"):
+            sentinel = self.server(RealSentinel, newest(name).path)
+            for tool in ("copy", "verify"):
+                self.quoris(tool, url(sentinel), url(self.target), status=2,
+                            says="a sentinel port has no keys")
+
+    def test_check_warns_of_a_target_before_redis_7(self):
+        for peer in peers()[:2]:
+            is_old = peer.version < (7, 0)
+            said = self.copy(self.redis(), self.server(peer.start), "--check", status=int(is_old))
+            self.assertEqual("need Redis 7.0 at the target" in said, is_old, said)
 
     def test_a_target_in_use_is_refused(self):
         self.begin("copy", url(self.redis()), url(self.target), "--overwrite")

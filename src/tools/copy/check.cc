@@ -65,6 +65,7 @@ class CompatibilityCheck {
     Status done = check_commands();
     if (done) done = check_modules();
     if (!done) return done.error();
+    check_version();
     check_memory();
     return !has_warned_;
   }
@@ -148,6 +149,12 @@ class CompatibilityCheck {
       warn(fmt::format("the search index {} is not copied", quote_for_display(index.text)));
     }
     return ok();
+  }
+
+  void check_version() {
+    const std::string version = target_.census().field("redis_version");
+    const auto release = parse_uint64(version.substr(0, version.find('.')));
+    if (release && *release < 7) warn("streams and functions need Redis 7.0 at the target");
   }
 
   void check_memory() {

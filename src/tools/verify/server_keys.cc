@@ -73,6 +73,10 @@ Result<std::set<DbIndex>> ServerKeys::discover() {
   constexpr uint16_t kClusterDatabases = 16;
   const Result<resp::Value> info = site_.masters().front()->query({"INFO"});
   if (!info) return info.error();
+  if (info_field(*info, "redis_mode") == "sentinel" ||
+      info_field(*info, "server_mode") == "sentinel") {
+    return Error{Errc::invalid_argument, "a sentinel port has no keys; give the master's address"};
+  }
   std::set<DbIndex> databases{DbIndex{0}};
   const bool is_quoris = !info_field(*info, "quoris_version").empty();
   const bool is_redis_cluster = describes_redis_cluster(*info);
