@@ -74,7 +74,7 @@ class ReplicaofTest(MovingTest):
             waiting.send("BLPOP", "jobs", 0)
             wait_until(lambda: info_of(target, "clients")["blocked_clients"] == "1", "it waits")
             self.follow(target, source)
-            self.assertTrue(waiting.read().value.startswith(b"READONLY"))
+            self.assertTrue(waiting.read().value.startswith(b"UNBLOCKED"))
             client.call("RPUSH", "jobs", "two")
         self.wait_in_line(target, source)
         with target.client() as client:
