@@ -306,6 +306,7 @@ void add_event_loop(const NodeStats& stats, InfoWriter& out) {
 
 void add_own_stats(Modules& node, InfoWriter& out) {
   const NodeStats& stats = node.runtime.stats();
+  out.add("evicted_scripts", stats.evicted_scripts);
   out.add("client_query_buffer_limit_disconnections", stats.query_buffer_limit_disconnections);
   out.add("client_output_buffer_limit_disconnections", stats.output_buffer_limit_disconnections);
   out.add("connections_unserved", stats.connections_unserved);
@@ -345,7 +346,6 @@ void write_stats(Modules& node, InfoWriter& out) {
       static_cast<uint64_t>(over_since_us == 0 ? 0 : node.runtime.now_us() - over_since_us);
   out.add("evicted_keys", stats.keyspace.evicted);
   out.add("evicted_clients", stats.evicted_clients);
-  out.add("evicted_scripts", stats.evicted_scripts);
   out.add("total_eviction_exceeded_time", (stats.over_memory_us + over_us) / kUsPerMs);
   out.add("current_eviction_exceeded_time", over_us / kUsPerMs);
   out.add("keyspace_hits", stats.keyspace.hits);
