@@ -265,15 +265,22 @@ void Node::reset_stats() {
 
 // --- timers -----------------------------------------------------------------------------------
 
+namespace {
+
+void sample_rates(NodeStats& stats, uint64_t now_us) {
+  stats.ops_rate.sample(stats.commands_processed, now_us);
+  stats.input_rate.sample(stats.input_bytes, now_us);
+  stats.output_rate.sample(stats.output_bytes, now_us);
+  stats.turn_rate.sample(stats.turns, now_us);
+  stats.turn_cpu_rate.sample(stats.turn_cpu_ns / kNsPerUs, now_us);
+}
+
+}  // namespace
+
 void Node::tick() {
   NodeStats& stats = runtime_.stats();
   runtime_.refresh_time();
-  const auto now = static_cast<uint64_t>(runtime_.now_us());
-  stats.ops_rate.sample(stats.commands_processed, now);
-  stats.input_rate.sample(stats.input_bytes, now);
-  stats.output_rate.sample(stats.output_bytes, now);
-  stats.turn_rate.sample(stats.turns, now);
-  stats.turn_cpu_rate.sample(stats.turn_cpu_ns / kNsPerUs, now);
+  sample_rates(stats, static_cast<uint64_t>(runtime_.now_us()));
   runtime_.hot_keys().tick(runtime_.env().clock.monotonic_ns() / kNsPerMs);
   storage_.resident_memory().tick();
   storage_.note_memory();

@@ -15,6 +15,14 @@ namespace quoris::server {
 
 using member::Notification;
 
+namespace {
+
+DbIndex filled_database(const Notification& notification) {
+  return static_cast<DbIndex>(parse_uint64(notification.text).value_or(0));
+}
+
+}  // namespace
+
 void Notifier::notify_key_ready(NodeNumber node, DbIndex database, std::string_view key) {
   const std::string text = database == DbIndex{0} ? "" : std::to_string(raw(database));
   replication_.notify(
@@ -31,9 +39,7 @@ void Notifier::receive(ClusterObserver& observer) {
         exec_.pubsub().deliver_to_shard(notification.subject, notification.text);
         break;
       case Notification::Kind::filled:
-        shared_.router().waits().wake(
-            static_cast<DbIndex>(parse_uint64(notification.text).value_or(0)),
-            notification.subject);
+        shared_.router().waits().wake(filled_database(notification), notification.subject);
         break;
       case Notification::Kind::turn_report:
       case Notification::Kind::turn_offer:

@@ -59,10 +59,8 @@ bool TurnArbiter::has_elements(DbIndex keyspace, const TurnQueue& queue, uint64_
 bool TurnArbiter::is_behind(const TurnQueue& queue, NodeNumber node,
                             const TurnRequest& turn) const {
   const bool is_new = turn.arrival == kNoArrival;
-  if (is_new ? QUORIS_PLANTED("turns: a new command overtakes other nodes' clients")
-             : QUORIS_PLANTED("turns: the fastest retry wins")) {
-    return false;
-  }
+  if (is_new && QUORIS_PLANTED("turns: a new command overtakes other nodes' clients")) return false;
+  if (!is_new && QUORIS_PLANTED("turns: the fastest retry wins")) return false;
   if (const SequencedRun* const run = exec_.sequenced()) {
     const auto has_turn = [&](Arrival first) {
       return std::ranges::binary_search(run->watch_tokens, turn_token(queue, first));
