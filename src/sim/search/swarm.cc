@@ -262,7 +262,9 @@ bool Swarm::draw_platform() {
   }
   const ScenarioRow& row = *find_scenario("platform");
   if (options_.upgrade_from != nullptr || !rng(row.name).chance(row.permille)) return false;
-  options_.scenarios.emplace_back(rng("two sites").chance(300) ? "platform-standby" : row.name);
+  const ScenarioRow& two_sites = *find_scenario("platform-standby");
+  const bool has_standby = rng("two sites").chance(two_sites.permille);
+  options_.scenarios.emplace_back(has_standby ? two_sites.name : row.name);
   return true;
 }
 

@@ -250,7 +250,7 @@ extern constexpr ScenarioRow kPlatformReplaceScenario =
 extern constexpr ScenarioRow kPlatformRestartScenario =
     platform_row("platform-restart", "the platform restarts each node, or moves its volume");
 extern constexpr ScenarioRow kPlatformStandbyScenario = platform_row(
-    kTwoSitesScenario, "the platform runs a source and its standby, often as full caches");
+    kTwoSitesScenario, "the platform runs a source and its standby, often as full caches", 300);
 extern constexpr ScenarioRow kPlatformSurgeScenario =
     platform_row("platform-surge", "the platform adds an empty machine, then deletes an old one");
 
