@@ -56,10 +56,10 @@ std::string member_obstacle(const ClusterMap& map, const Member& member) {
 }
 
 std::string why_unsplit(const ClusterMap& map) {
-  if (has_outgrown_partition(map)) {
-    return (splits_automatically(map) ? declaration_against_split(map) : "auto-split is off") +
-           "; spares hold no data until CLUSTER SPLIT spreads it";
-  }
+  const std::string veto =
+      splits_automatically(map) ? declaration_against_split(map) : "auto-split is off";
+  constexpr const char* kSpares = "; spares hold no data until CLUSTER SPLIT spreads it";
+  if (has_outgrown_partition(map)) return veto + kSpares;
   for (const Replacement& pair : split_state(map).replacements) {
     const Member& replaced = *map.find(pair.replaced);
     if (replaced.state != MemberState::down || replaced.departs) continue;
@@ -76,6 +76,7 @@ std::string why_unsplit(const ClusterMap& map) {
   }
   const std::vector<Replacement> doubled = doubled_members(map);
   if (doubled.empty() || map.members.size() <= map.replication_wanted) return {};
+  if (!veto.empty()) return veto + kSpares;
   return fmt::format(
       "{} joined while {} was down, and counts as its replacement; remove one of them, or spread "
       "the data with CLUSTER SPLIT",

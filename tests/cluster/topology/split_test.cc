@@ -204,6 +204,16 @@ TEST_CASE("split: replacing a node splits nothing, even if the dead one returns"
   CHECK(is_split_due(cluster.map));
 }
 
+TEST_CASE("split: without auto-split, a node that joined in an outage is a spare", "[topology]") {
+  Growable cluster;
+  cluster.set_state(node(3), MemberState::down);
+  cluster.join();
+  cluster.set_state(node(3), MemberState::up);
+  CHECK_THAT(split_status(cluster.map).detail, Catch::Contains("remove one of them"));
+  cluster.set(kAutoSplitSetting, "no");
+  CHECK_THAT(split_status(cluster.map).detail, Catch::StartsWith("auto-split is off; spares"));
+}
+
 TEST_CASE("split: a fixed layout never splits, and a map cannot change its capacity",
           "[topology]") {
   TestCluster fixed(1, 1);
