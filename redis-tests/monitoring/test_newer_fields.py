@@ -50,10 +50,16 @@ class NewerFields(PairTest):
 
     def test_the_event_loop_is_measured(self):
         for client in self.clients:
-            for name in ("eventloop_cycles", "eventloop_duration_sum",
+            for name in ("eventloop_cycles", "eventloop_duration_sum", "eventloop_duration_cmd_sum",
                          "instantaneous_eventloop_cycles_per_sec",
                          "instantaneous_eventloop_duration_usec"):
                 wait_until(lambda client=client, name=name: int(info(client)[name]) > 0, name)
+
+    def test_listeners_and_muzzy_pages(self):
+        for client in self.clients:
+            fields = info(client)
+            self.assertRegex(fields["listener0"], rf"^name=tcp,bind=.+,port={fields['tcp_port']}$")
+        self.await_fields(allocator_muzzy=0)
 
     def test_a_repeated_denial_keeps_its_id_and_creation_time(self):
         for client in self.clients:

@@ -1,6 +1,7 @@
 """`sentinel-port`: its replies, its login, and the roles that nodes report while it is set."""
 
 import os
+import re
 import socket
 import unittest
 
@@ -27,7 +28,10 @@ EQUAL_REPLIES = """PING; PING a; PING a b; ROLE; ROLE a; GET a; SET a b; SELECT 
     CLIENT SETNAME a; CLIENT GETNAME; client|id; INFO keyspace; SENTINEL; SENTINEL a;
     SENTINEL MASTER; SENTINEL MASTER a; SENTINEL REPLICAS a; SENTINEL SENTINELS a;
     SENTINEL CKQUORUM a; SENTINEL GET-MASTER-ADDR-BY-NAME a; UNSUBSCRIBE; SUBSCRIBE a;
-    PSUBSCRIBE b*; PING; PING a; ROLE; UNSUBSCRIBE b; UNSUBSCRIBE; PUNSUBSCRIBE; PING"""
+    PSUBSCRIBE b*; PING; PING a; ROLE; UNSUBSCRIBE b; UNSUBSCRIBE; PUNSUBSCRIBE; PING; ACL; ACL a;
+    ACL WHOAMI; ACL USERS; COMMAND a; COMMAND INFO get role client|id; COMMAND DOCS get;
+    COMMAND GETKEYS get a; COMMAND LIST FILTERBY PATTERN r*; SENTINEL RESET a;
+    SENTINEL PENDING-SCRIPTS"""
 
 
 def setUpModule():
@@ -108,8 +112,11 @@ class WithoutLogin(unittest.TestCase):
 
     def test_no_data_message_or_failover_is_within_reach(self):
         client, watcher = self.connect(), self.connect()
-        known = set("auth client hello info ping psubscribe publish punsubscribe quit role "
-                    "sentinel subscribe unsubscribe".split())
+        known = set("acl auth client command hello info ping psubscribe publish punsubscribe quit "
+                    "role sentinel subscribe unsubscribe".split())
+        self.assertEqual({each[0] for each in text(client.call("COMMAND"))}, known)
+        self.assertEqual(set(text(client.call("COMMAND", "DOCS"))[::2]), known)
+        self.assertEqual(client.call("COMMAND", "COUNT"), len(known))
         names = set(self.node.ask("COMMAND", "LIST")) - known
         for reply in client.pipeline([(name, "key") for name in names]):
             self.assertRegex(reply.raw, b"^-ERR unknown command")
@@ -118,6 +125,16 @@ class WithoutLogin(unittest.TestCase):
         watcher.call("PSUBSCRIBE", "ch*")
         self.assertEqual(self.node.ask("PUBLISH", "chat", "private"), 0)
         self.assertEqual(watcher.call("PING"), [b"pong", b""])
+
+    def test_configuration_is_refused_with_a_reason(self):
+        client = self.connect()
+        for command, reason in (("SENTINEL MONITOR a 127.0.0.1 1 2", b"only its own cluster"),
+                                ("sentinel set mymaster quorum 1", b"only its own cluster"),
+                                ("ACL SETUSER a", b"sentinel-password"),
+                                ("CLIENT PAUSE 1", b"data port"),
+                                ("COMMAND DOCS" + " sentinel" * 17, b"too many")):
+            self.assertRegex(client.raw(*command.split()), b"^-ERR .*" + reason)
+        self.assertEqual(client.call("SENTINEL", "RESET", "my*"), 1)
 
     def test_requests_and_subscriptions_are_limited(self):
         for request, error in ((b"*1\r\n$40000\r\n", b"invalid bulk"), (b"*x\r\n", b"multibulk")):
@@ -144,6 +161,50 @@ class WithoutLogin(unittest.TestCase):
         self.connect().call("PING")
         for client in (self.connect(), self.enterContext(self.node.client())):
             self.assertIn(b"max number of clients", client.read_to_end())
+
+
+class Offsets(unittest.TestCase):
+    def test_a_frozen_member_falls_behind_and_catches_up(self):
+        cluster = start_with_sentinels(self.addCleanup)
+        self.check_offsets(cluster)
+        follower = start_oracle()
+        self.addCleanup(follower.stop)
+        follow(follower, cluster.master())
+        self.check_offsets(cluster)
+        cluster.wait(lambda: call(follower, "ROLE")[4] == cluster.master().ask("ROLE")[1],
+                     "the follower has the master's offset", PATIENCE_S)
+
+    def check_offsets(self, cluster):
+        master = cluster.master()
+        member = next(node for node in cluster.others(master) if node is not cluster.leader())
+
+        def offsets():
+            """The master's offset, and the member's in INFO, ROLE and SENTINEL REPLICAS."""
+            info, port = master.info("replication"), str(member.port)
+            shown = re.findall(rf"port={port},state=online,offset=(\d+)", str(info))
+            shown += [each[2] for each in master.ask("ROLE")[2] if each[1] == port]
+            shown += [each["slave-repl-offset"] for each in cluster.query(master, "REPLICAS")
+                      if each["port"] == port]
+            return int(info["master_repl_offset"]), list(map(int, shown))
+
+        def is_in_sync():
+            own = int(member.info("replication")["slave_repl_offset"])
+            return offsets() == (own, [own] * 3) and member.ask("ROLE")[4] == own
+
+        def while_frozen():
+            cluster.wait(is_in_sync, "all offsets are equal", PATIENCE_S)
+            member.hold()
+            try:
+                master.ask("INCR", "counter")
+                end, shown = offsets()
+            finally:
+                member.release()
+            return len(shown) == 3 and (end, shown)
+
+        master.ask("INCR", "counter")
+        end, shown = cluster.wait(while_frozen, "it is listed before it is suspected", PATIENCE_S)
+        self.assertLess(max(shown), end)
+        cluster.wait(is_in_sync, "it has caught up", PATIENCE_S)
 
 
 class WithLogin(unittest.TestCase):

@@ -19,6 +19,15 @@ inline constexpr std::string_view kDrillNeedsLogin =
     "NOPERM this port only answers queries, because sentinel-password is not set";
 inline constexpr std::string_view kSentinelSubscriptionLimit =
     "ERR too many or too long subscriptions for a sentinel connection";
+inline constexpr std::string_view kSentinelNameLimit =
+    "ERR too many arguments for COMMAND on a sentinel connection";
+inline constexpr std::string_view kSentinelIsBuiltIn =
+    "ERR this sentinel is part of a Quoris node and monitors only its own cluster; configure it "
+    "with the node's sentinel-* settings";
+inline constexpr std::string_view kSentinelHasOneUser =
+    "ERR this sentinel has only the user 'default', whose password is the node's sentinel-password";
+inline constexpr std::string_view kNotOnSentinelPort =
+    "ERR this sentinel is part of a Quoris node; send this command to the node's data port";
 
 [[nodiscard]] inline std::string no_quorum(size_t usable) {
   return "NOQUORUM " + std::to_string(usable) +

@@ -10,7 +10,7 @@
 
 namespace quoris::server {
 
-void write_journal_fields(Modules& node, InfoWriter& out) {
+void write_journal_fields(Modules& node, uint64_t own_offset, InfoWriter& out) {
   constexpr std::string_view kNoId = "0000000000000000000000000000000000000000";
   const store::JournalStatus journal = node.journal.last_status();
   const SourceStatus link = node.replicaof.status();
@@ -20,7 +20,7 @@ void write_journal_fields(Modules& node, InfoWriter& out) {
   const store::FormerJournalId previous = journal.previous();
   out.add("master_replid", id.empty() ? node.runtime.run_id() : id);
   out.add("master_replid2", previous.id.empty() ? kNoId : std::string_view(previous.id));
-  out.add("master_repl_offset", shows_link ? link.applied_offset : journal.end);
+  out.add("master_repl_offset", shows_link ? link.applied_offset : own_offset);
   out.add("second_repl_offset", previous.id.empty() ? -1 : static_cast<int64_t>(previous.end) + 1);
   out.add("repl_backlog_active", journal.is_on() ? 1 : 0);
   out.add("repl_backlog_size", node.runtime.values().repl_backlog_size);

@@ -31,6 +31,15 @@ namespace {
 
 int64_t now_s(const Modules& node) { return node.runtime.now_us() / 1'000'000; }
 
+// As in Redis, the numbers are fixed: TCP, Unix socket, TLS.
+void add_listeners(const SettingValues& values, InfoWriter& out) {
+  std::string binds;
+  for (const std::string& address : values.bind) binds.append(",bind=").append(address);
+  if (values.port != 0) out.line("listener0:name=tcp{},port={}", binds, values.port);
+  if (!values.unixsocket.empty()) out.line("listener1:name=unix,bind={}", values.unixsocket);
+  if (values.tls_port != 0) out.line("listener2:name=tls{},port={}", binds, values.tls_port);
+}
+
 void write_server(Modules& node, ClientPort port, InfoWriter& out) {
   const HostFacts& host = node.runtime.host().facts();
   const int64_t uptime_s = now_s(node) - node.runtime.started_at_s();
@@ -60,6 +69,7 @@ void write_server(Modules& node, ClientPort port, InfoWriter& out) {
   out.add("executable", host.executable);
   out.add("config_file", node.runtime.settings().config_file());
   out.add("io_threads_active", 0);
+  add_listeners(node.runtime.values(), out);
   out.add("availability_zone", node.runtime.values().rack);
   out.add("quoris_version", kQuorisVersion);
   out.add("quoris_node_id", node.runtime.node_id());
@@ -185,6 +195,7 @@ void write_memory(Modules& node, InfoWriter& out) {
   out.add("lazyfree_pending_objects", memory.lazily_pending);
   out.add("lazyfreed_objects",
           node.storage.store().lazily_freed() - node.runtime.stats().lazily_freed_before);
+  out.add("allocator_muzzy", 0);  // jemalloc is run without lazy purging
   out.add("memory_limit", node.runtime.values().memory_limit);
   for (const MemoryPart& part : memory.parts) {
     out.add(fmt::format("mem_budget_{}", part.name),
@@ -295,10 +306,24 @@ void add_traffic(InfoWriter& out, const NodeStats& stats, const FollowerStats& f
   out.add("sync_partial_err", followers.refused_partial_syncs);
 }
 
-void add_event_loop(const NodeStats& stats, InfoWriter& out) {
+// The time of EXEC and of scripts includes their commands, which are counted themselves.
+uint64_t command_time_ns(Runtime& runtime) {
+  uint64_t sum = 0;
+  for (uint32_t index = 0; index < runtime.commands().size(); ++index) {
+    const command::CommandGroup group = runtime.commands().at(index).spec->group;
+    if (group == command::CommandGroup::transactions || group == command::CommandGroup::scripting)
+      continue;
+    sum += runtime.stats().commands[index].nanoseconds;
+  }
+  return sum;
+}
+
+void add_event_loop(Runtime& runtime, InfoWriter& out) {
+  const NodeStats& stats = runtime.stats();
   const uint64_t turns_per_second = stats.turn_rate.per_second();
   out.add("eventloop_cycles", stats.turns);
   out.add("eventloop_duration_sum", stats.turn_cpu_ns / kNsPerUs);
+  out.add("eventloop_duration_cmd_sum", command_time_ns(runtime) / kNsPerUs);
   out.add("instantaneous_eventloop_cycles_per_sec", turns_per_second);
   out.add("instantaneous_eventloop_duration_usec",
           turns_per_second == 0 ? 0 : stats.turn_cpu_rate.per_second() / turns_per_second);
@@ -366,7 +391,7 @@ void write_stats(Modules& node, InfoWriter& out) {
   out.add("total_writes_processed", stats.writes);
   out.add_zeros({"io_threaded_reads_processed", "io_threaded_writes_processed",
                  "reply_buffer_shrinks", "reply_buffer_expands"});
-  add_event_loop(stats, out);
+  add_event_loop(node.runtime, out);
   add_own_stats(node, out);
 }
 
@@ -376,7 +401,7 @@ void write_replication(Modules& node, ClientPort port, InfoWriter& out) {
   if (requires_replicas(node.runtime.values()))
     out.add("min_slaves_good_slaves", fewest_good_replicas(node.runtime, node.storage));
   node.failover->write_state(out);
-  write_journal_fields(node, out);
+  write_journal_fields(node, reported_offset(node, port), out);
   out.add("site_role", site_role(node));
   node.failover->write_more_info(out);
   if (replica.is_active()) replica.write_more_info(out);

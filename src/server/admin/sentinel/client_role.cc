@@ -5,8 +5,9 @@
 
 #include "base/conditions/table.h"
 #include "cluster/member/member.h"
+#include "server/admin/cluster/cluster_view.h"
 #include "server/admin/modules.h"
-#include "server/admin/sentinel/sentinel_view.h"
+#include "server/admin/sentinel/member_offsets.h"
 #include "server/admin/verdict/node_conditions.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/journal/journal_client.h"
@@ -48,15 +49,26 @@ MasterLink link_to_announced_master(Modules& node) {
           .is_up = master.state != topology::MemberState::down && can_serve_clients(node)};
 }
 
-// Returns the members that this node lists as its replicas. They point into the cluster's map.
-std::vector<const topology::Member*> member_replicas(Modules& node, ClientPort port) {
+struct MemberReplica : MemberOffset {
+  const topology::Member* member = nullptr;  // points into the cluster's map
+};
+
+// Returns the members that this node lists as its replicas. A silent one stays until it is down.
+std::vector<MemberReplica> member_replicas(Modules& node, ClientPort port) {
   if (!has_sentinel_roles(node, port) || reports_replica_role(node, port)) return {};
-  return living_except(cluster_view(node), node.runtime.cluster()->number());
+  const member::Member& cluster = *node.runtime.cluster();
+  MemberOffsets offsets = member_offsets(node);
+  std::vector<MemberReplica> replicas;
+  for (const topology::Member& one : cluster.map().members) {
+    if (one.number == cluster.number() || one.state != topology::MemberState::up) continue;
+    replicas.push_back({offsets[one.number], &one});
+  }
+  return replicas;
 }
 
 void write_member_link(Modules& node, InfoWriter& out) {
   const MasterLink link = link_to_announced_master(node);
-  const uint64_t offset = node.journal.last_status().end;
+  const uint64_t offset = own_member_offset(node);
   out.add("master_host", link.master.host);
   out.add("master_port", link.master.port);
   const SourceStatus status{
@@ -73,25 +85,25 @@ void write_member_link(Modules& node, InfoWriter& out) {
 // Followers come first, so that their numbers don't depend on the node that is asked.
 void write_slave_lines(Modules& node, ClientPort port, InfoWriter& out) {
   const std::vector<FollowerStatus> followers = node.followers->list();
-  const std::vector<const topology::Member*> members = member_replicas(node, port);
+  const std::vector<MemberReplica> members = member_replicas(node, port);
   out.add("connected_slaves", followers.size() + members.size());
   size_t index = 0;
   for (const FollowerStatus& one : followers) {
     out.line("slave{}:ip={},port={},state={},offset={},lag={}", index++, one.host, one.port,
              one.state_name(), one.acknowledged, one.silent_s);
   }
-  for (const topology::Member* member : members) {
-    out.line("slave{}:ip={},port={},state=online,offset={},lag=0,member={}", index++,
-             topology::client_host(*member), member->addresses.client_port,
-             node.journal.last_status().end, member->name);
+  for (const MemberReplica& one : members) {
+    out.line("slave{}:ip={},port={},state=online,offset={},lag={},member={}", index++,
+             topology::client_host(*one.member), one.member->addresses.client_port, one.offset,
+             one.lag_s, one.member->name);
   }
 }
 
 void write_master_role(Modules& node, ClientPort port, resp::ReplyWriter& reply) {
   std::vector<FollowerStatus> followers = node.followers->list();
   std::erase_if(followers, [](const FollowerStatus& one) { return !one.is_online(); });
-  const std::vector<const topology::Member*> members = member_replicas(node, port);
-  const uint64_t end = node.journal.last_status().end;
+  const std::vector<MemberReplica> members = member_replicas(node, port);
+  const uint64_t end = reported_offset(node, port);
   const auto add = [&reply](std::string_view host, int64_t number, uint64_t offset) {
     reply.array(3);
     reply.bulk(host);
@@ -103,8 +115,8 @@ void write_master_role(Modules& node, ClientPort port, resp::ReplyWriter& reply)
   reply.integer(static_cast<int64_t>(end));
   reply.array(followers.size() + members.size());
   for (const FollowerStatus& one : followers) add(one.host, one.port, one.acknowledged);
-  for (const topology::Member* member : members) {
-    add(topology::client_host(*member), member->addresses.client_port, end);
+  for (const MemberReplica& one : members) {
+    add(topology::client_host(*one.member), one.member->addresses.client_port, one.offset);
   }
 }
 
@@ -116,6 +128,11 @@ bool reports_replica_role(Modules& node, ClientPort port) {
   const member::Member& cluster = *node.runtime.cluster();
   return !cluster.is_member() || sole_master(node) != cluster.number() ||
          !has_current_map(cluster) || !can_serve_clients(node);
+}
+
+uint64_t reported_offset(Modules& node, ClientPort port) {
+  const bool shows_members = has_sentinel_roles(node, port) && !node.replicaof.is_active();
+  return shows_members ? own_member_offset(node) : node.journal.last_status().end;
 }
 
 std::string_view site_role(const Modules& node) {
@@ -145,7 +162,7 @@ void write_role_reply(Modules& node, ClientPort port, resp::ReplyWriter& reply) 
   reply.bulk(link.master.host);
   reply.integer(link.master.port);
   reply.bulk(link.is_up ? "connected" : "connect");
-  reply.integer(link.is_up ? static_cast<int64_t>(node.journal.last_status().end) : -1);
+  reply.integer(link.is_up ? static_cast<int64_t>(own_member_offset(node)) : -1);
 }
 
 }  // namespace quoris::server

@@ -4,6 +4,7 @@
 // The role never decides whether a write is accepted. Tools read `site_role` (base/site_role.h).
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "resp/reply_writer.h"
@@ -15,6 +16,9 @@ class InfoWriter;
 struct Modules;
 
 [[nodiscard]] bool reports_replica_role(Modules& node, ClientPort port);
+
+// Returns `master_repl_offset`, unless the node shows that of its source.
+[[nodiscard]] uint64_t reported_offset(Modules& node, ClientPort port);
 
 // Returns "source" or "standby".
 [[nodiscard]] std::string_view site_role(const Modules& node);

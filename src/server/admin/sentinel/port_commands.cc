@@ -8,13 +8,16 @@
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
+#include "command/introspection.h"
 #include "command/sentinel_errors.h"
 #include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/commands/hello_request.h"
 #include "server/admin/modules.h"
+#include "server/admin/sentinel/command_subset.h"
 #include "server/admin/sentinel/drill.h"
 #include "server/admin/sentinel/sentinel_replies.h"
 #include "server/exec/unknown_command.h"
+#include "server/interop/replicaof/replicaof.h"
 #include "server/settings/versions.h"
 #include "server/stats/info_writer.h"
 
@@ -125,6 +128,13 @@ void port_client_setinfo(PortCall& call) {
   call.reply.ok();
 }
 
+void port_acl_whoami(PortCall& call) { call.reply.bulk(access::User::kDefaultName); }
+
+void port_acl_users(PortCall& call) {
+  call.reply.array(1);
+  port_acl_whoami(call);
+}
+
 // --- events --------------------------------------------------------------------------------------
 
 void confirm_port_subscription(PortCall& call, std::optional<std::string_view> name) {
@@ -211,6 +221,17 @@ void port_query(PortCall& call) {
   kWrite(call.reply, call.view(), call.arguments.back());
 }
 
+void port_replicas(PortCall& call) {
+  SentinelView view = call.view();
+  view.offsets = member_offsets(call.node);
+  if (view.source) {
+    // The master is the source, and a standby follows it as a whole.
+    const uint64_t applied = call.node.replicaof.status().applied_offset;
+    for (const auto& one : view.cluster.map().members) view.offsets[one.number].offset = applied;
+  }
+  write_replicas(call.reply, view, call.arguments.back());
+}
+
 // Waits while the master seems dead (master_queries.h).
 template <SentinelReply kWrite>
 void port_master_query(PortCall& call) {
@@ -233,6 +254,16 @@ void port_myid(PortCall& call) { call.reply.bulk(call.node.runtime.cluster()->id
 
 void port_help(PortCall& call) { write_sentinel_help(call.reply); }
 
+// Replies come from the current map, so there are no departed nodes to forget.
+void port_reset(PortCall& call) {
+  const auto matches = [&call](const std::string& name) {
+    return glob_match(call.arguments[2], name);
+  };
+  call.reply.integer(std::ranges::count_if(call.view().names, matches));
+}
+
+void port_pending_scripts(PortCall& call) { call.reply.array(0); }
+
 void port_failover(PortCall& call) {
   SentinelClient& client = call.client;
   if (!client.knows_password) return call.reply.error(errors::kDrillNeedsLogin);
@@ -251,13 +282,32 @@ void port_failover(PortCall& call) {
   call.reply.error(*client.drill_error);
 }
 
+// --- COMMAND -------------------------------------------------------------------------------------
+
+CommandSubset port_command_subset(const PortCall& call);
+
+template <auto kWrite, auto... kOptions>
+void port_describe(PortCall& call) {
+  // Each name may add kilobytes to the reply.
+  constexpr size_t kNamesMax = 16;
+  const auto words = call.arguments.subspan(std::min<size_t>(2, call.arguments.size()));
+  if (words.size() > kNamesMax) return call.reply.error(errors::kSentinelNameLimit);
+  kWrite(call.reply, port_command_subset(call).table(), words, kOptions...);
+}
+
+void port_command_count(PortCall& call) {
+  command::write_command_count(call.reply, port_command_subset(call).table());
+}
+
 // --- dispatch ------------------------------------------------------------------------------------
 
 struct PortCommand {
   std::string_view name;
   int arity = 0;                         // negative: at least that many
-  void (*handler)(PortCall&) = nullptr;  // null: the second word is a subcommand
+  void (*handler)(PortCall&) = nullptr;  // null: a subcommand is required
   uint32_t flags = 0;
+
+  [[nodiscard]] bool is_container() const { return handler == nullptr || name == "command"; }
 };
 
 constexpr auto kPortCommands = std::to_array<PortCommand>({
@@ -272,6 +322,17 @@ constexpr auto kPortCommands = std::to_array<PortCommand>({
     {"publish", 3, &port_publish},
     {"info", -1, &port_info},
     {"role", 1, &port_role},
+    {"acl", -2},
+    {"acl|users", 2, &port_acl_users},
+    {"acl|whoami", 2, &port_acl_whoami},
+    {"command", -1, &port_describe<command::write_command_info>},
+    {"command|count", 2, &port_command_count},
+    {"command|docs", -2, &port_describe<command::write_command_docs>},
+    {"command|getkeys", -3, &port_describe<command::write_command_keys, command::KeyDetail::names>},
+    {"command|getkeysandflags", -3,
+     &port_describe<command::write_command_keys, command::KeyDetail::flags>},
+    {"command|info", -2, &port_describe<command::write_command_info>},
+    {"command|list", -2, &port_describe<command::write_command_list>},
     {"client", -2},
     {"client|getname", 2, &port_client_getname},
     {"client|id", 2, &port_client_id},
@@ -286,11 +347,13 @@ constexpr auto kPortCommands = std::to_array<PortCommand>({
     {"sentinel|master", 3, &port_master},
     {"sentinel|masters", 2, &port_master_query<write_masters>},
     {"sentinel|myid", 2, &port_myid},
+    {"sentinel|pending-scripts", 2, &port_pending_scripts},
     {"sentinel|primaries", 2, &port_master_query<write_masters>},
     {"sentinel|primary", 3, &port_master},
-    {"sentinel|replicas", 3, &port_query<write_replicas>},
+    {"sentinel|replicas", 3, &port_replicas},
+    {"sentinel|reset", 3, &port_reset},
     {"sentinel|sentinels", 3, &port_query<write_sentinels>},
-    {"sentinel|slaves", 3, &port_query<write_replicas>},
+    {"sentinel|slaves", 3, &port_replicas},
 });
 
 const PortCommand* find_port_command(std::string_view name) {
@@ -300,15 +363,38 @@ const PortCommand* find_port_command(std::string_view name) {
   return nullptr;
 }
 
+CommandSubset port_command_subset(const PortCall& call) {
+  std::vector<CommandSubset::Row> rows;
+  rows.reserve(kPortCommands.size());
+  for (const PortCommand& row : kPortCommands) rows.push_back({row.name, row.arity});
+  return {call.node.runtime.commands(), rows};
+}
+
+// Returns the error for a subcommand that this port lacks, with the reason if a Sentinel has it.
+std::string missing_subcommand_error(const PortCall& call, std::string_view container) {
+  constexpr auto kConfiguring = std::to_array<std::string_view>(
+      {"CONFIG", "DEBUG", "FLUSHCONFIG", "INFO-CACHE", "IS-MASTER-DOWN-BY-ADDR",
+       "IS-PRIMARY-DOWN-BY-ADDR", "MONITOR", "REMOVE", "SET", "SIMULATE-FAILURE"});
+  if (container == "sentinel" &&
+      std::ranges::count(kConfiguring, to_upper(call.arguments[1])) > 0) {
+    return std::string(errors::kSentinelIsBuiltIn);
+  }
+  if (call.node.runtime.commands().find_original_request(call.arguments) == nullptr) {
+    return unknown_subcommand_error(call.arguments);
+  }
+  return std::string(container == "acl" ? errors::kSentinelHasOneUser : errors::kNotOnSentinelPort);
+}
+
 void dispatch_port_call(PortCall& call) {
   const auto arguments = call.arguments;
   const PortCommand* row = find_port_command(arguments[0]);
   if (row == nullptr || row->name.find('|') != std::string_view::npos) {
     return call.reply.error(unknown_command_error(arguments));
   }
-  if (row->handler == nullptr && arguments.size() > 1) {
-    row = find_port_command(fmt::format("{}|{}", row->name, arguments[1]));
-    if (row == nullptr) return call.reply.error(unknown_subcommand_error(arguments));
+  if (row->is_container() && arguments.size() > 1) {
+    const std::string_view container = row->name;
+    row = find_port_command(fmt::format("{}|{}", container, arguments[1]));
+    if (row == nullptr) return call.reply.error(missing_subcommand_error(call, container));
   }
   const auto count = static_cast<int>(arguments.size());
   if (row->handler == nullptr || (row->arity > 0 ? count != row->arity : count < -row->arity)) {

@@ -93,6 +93,7 @@ class SentinelPort::Connection final : public StreamHandler {
   bool run_commands(resp::ReplyWriter& reply) {
     for (size_t i = 0; i < kSentinelCommandsPerTurn; ++i) {
       if (reader_.commands().empty() || client_.is_closing) break;
+      if (reply.out().size() > kSentinelRequestBytesMax) break;
       const auto arguments = reader_.arguments(reader_.commands().front());
       if (!run_sentinel_port_command(port_.node_, client_, arguments, reply)) return false;
       reader_.drop(1);

@@ -163,7 +163,9 @@ void write_replicas(resp::ReplyWriter& reply, const SentinelView& view, std::str
     fields.emplace_back("master-host", master.host);
     fields.emplace_back("master-port", fmt::to_string(master.port));
     fields.emplace_back("slave-priority", "100");
-    fields.emplace_back("slave-repl-offset", "0");
+    const auto known = view.offsets.find(member->number);
+    fields.emplace_back("slave-repl-offset",
+                        fmt::to_string(known == view.offsets.end() ? 0 : known->second.offset));
     fields.emplace_back("replica-announced", "1");
     write_fields(reply, fields);
   }

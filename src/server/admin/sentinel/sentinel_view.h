@@ -8,6 +8,7 @@
 
 #include "base/host_port.h"
 #include "server/admin/cluster/cluster_view.h"
+#include "server/admin/sentinel/member_offsets.h"
 
 namespace quoris::server {
 
@@ -21,6 +22,7 @@ struct SentinelView {
   bool knows_master = true;          // if not, the master is shown as down
   std::optional<HostPort> source{};  // a standby names its source as the master
   bool offers_replicas = true;
+  MemberOffsets offsets{};  // set only for REPLICAS
 
   [[nodiscard]] bool has_name(std::string_view name) const;
 };
