@@ -7,6 +7,7 @@ import argparse
 import contextlib
 import re
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -42,6 +43,7 @@ def restore_s(source):
 
 def await_line(tool, start):
     for line in tool.stdout:
+        sys.stderr.write(line)
         if line.startswith(start):
             return time.monotonic()
     raise SystemExit(f"quoris copy ended with status {tool.wait()} before it said {start!r}")

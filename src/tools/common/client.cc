@@ -144,6 +144,7 @@ Status Client::retry(const std::function<Status(Connection&)>& attempt) {
 Result<std::vector<resp::Value>> Client::pipeline(size_t count,
                                                   const std::function<void(Connection&)>& send) {
   std::vector<resp::Value> replies;
+  replies.reserve(count);
   const Status done = retry([&](Connection& connection) -> Status {
     send(connection);
     Status transient = ok();

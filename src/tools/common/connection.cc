@@ -135,7 +135,8 @@ void Connection::send(std::span<const std::string_view> words) {
 }
 
 void Connection::drain() {
-  constexpr size_t kWriteBytes = size_t{32} << 10;
+  // The server works on these while the rest of a batch is prepared.
+  constexpr size_t kWriteBytes = size_t{8} << 10;
   constexpr size_t kUnsentMax = size_t{4} << 20;
   if (output_.size() < kWriteBytes) return;
   wait_until([this] { return is_open() && stream_->unsent() <= kUnsentMax; });

@@ -276,6 +276,7 @@ Result<std::vector<resp::Value>> Site::call_each(std::vector<std::string_view> c
           for (const size_t i : positions) {
             command.back() = keys[i];
             connection.send(command);
+            connection.drain();
           }
         });
         if (!replies) return replies.error();

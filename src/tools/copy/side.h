@@ -81,7 +81,7 @@ class Side {
   Role role_;
   Client entry_;
   Site site_{entry_};
-  ServerKeys keys_{site_};
+  ServerKeys keys_{site_, /*tries_mget=*/true};
   Marks marks_;
   FeedKind feed_kind_ = FeedKind::none;
   std::map<Client*, Feed> feeds_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "rdb/value_writer.h"
 #include "resp/refusals.h"
 #include "tools/common/replies.h"
 #include "tools/verify/paged_values.h"
@@ -50,6 +51,14 @@ Status receive_dump(Connection& connection, const KeyRead& key) {
     if (const auto bytes = source(); !bytes) return bytes.error();
   }
   return ok();
+}
+
+void accept_string(std::string_view value, const KeyRead& key) {
+  *key.out = {.type = "string"};
+  if (key.payload == nullptr) return key.out->add({.bytes = value});
+  key.payload->assign(1, static_cast<char>(rdb::ValueType::string));
+  rdb::append_length(*key.payload, value.size());
+  key.payload->append(value);
 }
 
 Status read_dumps(Client& shard, std::span<const KeyRead> keys) {
@@ -188,11 +197,39 @@ Status ServerKeys::read_shard(Client& shard, std::vector<KeyRead>& keys) {
     small.push_back(keys[i]);
     bytes += keys[i].size.value_or(0);
     if (bytes < kPipelineBytes) continue;
-    done = read_dumps(shard, std::exchange(small, {}));
+    done = read_small(shard, std::exchange(small, {}));
     bytes = 0;
   }
-  if (done) done = read_dumps(shard, small);
+  if (done) done = read_small(shard, std::move(small));
   return done ? read_expiry(shard, keys) : done;
+}
+
+Status ServerKeys::read_small(Client& shard, std::vector<KeyRead> keys) {
+  // Longer strings gain from the compression of DUMP.
+  constexpr uint64_t kStringBytesMax = 1'024;
+  if (!tries_mget_ || site_.is_redis_cluster()) return read_dumps(shard, keys);
+  const auto is_short = [](const KeyRead& key) { return key.size.value_or(0) <= kStringBytesMax; };
+  std::vector<std::string_view> words{"MGET"};
+  for (const KeyRead& key : keys) {
+    if (is_short(key)) words.push_back(key.name);
+  }
+  if (words.size() == 1) return read_dumps(shard, keys);
+  const Result<resp::Value> values = shard.call(words);
+  if (!values) return values.error();
+  // A proxy may refuse keys of several slots.
+  tries_mget_ = values->items.size() == words.size() - 1;
+  if (!tries_mget_) return read_dumps(shard, keys);
+  size_t asked = 0;
+  size_t left = 0;
+  for (const KeyRead& key : keys) {
+    const resp::Value* const value = is_short(key) ? &values->items[asked++] : nullptr;
+    if (value != nullptr && value->kind == resp::Value::Kind::bulk) {
+      accept_string(value->text, key);
+    } else {
+      keys[left++] = key;
+    }
+  }
+  return read_dumps(shard, std::span(keys).first(left));
 }
 
 Status ServerKeys::read_large(Client& shard, const KeyRead& key) {
@@ -213,6 +250,7 @@ Status ServerKeys::read_expiry(Client& shard, std::span<const KeyRead> keys) {
   const auto replies = shard.pipeline(keys.size(), [&](Connection& connection) {
     for (const KeyRead& key : keys) {
       connection.send({has_pexpiretime_ ? "PEXPIRETIME" : "PTTL", key.name});
+      connection.drain();
     }
   });
   if (!replies) return replies.error();

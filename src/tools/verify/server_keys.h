@@ -23,7 +23,7 @@ struct KeyRead {
   std::optional<uint64_t> size =
       std::nullopt;  // an estimate; if there is none, the server is asked
   Fingerprint* out = nullptr;
-  // If set, it gets the reply to DUMP, and `out` tells only whether the key exists and when it
+  // If set, it gets the value in RDB form, and `out` tells only whether the key exists and when it
   // expires. It stays empty for a large value that has pages, whose type `out` then names.
   std::string* payload = nullptr;
 };
@@ -32,7 +32,8 @@ class ServerKeys {
  public:
   using PageVisitor = std::function<Status(std::vector<std::string>& names)>;
 
-  explicit ServerKeys(Site& site) : site_(site) {}
+  // With `tries_mget`, small strings are read by MGET, which costs a server far less than DUMP.
+  explicit ServerKeys(Site& site, bool tries_mget = false) : site_(site), tries_mget_(tries_mget) {}
 
   // Finds the shards of a Redis Cluster, and returns the databases that may have keys.
   [[nodiscard]] Result<std::set<DbIndex>> discover();
@@ -59,10 +60,12 @@ class ServerKeys {
 
  private:
   [[nodiscard]] Status read_shard(Client& shard, std::vector<KeyRead>& keys);
+  [[nodiscard]] Status read_small(Client& shard, std::vector<KeyRead> keys);
   [[nodiscard]] Status read_large(Client& shard, const KeyRead& key);
   [[nodiscard]] Status read_expiry(Client& shard, std::span<const KeyRead> keys);
 
   Site& site_;
+  bool tries_mget_;
   bool has_database_ = true;
   bool has_pexpiretime_ = true;
 };
