@@ -16,8 +16,8 @@ class KeyCommands {
   KeyCommands(const SourceKey& key, ByteChain& out, const std::function<Status(size_t)>& flush)
       : key_(key), type_(key.outline.type), bytes_(out), out_(out), flush_(flush) {}
 
-  Result<size_t> write() {
-    const Status done = type_ == Type::string ? write_string() : write_in_parts();
+  Result<size_t> write(types::stream::Counters counters) {
+    const Status done = type_ == Type::string ? write_string() : write_in_parts(counters);
     if (!done) return done.error();
     return out_.commands();
   }
@@ -52,12 +52,12 @@ class KeyCommands {
     return done;
   }
 
-  Status write_in_parts() {
+  Status write_in_parts(types::stream::Counters counters) {
     // The server queues each element with a header, and each stream entry as a command.
     const size_t growth = type_ == Type::stream ? 32 : 8;
     const bool is_transaction = type_ != Type::json && key_.outline.size <= kMultiBytesMax / growth;
     if (is_transaction) out_.command({"MULTI"});
-    loader::ValueCommands commands(key_.name, key_.expire_at_ms, key_.outline, out_);
+    loader::ValueCommands commands(key_.name, key_.expire_at_ms, key_.outline, out_, counters);
     Status done = for_each_part([&commands](const ValuePart& part) { return commands.add(part); });
     commands.finish();
     if (is_transaction) out_.command({"EXEC"});
@@ -86,8 +86,8 @@ void write_restore(const SourceKey& key, ByteChain& out) {
 }
 
 Result<size_t> write_commands(const SourceKey& key, ByteChain& out,
-                              const std::function<Status(size_t)>& flush) {
-  return KeyCommands(key, out, flush).write();
+                              const std::function<Status(size_t)>& flush, types::stream::Counters counters) {
+  return KeyCommands(key, out, flush).write(counters);
 }
 
 }  // namespace quoris::tools

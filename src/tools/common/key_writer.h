@@ -1,7 +1,8 @@
 // KeyWriter: writes keys through one connection, many at a time.
 //
 // A key is written again after a transient error or a lost connection, and with the commands of its
-// own type if the server refuses its RESTORE. Any other refusal ends the run, but see
+// own type if the server refuses its RESTORE. A stream is written without its counters if the
+// server has none. Any other refusal ends the run, but see
 // skip_refused_keys(). The client must not be used otherwise between put() and settle().
 #pragma once
 
@@ -48,6 +49,7 @@ class KeyWriter {
  private:
   struct Attempt {
     bool is_restore = false;
+    bool omits_counters = false;
     size_t commands = 0;
     size_t replies = 0;
     std::string error = {};  // the first one
@@ -80,6 +82,7 @@ class KeyWriter {
   size_t unanswered_bytes_ = 0;
   std::string transient_error_;
   std::bitset<256> needs_commands_;  // the RDB types whose RESTORE the server lacks
+  bool lacks_stream_counters_ = false;
   LeftOut* left_out_ = nullptr;
   std::vector<bool> skipped_;
   std::vector<std::string> partial_keys_;  // refused after a part was written

@@ -63,6 +63,14 @@ uint64_t Census::sum(const std::string& name) const {
   return total;
 }
 
+bool Census::is_older_than(uint64_t major, uint64_t minor) const {
+  const std::string version = field("redis_version");
+  const size_t dot = version.find('.');
+  const auto first = parse_uint64(version.substr(0, dot));
+  const auto second = parse_uint64(version.substr(dot + 1, version.find('.', dot + 1) - dot - 1));
+  return first && second && std::pair(*first, *second) < std::pair(major, minor);
+}
+
 std::map<std::string, uint64_t> Census::calls() const {
   std::map<std::string, uint64_t> all;
   for (const MasterReport& master : masters) {

@@ -31,6 +31,9 @@ struct Census {
   [[nodiscard]] std::string field(const std::string& name) const;
   [[nodiscard]] uint64_t sum(const std::string& name) const;
 
+  // Returns whether the first master reports a Redis version below this one.
+  [[nodiscard]] bool is_older_than(uint64_t major, uint64_t minor) const;
+
   // Returns the calls of each command at all masters; a subcommand is named as in "config|set".
   [[nodiscard]] std::map<std::string, uint64_t> calls() const;
   [[nodiscard]] bool has_command_statistics() const;

@@ -9,6 +9,7 @@
 #include "base/join_strings.h"
 #include "resp/refusals.h"
 #include "tools/common/replies.h"
+#include "tools/copy/functions.h"
 
 namespace quoris::tools::copying {
 
@@ -64,8 +65,8 @@ class CompatibilityCheck {
     print_(describe_side(target_));
     Status done = check_commands();
     if (done) done = check_modules();
+    if (done) done = check_version();
     if (!done) return done.error();
-    check_version();
     check_memory();
     return !has_warned_;
   }
@@ -151,10 +152,13 @@ class CompatibilityCheck {
     return ok();
   }
 
-  void check_version() {
-    const std::string version = target_.census().field("redis_version");
-    const auto release = parse_uint64(version.substr(0, version.find('.')));
-    if (release && *release < 7) warn("streams and functions need Redis 7.0 at the target");
+  Status check_version() {
+    if (!target_.census().is_older_than(7, 0)) return ok();
+    if (target_.census().is_older_than(6, 2)) warn("the target should be Redis 6.2 or later");
+    const Result<LibraryCode> libraries = read_functions(source_);
+    if (!libraries) return libraries.error();
+    if (!libraries->empty()) warn("the source's functions need Redis 7.0 at the target");
+    return ok();
   }
 
   void check_memory() {

@@ -21,7 +21,7 @@ void write_restore(std::string_view key, int64_t expire_at_ms, std::string value
 }
 
 ValueCommands::ValueCommands(std::string_view key, int64_t expire_at_ms,
-                             const ValueOutline& outline, CommandSink& out)
+                             const ValueOutline& outline, CommandSink& out, types::stream::Counters counters)
     : key_(key), expire_at_ms_(expire_at_ms), type_(outline.type), out_(out) {
   if (type_ == Type::string) {
     out.command({"SET", key, ""});
@@ -31,7 +31,7 @@ ValueCommands::ValueCommands(std::string_view key, int64_t expire_at_ms,
     out.command({"DEL", key});
   }
   if (type_ == Type::stream)
-    stream_ = types::stream::begin_stream_commands(key, *outline.stream, out);
+    stream_ = types::stream::begin_stream_commands(key, *outline.stream, out, counters);
   if (type_ == Type::bloom) bloom_.emplace(key, outline.bloom_header, out);
 }
 

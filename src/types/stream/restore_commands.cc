@@ -23,8 +23,8 @@ constexpr StreamId kLowestId{.ms = 0, .seq = 1};
 
 class StreamWriter final : public StreamCommands {
  public:
-  StreamWriter(std::string_view key, const StreamValue& stream, CommandSink& out)
-      : key_(key), stream_(stream), out_(out) {
+  StreamWriter(std::string_view key, const StreamValue& stream, CommandSink& out, Counters counters)
+      : key_(key), stream_(stream), out_(out), counters_(counters) {
     find_missing();
     next_missing_ = missing_.begin();
   }
@@ -43,7 +43,8 @@ class StreamWriter final : public StreamCommands {
     for (const auto& [name, group] : stream_.groups()) write_group(name, group);
     if (stream_.producers() != nullptr) write_producers(*stream_.producers());
     remove_missing();
-    write_counters();
+    if (counters_ == Counters::written) return write_counters();
+    out_.command({"XSETID", key_, text_of(stream_.state().last_id)});
   }
 
  private:
@@ -151,6 +152,7 @@ class StreamWriter final : public StreamCommands {
   std::string_view key_;
   const StreamValue& stream_;
   CommandSink& out_;
+  Counters counters_;
   uint64_t length_ = 0;
   StreamId deleted_id_;  // the highest placeholder that XDEL removed
   StreamId first_id_ = {};
@@ -161,8 +163,8 @@ class StreamWriter final : public StreamCommands {
 }  // namespace
 
 std::unique_ptr<StreamCommands> begin_stream_commands(std::string_view key,
-                                                      const StreamValue& stream, CommandSink& out) {
-  return std::make_unique<StreamWriter>(key, stream, out);
+                                                      const StreamValue& stream, CommandSink& out, Counters counters) {
+  return std::make_unique<StreamWriter>(key, stream, out, counters);
 }
 
 }  // namespace quoris::types::stream

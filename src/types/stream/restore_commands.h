@@ -2,6 +2,7 @@
 // ids and counts behind which it goes on. Only when a consumer was last seen can't be said. Pure.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string_view>
 
@@ -9,6 +10,9 @@
 #include "types/stream/value/stream_value.h"
 
 namespace quoris::types::stream {
+
+// Redis 6.2 has no counters of added, deleted and read entries.
+enum class Counters : uint8_t { written, omitted };
 
 class StreamCommands {
  public:
@@ -22,6 +26,6 @@ class StreamCommands {
 // `stream` provides everything but the entries.
 // REQUIRES: the key does not exist, and all arguments outlive the result.
 [[nodiscard]] std::unique_ptr<StreamCommands> begin_stream_commands(
-    std::string_view key, const store::StreamValue& stream, CommandSink& out);
+    std::string_view key, const store::StreamValue& stream, CommandSink& out, Counters counters = Counters::written);
 
 }  // namespace quoris::types::stream
