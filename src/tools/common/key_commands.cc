@@ -86,7 +86,8 @@ void write_restore(const SourceKey& key, ByteChain& out) {
 }
 
 Result<size_t> write_commands(const SourceKey& key, ByteChain& out,
-                              const std::function<Status(size_t)>& flush, types::stream::Counters counters) {
+                              const std::function<Status(size_t)>& flush,
+                              types::stream::Counters counters) {
   return KeyCommands(key, out, flush).write(counters);
 }
 

@@ -21,7 +21,8 @@ void write_restore(const SourceKey& key, ByteChain& out);
 
 // Writes the commands of the value's own type, and returns their number. After each part,
 // `flush` gets the number of complete commands so far, and may empty `out`.
-[[nodiscard]] Result<size_t> write_commands(const SourceKey& key, ByteChain& out,
-                                            const std::function<Status(size_t)>& flush = nullptr, types::stream::Counters counters = types::stream::Counters::written);
+[[nodiscard]] Result<size_t> write_commands(
+    const SourceKey& key, ByteChain& out, const std::function<Status(size_t)>& flush = nullptr,
+    types::stream::Counters counters = types::stream::Counters::written);
 
 }  // namespace quoris::tools

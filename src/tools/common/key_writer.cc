@@ -89,7 +89,9 @@ Status KeyWriter::send(Connection& connection, Job& job) {
   }
   using types::stream::Counters;
   attempt.omits_counters = lacks_stream_counters_;
-  const Result<size_t> commands = write_commands(job.key, connection.output(), flush, attempt.omits_counters ? Counters::omitted : Counters::written);
+  const Result<size_t> commands =
+      write_commands(job.key, connection.output(), flush,
+                     attempt.omits_counters ? Counters::omitted : Counters::written);
   if (!commands) return commands.error();
   attempt.commands = *commands;
   return ok();
@@ -124,7 +126,8 @@ Status KeyWriter::conclude_oldest() {
     transient_error_ = error;
   } else if (job.attempt.is_restore && (error.starts_with("ERR") || error.starts_with("NOPERM"))) {
     job.is_restore_refused = true;
-  } else if (!job.attempt.omits_counters && error.starts_with("ERR wrong number of arguments for 'xsetid'")) {
+  } else if (!job.attempt.omits_counters &&
+             error.starts_with("ERR wrong number of arguments for 'xsetid'")) {
     lacks_stream_counters_ = true;
   } else {
     client_.note_progress();

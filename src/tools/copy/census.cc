@@ -14,6 +14,9 @@ namespace {
 constexpr auto kUnannouncedCommands = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"flushall", "was flushed"},
     {"flushdb", "was flushed"},
+    {"sflush", "was flushed"},
+    {"cluster|flushslot", "was flushed"},
+    {"pfdebug", "may have converted a HyperLogLog"},
     {"swapdb", "has swapped databases"},
     {"restore-asking", "has moved keys between shards"},
 });
@@ -95,7 +98,8 @@ std::string_view Census::gap_since(const Census& before) const {
     if (earlier == nullptr) return "has restarted or failed over";
     if (QUORIS_PLANTED("copy: only the feeds tell of changes")) continue;
     // Each census calls INFO itself.
-    if (calls_of(master, "info") < calls_of(*earlier, "info")) return "has reset its statistics";
+    const uint64_t infos = calls_of(*earlier, "info");
+    if (infos > 0 && calls_of(master, "info") <= infos) return "has reset its statistics";
     for (const auto& [command, gap] : kUnannouncedCommands) {
       if (calls_of(master, command) != calls_of(*earlier, command)) return gap;
     }
@@ -111,6 +115,13 @@ bool Census::has_lost_keys_since(const Census& before) const {
   if (QUORIS_PLANTED("copy: the loss of one shard is measured against all"))
     at_risk = before.keys();
   return at_risk > 0 && keys() + at_risk / 2 < before.keys();
+}
+
+bool Census::has_run_since(const Census& before, std::string_view command) const {
+  return std::ranges::any_of(masters, [&](const MasterReport& master) {
+    const MasterReport* const earlier = same_master(before, master);
+    return earlier != nullptr && calls_of(master, command) != calls_of(*earlier, command);
+  });
 }
 
 bool Census::has_evicted_since(const Census& before) const {

@@ -44,6 +44,8 @@ struct Census {
   // Returns whether masters were replaced, and most of their keys are gone.
   [[nodiscard]] bool has_lost_keys_since(const Census& before) const;
 
+  // These ask only the masters that are in both.
+  [[nodiscard]] bool has_run_since(const Census& before, std::string_view command) const;
   [[nodiscard]] bool has_evicted_since(const Census& before) const;
 };
 

@@ -139,6 +139,7 @@ class CopyRun {
     const bool was_blind = is_blind();
     if (was_blind) unswept_ = databases_;
     if (done && !unswept_.empty()) done = sweep();
+    if (done && may_be_padded_) done = repair_padding();
     if (done) done = repair_streams();
     if (done) done = copy_functions();
     if (done) done = poll();
@@ -146,6 +147,7 @@ class CopyRun {
     if (done) done = repair_everywhere(target_.marks().take());
     if (done) done = poll();
     if (!unswept_.empty()) note_difference("not verified: " + last_gap_);
+    if (may_be_padded_) note_difference("not verified: the source keeps running BITFIELD");
     if (is_blind() && !was_blind) note_difference("not verified: changes may have been missed");
     return done;
   }
@@ -181,6 +183,7 @@ class CopyRun {
       if (!done) return done;
       if (const std::string gap = side->take_gap(); !gap.empty()) require_sweep(databases_, gap);
     }
+    may_be_padded_ |= source_.take_padding() && options_.checks_padding;
     poll_due_us_ = now_us() + kPollUs;
     return ok();
   }
@@ -199,13 +202,13 @@ class CopyRun {
   }
 
   Status scan(Side& side, const std::set<DbIndex>& databases,
-              const std::function<Status(DbIndex, Names&)>& visit) {
+              const std::function<Status(DbIndex, Names&)>& visit, std::string_view type = {}) {
     for (const DbIndex db : databases) {
-      Status done = side.keys().scan(db, [&](Names& names) {
+      const auto visit_page = [&](Names& names) {
         const Status visited = visit(db, names);
         return visited ? keep_up() : visited;
-      });
-      if (!done) return done;
+      };
+      if (Status done = side.keys().scan(db, visit_page, type); !done) return done;
     }
     return ok();
   }
@@ -215,6 +218,7 @@ class CopyRun {
     scanned_ = 0;
     if (Status polled = poll(); !polled) return polled;
     const std::set<DbIndex> databases = std::exchange(unswept_, {});
+    if (databases == databases_) may_be_padded_ = false;
     source_.await_flush_interval();
     target_.await_flush_interval();
     const uint64_t began_us = now_us();
@@ -292,6 +296,21 @@ class CopyRun {
     return done;
   }
 
+  // Nothing tells which keys BITFIELD has padded, but padding always changes the length.
+  Status repair_padding() {
+    may_be_padded_ = false;
+    scanned_ = 0;
+    const uint64_t began_us = now_us();
+    const auto visit = [this](DbIndex db, Names& names) {
+      scanned_ += names.size();
+      const Status read = copier_.keep_other_lengths(db, names);
+      return read ? repair(db, names) : read;
+    };
+    Status done = scan(source_, std::set(databases_), visit, "string");
+    if (done) print_duration("compared the lengths of", began_us);
+    return done;
+  }
+
   Status copy_functions() {
     const Result<std::vector<std::string>> found = repair_functions(source_, target_);
     if (!found) return found.error();
@@ -348,9 +367,16 @@ class CopyRun {
       hot += fmt::format("{} {} ({})", i == 0 ? "; largest hot keys:" : ",",
                          quote_key(hot_keys_[i].name), seconds(hot_keys_[i].cost_us));
     }
-    return fmt::format("expected pause {}{}{}",
-                       seconds(kQuietUs + 2 * work_us + (is_blind() ? sweep_us_ : 0)),
-                       is_blind() ? ", with a full comparison" : "", hot);
+    uint64_t pause_us = kQuietUs + 2 * work_us;
+    std::string_view cause;
+    if (is_blind()) {
+      pause_us += sweep_us_;
+      cause = ", with a full comparison";
+    } else if (may_be_padded_) {
+      pause_us += sweep_us_ / 3;  // it sends a third as many commands
+      cause = ", with a check of all string lengths after BITFIELD (see --no-overflow-fail)";
+    }
+    return fmt::format("expected pause {}{}{}", seconds(pause_us), cause, hot);
   }
 
   const Environment& env_;
@@ -362,6 +388,7 @@ class CopyRun {
   Phase phase_ = Phase::checking;
   std::set<DbIndex> databases_{DbIndex{0}};  // all that either side has used
   std::set<DbIndex> unswept_{DbIndex{0}};
+  bool may_be_padded_ = false;  // since the last full sweep or repair_padding() began
   std::string last_gap_;
   std::set<std::string> differences_;
   uint64_t poll_due_us_ = 0;

@@ -196,6 +196,25 @@ Result<std::vector<Difference>> KeyCopier::repair(DbIndex db, std::span<const st
   return differences;
 }
 
+Status KeyCopier::keep_other_lengths(DbIndex db, Names& names) {
+  const std::vector<std::string_view> keys(names.begin(), names.end());
+  std::vector<std::vector<resp::Value>> lengths;
+  for (Side* side : {&source_, &target_}) {
+    if (const Status selected = side->site().select(db); !selected) return side->named(selected);
+    auto replies = side->site().call_each({"STRLEN"}, keys);
+    if (!replies) return side->named(replies.error());
+    lengths.push_back(std::move(replies).value());
+  }
+  Names others;
+  for (size_t i = 0; i < names.size(); ++i) {
+    const resp::Value& length = lengths.front()[i];
+    if (length.kind == resp::Value::Kind::integer && length == lengths.back()[i]) continue;
+    others.push_back(std::move(names[i]));
+  }
+  names = std::move(others);
+  return ok();
+}
+
 std::vector<KeyCopier::HotKey> KeyCopier::hot_keys() {
   const uint64_t now_us = source_.edge().monotonic_us();
   std::vector<HotKey> hot;

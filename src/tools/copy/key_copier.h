@@ -37,6 +37,9 @@ class KeyCopier {
   [[nodiscard]] Result<std::vector<Difference>> repair(DbIndex db,
                                                        std::span<const std::string> names);
 
+  // Removes the names of strings that have the same length on both sides.
+  [[nodiscard]] Status keep_other_lengths(DbIndex db, Names& names);
+
   // From now on no key rests, and each written key is marked at the target, to be read back.
   void finish() { is_finishing_ = true; }
 

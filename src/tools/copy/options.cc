@@ -19,7 +19,8 @@ Syntax syntax() {
       .takes_addresses = true,
       .flags = {{"follow", "", "keeps copying changed keys until SIGTERM or SIGINT"},
                 {"check", "", "only says what the source uses and the target lacks"},
-                {"overwrite", "", "accepts a target with keys; deletes those the source lacks"}}};
+                {"overwrite", "", "accepts a target with keys; deletes those the source lacks"},
+                {"no-overflow-fail", "", "no BITFIELD uses OVERFLOW FAIL; shortens the pause"}}};
 }
 
 Result<Options> parse_options(const Arguments& arguments) {
@@ -33,7 +34,8 @@ Result<Options> parse_options(const Arguments& arguments) {
                  .target = *target,
                  .follows = arguments.has("follow"),
                  .only_checks = arguments.has("check"),
-                 .overwrites = arguments.has("overwrite")};
+                 .overwrites = arguments.has("overwrite"),
+                 .checks_padding = !arguments.has("no-overflow-fail")};
 }
 
 }  // namespace quoris::tools::copying

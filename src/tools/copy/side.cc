@@ -175,9 +175,15 @@ Status Side::judge(Census next) {
   if (role_ == Role::target && next.has_evicted_since(census_)) {
     return Error{Errc::no_space, "it has evicted keys; raise its maxmemory"};
   }
-  if (feed_kind_ == FeedKind::events &&
-      next.calls()["config|set"] != census_.calls()["config|set"]) {
+  if (feed_kind_ == FeedKind::events && next.has_run_since(census_, "config|set")) {
     gap_ = "may have switched its keyspace events off";
+  }
+  const bool announces_padding =
+      next.is_older_than(6, 0) ||
+      (feed_kind_ == FeedKind::tracking && !next.field("quoris_version").empty());
+  if (!announces_padding && next.has_run_since(census_, "bitfield")) {
+    may_have_padded_ = true;
+    if (role_ == Role::target) gap_ = "has run BITFIELD";
   }
   if (const std::string_view gap = next.gap_since(census_); !gap.empty()) gap_ = gap;
   census_ = std::move(next);
@@ -242,9 +248,11 @@ void Side::await_flush_interval() const {
 bool Side::is_blind() const {
   if (feed_kind_ == FeedKind::none || !census_.has_command_statistics()) return true;
   if (feed_kind_ == FeedKind::tracking) return false;
-  // No probe covers evictions, modules, or a flush through another Quoris node.
-  const auto is_of_module = [](const auto& each) { return glob_match("*.*", each.first); };
-  return census_.sum("evicted_keys") > 0 || std::ranges::any_of(census_.calls(), is_of_module) ||
+  // No probe covers evictions, modules, arrays, or a flush through another Quoris node.
+  const auto is_unprobed = [](const auto& each) {
+    return glob_match("*.*", each.first) || each.first == "vadd" || each.first.starts_with("ar");
+  };
+  return census_.sum("evicted_keys") > 0 || std::ranges::any_of(census_.calls(), is_unprobed) ||
          !map_version_.empty();
 }
 

@@ -1,7 +1,8 @@
 // Side: the source or the target of a copy, with a feed from each of its masters.
 //
 // Invariant: unless is_blind(), each key that has changed between listen() and the last poll() was
-// marked, or take_gap() has a reason. The consumer groups and IDs of streams are the exception.
+// marked, or take_gap() has a reason. The exceptions are the consumer groups and IDs of streams,
+// and take_padding().
 #pragma once
 
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "tools/copy/census.h"
 #include "tools/copy/feed.h"
@@ -41,6 +43,10 @@ class Side {
 
   // Says why changes may have been missed since the last call; empty if none were.
   [[nodiscard]] std::string take_gap();
+
+  // Returns whether the source may have created or extended strings with zeros since the last call.
+  // Redis does that without a notification if OVERFLOW FAIL stops all writes of a BITFIELD.
+  [[nodiscard]] bool take_padding() { return std::exchange(may_have_padded_, false); }
 
   // Waits until a further flush would be announced.
   void await_flush_interval() const;
@@ -87,6 +93,7 @@ class Side {
   std::map<Client*, Feed> feeds_;
   Census census_;
   std::string_view gap_;  // a literal
+  bool may_have_padded_ = false;
   int64_t began_us_;
   uint64_t databases_ = 0;  // how many there are, once count_keys() has asked
   uint64_t disturbances_ = 0;

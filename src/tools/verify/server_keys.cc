@@ -112,7 +112,7 @@ Status ServerKeys::select(DbIndex db) {
   return selected || selected.error().message.starts_with("ERR") ? ok() : selected;
 }
 
-Status ServerKeys::scan(DbIndex db, const PageVisitor& visit) {
+Status ServerKeys::scan(DbIndex db, const PageVisitor& visit, std::string_view type) {
   for (const Client* shard : site_.masters()) {
     std::string cursor = "0";
     do {
@@ -122,7 +122,9 @@ Status ServerKeys::scan(DbIndex db, const PageVisitor& visit) {
       std::vector<std::string> names;
       Status done = site_.for_each_master([&](Client& master) -> Status {
         if (&master != shard) return ok();
-        Result<resp::Value> page = master.query({"SCAN", start, "COUNT", "1000"});
+        Result<resp::Value> page =
+            type.empty() ? master.query({"SCAN", start, "COUNT", "1000"})
+                         : master.query({"SCAN", start, "COUNT", "1000", "TYPE", type});
         if (!page) return page.error();
         if (page->items.size() != 2) return Error{Errc::corrupt, "SCAN has an unexpected reply"};
         cursor = page->items[0].text;

@@ -42,8 +42,8 @@ class ServerKeys {
   [[nodiscard]] Status select(DbIndex db);
 
   // May visit a key twice, and miss keys if the site is disturbed. The visitor may select another
-  // database.
-  [[nodiscard]] Status scan(DbIndex db, const PageVisitor& visit);
+  // database. A `type` selects keys, and needs Redis 6.
+  [[nodiscard]] Status scan(DbIndex db, const PageVisitor& visit, std::string_view type = {});
 
   // Sets the sizes that are missing.
   [[nodiscard]] Status estimate_sizes(std::span<KeyRead> keys);

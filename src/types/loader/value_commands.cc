@@ -21,7 +21,8 @@ void write_restore(std::string_view key, int64_t expire_at_ms, std::string value
 }
 
 ValueCommands::ValueCommands(std::string_view key, int64_t expire_at_ms,
-                             const ValueOutline& outline, CommandSink& out, types::stream::Counters counters)
+                             const ValueOutline& outline, CommandSink& out,
+                             types::stream::Counters counters)
     : key_(key), expire_at_ms_(expire_at_ms), type_(outline.type), out_(out) {
   if (type_ == Type::string) {
     out.command({"SET", key, ""});

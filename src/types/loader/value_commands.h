@@ -25,7 +25,8 @@ class ValueCommands {
  public:
   // Writes the first commands. REQUIRES: all arguments outlive this object.
   ValueCommands(std::string_view key, int64_t expire_at_ms, const ValueOutline& outline,
-                CommandSink& out, types::stream::Counters counters = types::stream::Counters::written);
+                CommandSink& out,
+                types::stream::Counters counters = types::stream::Counters::written);
 
   [[nodiscard]] Status add(const ValuePart& part);
   void finish();

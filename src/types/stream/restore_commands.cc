@@ -163,7 +163,8 @@ class StreamWriter final : public StreamCommands {
 }  // namespace
 
 std::unique_ptr<StreamCommands> begin_stream_commands(std::string_view key,
-                                                      const StreamValue& stream, CommandSink& out, Counters counters) {
+                                                      const StreamValue& stream, CommandSink& out,
+                                                      Counters counters) {
   return std::make_unique<StreamWriter>(key, stream, out, counters);
 }
 

@@ -26,6 +26,7 @@ class StreamCommands {
 // `stream` provides everything but the entries.
 // REQUIRES: the key does not exist, and all arguments outlive the result.
 [[nodiscard]] std::unique_ptr<StreamCommands> begin_stream_commands(
-    std::string_view key, const store::StreamValue& stream, CommandSink& out, Counters counters = Counters::written);
+    std::string_view key, const store::StreamValue& stream, CommandSink& out,
+    Counters counters = Counters::written);
 
 }  // namespace quoris::types::stream
