@@ -116,6 +116,7 @@ class Standalone(TwoSites):
         call(site[0], "DEL", "document")
         catch_up(redis, site[0])
         self.assertIn("lacks the command JSON.SET", ask(site[0], "FAILOVER"))
+        self.assertIn("lacks the command JSON.SET", info_of(site[0])["master_failover_problem"])
         call(redis, "REPLICAOF", "NO", "ONE")
         self.link(site, [redis])
         wait_until(lambda: ask(site[-1], "FAILOVER") == "+OK", "the sync is known", PATIENCE_S)
@@ -128,6 +129,7 @@ class Standalone(TwoSites):
         call(site[0], "FAILOVER", "TIMEOUT", 50)
         self.assertEqual(call(site[0], "INCR", "n"), 1)
         self.assertIn("timeout", info_of(site[0])["master_failover_problem"])
+        await_field(site[-1], "master_failover_problem", "the timeout")
 
         await_field(site[0], "master_failover_state", "no-failover")
         call(site[0], "FAILOVER")
@@ -140,6 +142,8 @@ class Standalone(TwoSites):
             self.assertEqual(call(site[-1], "GET", "n"), b"1")
             call(site[-1], "FAILOVER", "ABORT")
             self.assertEqual(writer.read().value, 2)
+        for node in site:
+            await_field(node, "master_failover_problem", "FAILOVER ABORT was sent")
         await_field(site[0], "master_failover_state", "no-failover")
 
         call(site[0], "FAILOVER", "TO", "127.0.0.1", target.port, "FORCE", "TIMEOUT", 50)
@@ -148,6 +152,8 @@ class Standalone(TwoSites):
         self.assertRegex(ask(site[0], "INCR", "n"), "^-READONLY")
         target.process.send_signal(signal.SIGCONT)
         await_roles([target], site)
+        for node in site:
+            self.assertNotIn("master_failover_problem", info_of(node))
         self.assert_same(site[0], target)
 
     def test_a_fail_back_saves_exactly_the_diverged_writes(self):
@@ -210,6 +216,7 @@ class Safeguards(TwoSites):
         self.link([source], [target])
         call(source, "CONFIG", "SET", "replica-read-only", "no")
         self.assertIn("both sites would take writes", ask(source, "FAILOVER"))
+        self.assertIn("both sites would take writes", info_of(source)["master_failover_problem"])
         call(source, "CONFIG", "SET", "replica-read-only", "yes")
         for problem, remedy in (("WRONGPASS", "on >secret +psync +replconf +ping"),
                                 ("NOPERM", "+failover")):

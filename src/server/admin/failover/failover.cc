@@ -35,6 +35,7 @@ void Failover::begin_turn() {
   const topology::ClusterMap& map = node_.runtime.cluster()->map();
   if (std::exchange(seen_, map.version) == map.version) return;
   const std::optional<SwitchoverSetting> setting = switchover_in(map);
+  if (setting && setting->node != node_.runtime.cluster()->number()) problem_.clear();
   apply(setting ? setting->phase : Switchover::none);
   notice_demotion();
 }
@@ -49,6 +50,7 @@ void Failover::apply(Switchover phase) {
 
 void Failover::notice_demotion() {
   const bool was_following = std::exchange(is_following_, node_.runtime.upstream().is_active());
+  if (was_following != is_following_) problem_.clear();
   if (was_following || !is_following_) return;
   has_followed_ = true;
   if (!QUORIS_PLANTED("roles: clients keep waiting at a demoted site")) stranded_.release();
@@ -75,7 +77,9 @@ void Failover::abort_if_abandoned() {
   if (problem_.empty() && QUORIS_PLANTED("roles: a crashed node's pause never ends")) return;
   QUORIS_REACHED("roles: an abandoned switchover is aborted");
   is_aborting_ = true;
-  cluster.propose(abort_switchover(cluster.map()), [this](const member::ProposalResult& result) {
+  const std::string reason = problem_.empty() ? "the node that got FAILOVER has failed" : problem_;
+  const auto change = abort_switchover(cluster.map(), reason);
+  cluster.propose(change, [this](const member::ProposalResult& result) {
     is_aborting_ = false;
     if (result.kind != member::ProposalResult::Kind::applied) return;
     node_.runtime.log().write(LogLevel::notice, "FAILOVER did not complete; writes have resumed");
@@ -106,6 +110,10 @@ void Failover::end_attempt(std::string problem) {
   }
   if (node_.runtime.cluster() != nullptr) return abort_if_abandoned();
   apply(Switchover::none);
+}
+
+void Failover::note_refusal(std::string_view error) {
+  problem_ = error.substr(error.find(' ') + 1);
 }
 
 Status Failover::set_role(const std::optional<SourceSetting>& source) {
@@ -147,7 +155,10 @@ void Failover::write_state(InfoWriter& out) const {
 }
 
 void Failover::write_more_info(InfoWriter& out) const {
-  if (!problem_.empty()) out.add("master_failover_problem", problem_);
+  const member::Member* const cluster = node_.runtime.cluster();
+  const std::string problem =
+      problem_.empty() && cluster != nullptr ? abort_reason_in(cluster->map()) : problem_;
+  if (!problem.empty()) out.add("master_failover_problem", problem);
   const store::JournalStatus status = node_.journal.last_status();
   if (status.header.former.size() > 1) {
     out.add(kFormerIdsField, format_former_ids(status.header.former));

@@ -42,6 +42,8 @@ class Failover {
   void begin(const FailoverRequest& request, SwitchoverAttempt::Begun begun = {});
   // Destroys this node's attempt. Unless the site is demoted, writes resume.
   void end_attempt(std::string problem);
+  // Keeps the error with which this node has refused to hand over or to take over, for INFO.
+  void note_refusal(std::string_view error);
 
   // Demotes or promotes a standalone node durably. After an error its role is unchanged.
   [[nodiscard]] Status set_role(const std::optional<SourceSetting>& source);
@@ -77,7 +79,7 @@ class Failover {
   StrandedClients stranded_{node_};
   std::unique_ptr<SwitchoverAttempt> attempt_;
   std::unique_ptr<DivergedTail> tail_;
-  std::string problem_;  // why this node's last attempt was aborted
+  std::string problem_;  // why this node has last refused or aborted a switchover
   LogIndex seen_{0};
   bool is_aborting_ = false;
   bool is_following_ = false;

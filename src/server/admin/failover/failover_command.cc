@@ -81,7 +81,6 @@ std::string failover_role_error(Modules& node) {
 std::string admit_failover(Modules& node, FailoverArguments& parsed) {
   constexpr const char* kNoFollowers = "ERR FAILOVER requires connected replicas.";
   FailoverRequest& request = parsed.request;
-  if (std::string error = failover_role_error(node); !error.empty()) return error;
   const auto followers = node.followers->list();
   if (followers.empty()) return kNoFollowers;
   if (request.is_forced && (request.timeout_ms == 0 || !parsed.host)) {
@@ -105,7 +104,7 @@ std::string admit_failover(Modules& node, FailoverArguments& parsed) {
 }
 
 void abort_failover(NodeContext& context) {
-  constexpr const char* kReason = "FAILOVER ABORT was sent";
+  static constexpr const char* kReason = "FAILOVER ABORT was sent";
   Failover& failover = *context.node().failover;
   if (context.node().runtime.cluster() == nullptr) {
     if (!failover.is_waiting()) {
@@ -125,7 +124,7 @@ void abort_failover(NodeContext& context) {
     if (*error == kTooLateToAbort && QUORIS_PLANTED("roles: ABORT undoes the demotion")) {
       return begin_promotion(map);
     }
-    return abort_switchover(map);
+    return abort_switchover(map, kReason);
   };
   change_map(context, {step}, {}, [&failover, error](const ChangeDone& done) {
     if (error->empty()) failover.end_attempt(kReason);
@@ -166,7 +165,10 @@ class CheckedFailover final : public Job {
   }
 
   void answer(const std::string& problem) {
-    finish(problem.empty() ? "+OK\r\n" : "-ERR FAILOVER can't begin: " + problem + "\r\n");
+    if (problem.empty()) return finish("+OK\r\n");
+    const std::string error = "ERR FAILOVER can't begin: " + problem;
+    node_.failover->note_refusal(error);
+    finish("-" + error + "\r\n");
   }
 
   Modules& node_;
@@ -186,8 +188,12 @@ void handle_failover(NodeContext& context) {
   Modules& node = context.node();
   FailoverArguments parsed;
   std::string error = parse_failover(context, parsed);
-  if (error.empty()) error = admit_failover(node, parsed);
+  if (error.empty()) error = failover_role_error(node);
   if (!error.empty()) return context.reply().error(error);
+  if (const std::string refusal = admit_failover(node, parsed); !refusal.empty()) {
+    node.failover->note_refusal(refusal);
+    return context.reply().error(refusal);
+  }
   if (node.runtime.cluster() != nullptr && !may_query_members(context)) return;
   node.runtime.log().write(LogLevel::warning, "FAILOVER requested by client {}",
                            context.session().stream().peer_address());

@@ -95,6 +95,8 @@ class PromotionRequest final : public Job {
     // Redis answers its FAILOVER with OK, and only logs this.
     if (is_current)
       runtime().log().write(LogLevel::warning, "FAILOVER: not taking over: {}", error);
+    // A mismatch is also the good answer to a source's probe.
+    if (error != kFailoverIdMismatch) node_.failover->note_refusal(error);
     refuse(error);
   }
 
@@ -106,7 +108,10 @@ class PromotionRequest final : public Job {
     member::Member* const cluster = runtime().cluster();
     if (cluster == nullptr) {
       const Status promoted = node_.failover->set_role(std::nullopt);
-      return promoted ? serve() : refuse("ERR " + promoted.error().message);
+      if (promoted) return serve();
+      const std::string error = "ERR " + promoted.error().message;
+      node_.failover->note_refusal(error);
+      return refuse(error);
     }
     cluster->propose(begin_promotion(cluster->map()),
                      [self = self_.ref()](const member::ProposalResult& /*result*/) {

@@ -89,7 +89,10 @@ void SwitchoverAttempt::check() {
   if (is_overdue() && !is_forced_) problem = "no replica caught up before the timeout";
   if (is_in_map_) {
     const auto setting = switchover_in(node_.runtime.cluster()->map());
-    if (!setting || setting->attempt != number_) problem = "a command or another node has ended it";
+    if (!setting || setting->attempt != number_) {
+      problem = abort_reason_in(node_.runtime.cluster()->map());
+      if (problem.empty()) problem = "a command or another node has ended it";
+    }
   }
   if (!problem.empty()) outcome_ = std::move(problem);
 }

@@ -1,6 +1,7 @@
 // SwitchoverSetting: the value of the map's source setting between FAILOVER and the demotion.
 //
 //   "none attempt:phase:node"
+//   "none attempt:reason"      after an abort; the reason is quoted, without spaces and colons
 //
 // Other readers see a cluster without a source. Sharing the setting makes the demotion, an abort
 // and REPLICAOF exclude each other. Pure.
@@ -8,6 +9,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "server/runtime/runtime.h"
 
@@ -25,6 +28,9 @@ struct SwitchoverSetting {
                                                       const SwitchoverSetting& setting);
 
 // Without a switchover the change is a no-op, which is still refused if `map` is stale.
-[[nodiscard]] topology::GuardedSetting abort_switchover(const topology::ClusterMap& map);
+[[nodiscard]] topology::GuardedSetting abort_switchover(const topology::ClusterMap& map, std::string_view reason);
+
+// Returns why the last switchover was aborted, or an empty string.
+[[nodiscard]] std::string abort_reason_in(const topology::ClusterMap& map);
 
 }  // namespace quoris::server
