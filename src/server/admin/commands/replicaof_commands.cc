@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/conditions/table.h"
 #include "cluster/member/member.h"
 #include "command/args.h"
 #include "command/errors.h"
@@ -14,6 +15,7 @@
 #include "server/admin/failover/failover.h"
 #include "server/admin/modules.h"
 #include "server/admin/sentinel/foreign_sentinels.h"
+#include "server/admin/verdict/node_conditions.h"
 #include "server/exec/exec.h"
 #include "server/exec/node_context.h"
 #include "server/interop/jobs/job.h"
@@ -26,6 +28,21 @@ namespace quoris::server {
 namespace {
 
 namespace errors = command::errors;
+
+// Returns why REPLICAOF NO ONE needs FORCE, or an empty string.
+std::string promotion_error(Modules& node) {
+  if (node.runtime.is_copying_source()) return std::string(kPromotionWhileLoading);
+  if (std::string error = node.replicaof.missing_data_error(); !error.empty()) return error;
+  // Any other site only undoes a REPLICAOF that has changed nothing, as in Redis.
+  const bool is_declared =
+      node.runtime.settings().is_given("replicaof") || node.failover->keeps_role();
+  if (!is_declared || !node_conditions(node).has(Condition::standby_never_synced)) return {};
+  const member::Member* const cluster = node.runtime.cluster();
+  if (cluster != nullptr && is_loading_from_source(cluster->map()))
+    return std::string(kPromotionWhileLoading);
+  return "ERR this standby is empty, and has not synced with its source. Wait for "
+         "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
+}
 
 }  // namespace
 
@@ -42,12 +59,9 @@ void handle_replicaof(NodeContext& context) {
     return context.reply().error(errors::wrong_arity(context.command().full_name));
   }
   if (node.failover->is_waiting()) return context.reply().error(kReplicaofDuringFailover);
-  if (ends && !is_forced && node.runtime.is_copying_source()) {
-    return context.reply().error(kPromotionWhileLoading);
-  }
-  if (const std::string error = node.replicaof.missing_data_error();
-      ends && !is_forced && !error.empty()) {
-    return context.reply().error(error);
+  if (ends && !is_forced) {
+    if (const std::string error = promotion_error(node); !error.empty())
+      return context.reply().error(error);
   }
   const std::string source = fmt::format("{} {}", context.argument(1), context.argument(2));
   SettingValues wanted;

@@ -1,0 +1,57 @@
+"""A site without a whole copy is promoted only by FORCE."""
+
+import socket
+
+from support.fixtures.replicaof import info_of
+from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow
+from support.harness import need_quoris, start_quoris, wait_until
+
+
+def setUpModule():
+    need_quoris()
+
+
+def promote(server, *options):
+    with server.client() as client:
+        return client.raw("REPLICAOF", "NO", "ONE", *options).decode().strip()
+
+
+class Standalone(FollowingTest):
+    def node(self):
+        node = start_quoris()
+        self.addCleanup(node.stop)
+        return node
+
+    def closed_port(self):
+        reserved = self.enterContext(socket.socket())
+        reserved.bind(("127.0.0.1", 0))
+        return reserved.getsockname()[1]
+
+    def test_a_declared_standby_needs_a_sync(self):
+        site = self.site("--replicaof", f"127.0.0.1 {self.closed_port()}")
+        for node in site:
+            self.assertIn("has not synced", promote(node))
+        self.assertEqual(promote(site[0], "FORCE"), "+OK")
+        self.assertEqual(call(site[0], "INCR", "n"), 1)
+
+    def test_a_mistyped_address_can_be_undone(self):
+        node = self.site()[0]
+        for count in 1, 2:  # without keys, and with one
+            call(node, "REPLICAOF", "127.0.0.1", self.closed_port())
+            self.assertEqual(promote(node), "+OK")
+            self.assertEqual(call(node, "INCR", "n"), count)
+
+    def test_the_target_shows_why_it_refused_the_failover_of_redis(self):
+        source, node = self.redis("--databases", "32"), self.site()[0]
+        follow(node, source)
+        catch_up(node, source)
+        with source.client() as client:
+            client.pipeline([("SELECT", 20), ("SET", "skipped", 1)])
+        catch_up(node, source)
+        call(source, "FAILOVER")
+        wait_until(lambda: "lacks data" in info_of(node).get("master_failover_problem", ""),
+                   "the refusal is shown", PATIENCE_S)
+
+
+class OnePartition(Standalone):
+    NODES = 3
