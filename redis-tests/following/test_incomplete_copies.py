@@ -22,6 +22,13 @@ class Standalone(FollowingTest):
         self.addCleanup(node.stop)
         return node
 
+    def incomplete_standby(self):
+        source, site = self.redis("--databases", "32"), self.site()
+        with source.client() as client:
+            client.pipeline([("SELECT", 20), ("SET", "skipped", 1)])
+        follow(site[0], source)
+        return source, site
+
     def closed_port(self):
         reserved = self.enterContext(socket.socket())
         reserved.bind(("127.0.0.1", 0))
@@ -41,12 +48,19 @@ class Standalone(FollowingTest):
             self.assertEqual(promote(node), "+OK")
             self.assertEqual(call(node, "INCR", "n"), count)
 
+    def test_missing_data_passes_down_a_chain(self):
+        source, first = self.incomplete_standby()
+        second, third = self.site(), self.node()
+        follow(second[0], first[-1])
+        follow(third, second[-1])
+        catch_up(third, source)
+        for node in *second, third:
+            self.assertIn("lacks data of its source (already at the source", promote(node))
+        follow(third, self.redis())
+        self.assertEqual(promote(third), "+OK", "after a whole copy")
+
     def test_the_target_shows_why_it_refused_the_failover_of_redis(self):
-        source, node = self.redis("--databases", "32"), self.site()[0]
-        follow(node, source)
-        catch_up(node, source)
-        with source.client() as client:
-            client.pipeline([("SELECT", 20), ("SET", "skipped", 1)])
+        source, (node, *_) = self.incomplete_standby()
         catch_up(node, source)
         call(source, "FAILOVER")
         wait_until(lambda: "lacks data" in info_of(node).get("master_failover_problem", ""),

@@ -30,7 +30,7 @@ struct Copying {
   // Up to PSYNC; what the node asked for there.
   std::string greet() {
     source.accept();
-    const std::string handshake = request({"PING"}) + request({"REPLCONF", "quoris", "1"}) +
+    const std::string handshake = request({"PING"}) + request({"REPLCONF", "quoris", "2"}) +
                                   request({"CLUSTER", "COUNTKEYSINSLOT", "0"}) +
                                   request({"REPLCONF", "listening-port", "6379"}) +
                                   request({"REPLCONF", "capa", "eof", "capa", "psync2"}) +

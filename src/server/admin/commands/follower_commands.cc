@@ -73,6 +73,7 @@ void handle_replconf(NodeContext& context) {
     }
     FollowerHandshake& handshake = followers.handshake(session);
     if (command::is(name, "quoris")) {
+      handshake.knows_missing_line = parse_uint64(value).value_or(0) >= 2;
       handshake.identity = source_identity(context.node().runtime.cluster(), session);
       return context.reply().simple(handshake.identity);
     }

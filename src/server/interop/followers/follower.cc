@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/host_port.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
@@ -34,6 +35,12 @@ std::string_view reason_not_to_serve(JournalOutcome outcome) {
            "repl-backlog-disk-size";
   }
   return "the journal has been reset, or this server is not in sync with its own source";
+}
+
+std::string missing_line(const FullCopy& copy) {
+  constexpr size_t kCauseBytesMax = 200;
+  if (copy.missing_data().empty()) return {};
+  return "+MISSING " + quote_for_display(copy.missing_data().substr(0, kCauseBytesMax)) + "\r\n";
 }
 
 }  // namespace
@@ -125,7 +132,9 @@ void Follower::await_copy() {
   parts_.runtime.log().write(LogLevel::notice,
                              "follower {} gets a full sync of {} bytes at offset {}", name(),
                              copy_->snapshot().size(), offset_);
-  send(fmt::format("+FULLRESYNC {} {}\r\n${}\r\n", id_, offset_, copy_->snapshot().size()));
+  send(fmt::format("+FULLRESYNC {} {}\r\n{}${}\r\n", id_, offset_,
+                   handshake_.knows_missing_line ? missing_line(*copy_) : "",
+                   copy_->snapshot().size()));
   phase_ = Phase::sending_snapshot;
   advance_after(0);
 }

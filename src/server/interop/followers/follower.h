@@ -36,6 +36,7 @@ struct FollowerHandshake {
   std::string host = {};  // empty: the connection's address
   uint16_t port = 0;
   bool knows_psync2 = false;
+  bool knows_missing_line = false;  // +MISSING may precede a snapshot
   bool wants_only_functions = false;
   bool is_valkey_9 = false;   // or later
   std::string identity = {};  // the reply to REPLCONF quoris, which only Quoris sends

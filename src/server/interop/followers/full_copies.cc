@@ -5,6 +5,7 @@
 #include "base/units.h"
 #include "server/interop/followers/full_copy.h"
 #include "server/interop/followers/standby_cut.h"
+#include "server/interop/replicaof/replicaof.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -56,7 +57,8 @@ std::shared_ptr<FullCopy> FullCopies::acquire(SessionId client, std::string_view
       .directory = directory != nullptr ? directory->path() : runtime.values().data_dir,
       .tail_factor = tail_factor_,
       .read_bytes_max = parts_.storage.budget().journal_lag,
-      .on_progress = on_progress_};
+      .on_progress = on_progress_,
+      .find_missing_data = [this] { return parts_.replicaof.status().missing_data; }};
   return copies_.emplace_back(
       std::make_shared<FullCopy>(runtime, parts_.exports, parts_.journal, std::move(options)));
 }

@@ -61,6 +61,7 @@ void FullCopy::write(std::string_view bytes) {
 
 void FullCopy::on_cut(const CopyPoint& point) {
   point_ = point;
+  missing_data_ = options_.find_missing_data();
   read_tail();
 }
 

@@ -30,6 +30,8 @@ class FullCopy final : private SnapshotExport::Sink {
     uint64_t tail_factor = 1;
     uint64_t read_bytes_max = 0;        // of one read of the journal
     std::function<void()> on_progress;  // must not destroy the copy
+    // Returns what this site lacks of its own source's data now.
+    std::function<std::string()> find_missing_data;
   };
 
   FullCopy(Runtime& runtime, Exports& exports, JournalClient& journal, Options options);
@@ -45,6 +47,9 @@ class FullCopy final : private SnapshotExport::Sink {
   [[nodiscard]] bool can_serve(std::string_view id, rdb::Dialect dialect) const;
 
   [[nodiscard]] const CopyPoint& point() const { return point_; }
+
+  // Returns what the site lacked when the snapshot began, or an empty string.
+  [[nodiscard]] const std::string& missing_data() const { return missing_data_; }
 
   [[nodiscard]] persistence::SpillFile& snapshot() { return snapshot_; }
 
@@ -80,6 +85,7 @@ class FullCopy final : private SnapshotExport::Sink {
   rdb::Dialect dialect_;
   Options options_;
   CopyPoint point_;
+  std::string missing_data_;
   persistence::SpillFile snapshot_;
   persistence::SpillFile tail_;
   uint64_t unchecked_bytes_ = 0;  // written since the free space was last checked

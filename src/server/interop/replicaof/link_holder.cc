@@ -253,6 +253,13 @@ void LinkHolder::begin_snapshot(uint64_t major_version) {
   memory_.source_time_ms = 0;
   keys_ = major_version_ = 0;
   left_out_before_ = left_out_.total();
+  if (const std::string& missing = link_->missing_at_source(); !missing.empty()) {
+    runtime_.log().write(LogLevel::warning,
+                         "the source is a standby that lacks data (NOT TAKEN {}). That data is "
+                         "missing here too; see the source's log",
+                         missing);
+    note_missing(missing);
+  }
   replayer_->begin_snapshot(FullCopyId::of(source_.generation, ++memory_.copies, major_version));
 }
 
@@ -278,7 +285,7 @@ void LinkHolder::end_snapshot(const StreamPlace& place, const rdb::FileReader& s
           : fmt::format(". Data that could not be applied was skipped and is missing here (count "
                         "by kind: {}). Copy that data another way if you need it",
                         left_out_.counts()));
-  if (left_out_.total() == left_out_before_) memory_.missing_data.clear();
+  if (left_out_.total() == left_out_before_) memory_.missing_data = link_->missing_at_source();
   runtime_.set_copying_source(false);
   unmark_loaded_node(runtime_, parts_.storage);
   // Without a journal, a standalone node can't resume on this data after a restart either.

@@ -74,7 +74,7 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
     greetings_.push_back(std::move(login));
   }
   greetings_.push_back({"PING"});
-  greetings_.push_back({"REPLCONF", "quoris", "1"});
+  greetings_.push_back({"REPLCONF", "quoris", "2"});
   // Apart from Quoris, only a node of a Redis Cluster answers with a number.
   greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
   greetings_.push_back(
@@ -316,6 +316,12 @@ void SourceLink::take_psync_answer(std::string_view line) {
 // "$1234", or "$EOF:" and what stands at its end.
 void SourceLink::take_header(std::string_view line) {
   constexpr std::string_view kMarked = "$EOF:";
+  if (line.starts_with("+MISSING ")) {
+    const auto words = split_arguments(line);
+    missing_at_source_ =
+        "already at the source: " + shown_line(words ? std::string_view(words->back()) : line);
+    return;
+  }
   if (line.starts_with(kMarked) && line.size() == kMarked.size() + kMarkSize) {
     mark_ = line.substr(kMarked.size());
   } else {

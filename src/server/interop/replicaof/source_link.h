@@ -110,6 +110,9 @@ class SourceLink final : private ConnectHandler {
 
   [[nodiscard]] const Peer& peer() const { return peer_; }
 
+  // Returns what the source's snapshot lacks by its own account, or an empty string.
+  [[nodiscard]] const std::string& missing_at_source() const { return missing_at_source_; }
+
   enum class State : uint8_t { connecting, greeting, waiting, snapshot, settling, stream, ended };
 
   [[nodiscard]] State state() const { return state_; }
@@ -182,6 +185,7 @@ class SourceLink final : private ConnectHandler {
   std::unique_ptr<StagedSnapshot> staged_;  // null: it is loaded as it arrives
   std::unique_ptr<SnapshotLoader> loader_;
   Progress progress_;
+  std::string missing_at_source_;
   std::string mark_;   // what stands behind it, if its length isn't known
   std::string tail_;   // the last bytes that came, as many as the mark has
   std::string ahead_;  // what came behind it
