@@ -324,6 +324,10 @@ Route Router::send_whole(Route route, PartitionIndex partition, Session& session
                          resp::ReplyWriter& reply) {
   const member::OrderedWork work = request_work(session, partition, command, arguments, key);
   if (route == Route::in_place) {
+    // A segment appends to the journal once per write, and a bundle only once.
+    if (storage_.outbox().text() != nullptr && partitions() == 1 &&
+        bundles_.begin(session, command, arguments)) [[unlikely]]
+      return Route::primary;
     if (run_in_place(session, work, command, arguments, key, reply)) return route;
     if (may_block(command, arguments)) {
       block(session, partition, command, arguments);

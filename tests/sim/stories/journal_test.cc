@@ -94,6 +94,43 @@ TEST_CASE("journal: a write at ONE is served only when a quorum has it", "[sim][
   });
 }
 
+TEST_CASE("journal: a pipeline of writes at the primary is one change", "[sim][stories]") {
+  Followed f;
+  Connection& local = f.cluster.connect(kSequencer);
+  const std::vector<std::string> writes(8, "INCR x");
+  std::string values;  // that the follower gets, with a semicolon after each transaction
+  f.reader.set_listener([&values](const auto& commands) {
+    for (const auto& words : commands) {
+      if (words.front() == "SET") values += words[2];
+    }
+    if (!values.empty() && values.back() != ';') values += ';';
+  });
+  SECTION("unless another command would have to wait behind it") {
+    std::vector<std::string> mixed = writes;
+    mixed.emplace_back("MGET y z");
+    local.send_pipeline(mixed);
+    CHECK_THAT(local.replies(), Catch::StartsWith("1, 2, 3, 4, 5, 6, 7, 8, "));
+    CHECK(local.info_field("request_bundles") == 0);
+  }
+  SECTION("which runs once, whether a failover keeps or loses it") {
+    const bool is_lost = GENERATE(false, true);
+    const Hold& hold = is_lost ? f.cluster.hold<data::Change>(kSequencer, kReplicas)
+                               : f.cluster.hold<data::Acknowledgements>(kReplica1, {kSequencer});
+    const Hold& other = f.cluster.hold<data::Change>(kSequencer, {kReplica2});
+    local.send_pipeline(writes);
+    REQUIRE_FALSE(local.has_reply());
+    f.cluster.set_primary("x", kReplica1);
+    f.cluster.release(hold);
+    f.cluster.release(other);
+    CHECK(local.replies() == "1, 2, 3, 4, 5, 6, 7, 8");
+    CHECK(local.info_field("request_bundle_commands") == 8);
+  }
+  f.client.expect("INCR x", "9");
+  CHECK(f.reader.sees("x", "9"));
+  CHECK(values == "1;2;3;4;5;6;7;8;9;");
+  CHECK(f.reader.full_copies() == 1);
+}
+
 TEST_CASE("journal: the owner confirms only bytes that equal its own", "[sim][stories]") {
   tell("journal: a replica's bytes are served unchecked", [] {
     Site owner(1);

@@ -28,6 +28,9 @@ constexpr size_t kBundleReadsMax = 16;
 // An expansion costs a round trip. So the connection then sends this many commands singly.
 constexpr uint64_t kUnbundledCommands = 4096;
 
+// At the primary, fewer writes save less than a request costs.
+constexpr size_t kLocalBundleWritesMin = 8;
+
 // A larger command gains little, and is charged to its connection by its own size.
 bool has_one_key_and_is_small(const command::Command& command, Bundles::Arguments arguments) {
   size_t bytes = 0;
@@ -41,6 +44,25 @@ bool ends_bundle(const command::Command& command) {
   return command.may_change_data() &&
          (spec.rank == WriteRank::push || spec.group == command::CommandGroup::geo) &&
          !QUORIS_PLANTED("bundles: a push does not end its bundle");
+}
+
+// Returns true if the buffered commands are all writes that fit one bundle, or begin with a full
+// one. Any other command behind the bundle could not run in place.
+bool has_run_of_writes(Session& session, const command::CommandTable& table,
+                       const BatchableWrites& writes) {
+  const size_t count =
+      std::min<size_t>(session.input_end() - session.next_command(), SegmentJournal::kCommandsMax);
+  if (count < kLocalBundleWritesMin) return false;
+  const resp::RequestReader& reader = session.reader();
+  for (size_t i = 0; i < count; ++i) {
+    const auto arguments = reader.arguments(reader.commands()[session.progress.executed + i]);
+    const command::Command* const one = table.find(arguments.front());
+    if (one == nullptr || !writes.contains(*one) || ends_bundle(*one) ||
+        !has_one_key_and_is_small(*one, arguments)) {
+      return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -87,7 +109,8 @@ bool Bundles::is_suitable(const Session& session) const {
          session.next_command() >= session.bundles_from &&
          parts_.runtime.client_mode(session.port) != ClusterClientMode::slots &&
          !parts_.storage.outbox().is_open() && !parts_.shared.tracer().is_between() &&
-         !replication.requests().is_primary(PartitionIndex{0}) &&
+         (!replication.requests().is_primary(PartitionIndex{0}) ||
+          parts_.storage.outbox().text() != nullptr) &&
          (replication.supports(topology::Feature::bundles) ||
           QUORIS_PLANTED("bundles: an older release gets a bundle"));
 }
@@ -110,6 +133,12 @@ bool Bundles::has_suitable_successor(Session& session) const {
 bool Bundles::begin(Session& session, const command::Command& command, Arguments arguments) {
   if (ends_bundle(command) || !has_suitable_successor(session) || !is_suitable(command) ||
       !has_one_key_and_is_small(command, arguments) || !is_suitable(session)) {
+    return false;
+  }
+  member::Requests& requests = parts_.shared.replication().requests();
+  if (requests.is_primary(PartitionIndex{0}) &&
+      !has_run_of_writes(session, parts_.runtime.commands(), writes_) &&
+      !requests.is_behind_request(PartitionIndex{0}, raw(session.id()))) {
     return false;
   }
   commands_max_ =

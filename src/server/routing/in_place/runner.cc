@@ -28,6 +28,8 @@ namespace {
 // No command runs in place behind an ordinary request, so a client that never stops sending would
 // never run in place again. After this many such commands it waits once for all its replies.
 constexpr uint16_t kDetoursMax = 256;
+// A bundle may have been that request, so this many further commands are not bundled.
+constexpr uint64_t kUnbundledAfterDetours = 16'384;
 
 // As a request, a large command runs after its query buffer was freed, and can wait for room.
 bool is_too_large_in_place(InPlaceRunner::Arguments arguments) {
@@ -202,6 +204,8 @@ std::optional<member::LocalRun> InPlaceRunner::admit(Session& session,
              ++session.detours >= kDetoursMax) {
     QUORIS_REACHED("server: a connection waits in order to run in place again");
     session.detours = 0;
+    if (parts_.storage.outbox().text() != nullptr)
+      session.bundles_from = session.next_command() + kUnbundledAfterDetours;
     parts_.replies.hold(session);
   }
   return run;
