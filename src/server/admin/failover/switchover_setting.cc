@@ -47,7 +47,8 @@ topology::GuardedSetting set_switchover(const topology::ClusterMap& map,
                   setting.phase == Switchover::sealed ? "sealed" : "pausing", raw(setting.node)));
 }
 
-topology::GuardedSetting abort_switchover(const topology::ClusterMap& map, std::string_view reason) {
+topology::GuardedSetting abort_switchover(const topology::ClusterMap& map,
+                                          std::string_view reason) {
   constexpr size_t kReasonBytesMax = 512;
   topology::GuardedSetting change = while_source_unchanged(map, std::string(kSourceSetting), {});
   const std::optional<SwitchoverSetting> setting = switchover_in(map);

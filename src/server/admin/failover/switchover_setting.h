@@ -28,7 +28,8 @@ struct SwitchoverSetting {
                                                       const SwitchoverSetting& setting);
 
 // Without a switchover the change is a no-op, which is still refused if `map` is stale.
-[[nodiscard]] topology::GuardedSetting abort_switchover(const topology::ClusterMap& map, std::string_view reason);
+[[nodiscard]] topology::GuardedSetting abort_switchover(const topology::ClusterMap& map,
+                                                        std::string_view reason);
 
 // Returns why the last switchover was aborted, or an empty string.
 [[nodiscard]] std::string abort_reason_in(const topology::ClusterMap& map);

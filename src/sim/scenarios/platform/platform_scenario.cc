@@ -2,7 +2,7 @@
 //
 // Each round is one action of the platform. The action must finish, every member must become ready,
 // green must return, and every acknowledged write must be there. The last round destroys a node.
-// With a standby, each round acts on one of the two sites.
+// With a standby, each round acts on one of the two sites, and none may cause a full sync.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/platform/platform.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/scenarios/standby/site_checkers.h"
 
 namespace quoris::sim {
 
@@ -93,6 +94,8 @@ class PlatformScenario final : public Scenario {
     options.partitions = options.is_growable ? 2 : 4;
     standby_world_ = std::make_unique<World>(options, world());
     standby_world_->add_observer(*this);
+    checkers_[0] = std::make_unique<SiteCheckers>(context(), world());
+    checkers_[1] = std::make_unique<SiteCheckers>(context(), *standby_world_);
     const auto report = [this](const std::string& text) { fail("at the standby, " + text); };
     Fleet& fleet = sites_.emplace_back(*standby_world_, steps_, report, &sites_.front()).fleet;
     fleet.declare("replicaof",
@@ -110,6 +113,10 @@ class PlatformScenario final : public Scenario {
   }
 
   void poll() {
+    for (const auto& checkers : checkers_) {
+      if (!checkers) continue;
+      for (const std::string& text : checkers->complaints()) fail(text);
+    }
     if (const std::string obstacle = steps_.advance(); !obstacle.empty()) fail(obstacle);
     world().queue().schedule(kPollUs, [this] { poll(); });
   }
@@ -135,6 +142,9 @@ class PlatformScenario final : public Scenario {
     }
     const PlatformAction& action = draw_action();
     rounds_.push_back(fmt::format("{}{}", action.scenario, is_at_standby ? " (standby)" : ""));
+    // These checkers assume one machine for each member.
+    if (standby_world_ && action.queue == &Platform::clone)
+      checkers_[is_at_standby ? 1 : 0]->stop();
     std::invoke(action.queue, platform);
     check_recovery();
     steps_.then([this] { begin_round(); });
@@ -168,6 +178,8 @@ class PlatformScenario final : public Scenario {
     if (level < LogLevel::notice || is_routine) return;
     if (log_.size() == kQuotedLinesMax) log_.pop_front();
     log_.push_back(fmt::format("\n    {} us, {}: {}", world().now_us(), address_of(machine), line));
+    if (!rounds_.empty() && line.find(" gets a full sync ") != std::string_view::npos)
+      fail("a needless full sync");
   }
 
   void fail(std::string_view text) {
@@ -177,8 +189,9 @@ class PlatformScenario final : public Scenario {
 
   SimRng rng_ = world().rng_for("rounds of the platform");
   StepQueue steps_{world().queue()};
-  std::unique_ptr<World> standby_world_;  // null without a standby
-  std::deque<PlatformSite> sites_;        // the source comes first
+  std::unique_ptr<World> standby_world_;                   // null without a standby
+  std::deque<PlatformSite> sites_;                         // the source comes first
+  std::array<std::unique_ptr<SiteCheckers>, 2> checkers_;  // by site; null without a standby
   bool is_cache_ = false;
   std::vector<std::string> rounds_;
   std::deque<std::string> log_;  // the end of this round's logs

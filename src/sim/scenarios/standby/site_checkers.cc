@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace quoris::sim {
 
 namespace {
@@ -16,11 +18,23 @@ void bind_watcher(World& site, data::Watcher* watcher) {
 }  // namespace
 
 SiteCheckers::SiteCheckers(const Scenario::Context& context, World& site)
-    : site_(site), losses_(site, {.policy = context.options.appendfsync}) {
+    : site_(site),
+      is_first_(&site == &context.world),
+      losses_(site, {.policy = context.options.appendfsync}) {
   bind_watcher(context.world, first_watcher_);
   bind_watcher(site, data::Watcher::installed);
   for (Checker* checker : all_) site.add_observer(*checker);
-  context.world.add_observer(*this);  // only the first site's observers see the network
+  // Only the first site's observers see the network.
+  if (!is_first_) context.world.add_observer(*this);
+}
+
+void SiteCheckers::stop() {
+  bind_watcher(site_, nullptr);
+  const std::vector<Observer*> observers = site_.observers();
+  site_.remove_observers();
+  for (Observer* observer : observers) {
+    if (std::find(all_.begin(), all_.end(), observer) == all_.end()) site_.add_observer(*observer);
+  }
 }
 
 void SiteCheckers::on_delivered(HostId from, HostId to, std::string_view bytes) {
@@ -31,7 +45,8 @@ std::vector<std::string> SiteCheckers::complaints() const {
   std::vector<std::string> texts;
   for (const Checker* checker : all_) {
     for (const std::string& text : checker->complaints()) {
-      texts.push_back(fmt::format("{} at the second site: {}", checker->name(), text));
+      texts.push_back(fmt::format("{} at the {} site: {}", checker->name(),
+                                  is_first_ ? "first" : "second", text));
     }
   }
   return texts;

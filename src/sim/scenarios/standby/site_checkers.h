@@ -1,6 +1,6 @@
-// SiteCheckers: the checkers of consensus and replication, for a second site that is a cluster.
+// SiteCheckers: the checkers of consensus and replication, for one of two sites that is a cluster.
 //
-// The run's own checkers watch the first site.
+// The run's own checkers watch the first site, unless the scenario owns the machines.
 #pragma once
 
 #include <array>
@@ -22,8 +22,11 @@ namespace quoris::sim {
 
 class SiteCheckers final : private Observer {
  public:
-  // REQUIRES: no process has started.
+  // REQUIRES: no process has started, and the first site's checkers are made first.
   SiteCheckers(const Scenario::Context& context, World& site);
+
+  // Ends the checks, and keeps the complaints. REQUIRES: no observer is being called.
+  void stop();
 
   [[nodiscard]] std::vector<std::string> complaints() const;
 
@@ -31,6 +34,7 @@ class SiteCheckers final : private Observer {
   void on_delivered(HostId from, HostId to, std::string_view bytes) override;
 
   World& site_;
+  bool is_first_;
   data::Watcher* first_watcher_ = data::Watcher::installed;  // until the checkers below replace it
   Losses losses_;
   RaftChecker raft_{site_};
