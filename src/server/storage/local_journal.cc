@@ -80,6 +80,11 @@ store::Spools& LocalJournal::spools() {
 }
 
 void LocalJournal::on_text(const store::TextUnit& unit) {
+  if (unit.is_lost) [[unlikely]] {
+    runtime_.log().write(LogLevel::warning,
+                         "Followers need a full sync, because a large write could not be journalled "
+                         "for lack of memory. If this repeats, lower maxmemory or raise memory-limit");
+  }
   if (raw(storage_.store().partitions()) > 1) return spools().append(unit, runtime_.data_time_ms());
   if (status().header.generation != 0) append(unit, storage_.outbox().keeps_text());
 }
@@ -215,7 +220,7 @@ JournalOutcome LocalJournal::read(const JournalRequest& request, JournalAnswer& 
   if (!status().continues(request.id, request.offset)) return JournalOutcome::mismatch;
   if (request.offset < status().first) return JournalOutcome::trimmed;
   trimming_.note_read(request.offset);
-  if (!request.is_follower) trimming_.note_stored(request.offset);
+  if (request.floor) trimming_.note_stored(request.offset);
   const uint64_t length =
       std::min({request.bytes_max, kJournalReadBytesMax, status().end - request.offset});
   // A replica that lags far behind must not set the reader's pace.

@@ -31,8 +31,8 @@ std::string_view reason_not_to_serve(JournalOutcome outcome) {
   if (outcome == JournalOutcome::unsupported) return "not all nodes run Quoris 0.4 or later";
   if (outcome == JournalOutcome::unavailable) return "the journal is unavailable";
   if (outcome == JournalOutcome::trimmed) {
-    return "it has fallen behind the backlog, and needs a full sync. Raise repl-backlog-size or "
-           "repl-backlog-disk-size";
+    return "the backlog lacks its offset, so it needs a full sync. Unless a node has logged that a "
+           "write could not be journalled, raise repl-backlog-size or repl-backlog-disk-size";
   }
   return "the journal has been reset, or this server is not in sync with its own source";
 }

@@ -107,6 +107,7 @@ class DiskBacklog final : private ExpendableFiles {
   uint64_t next_warning_us_ = 0;
   bool is_copying_ = false;
   bool is_removing_ = false;
+  bool has_failed_ = false;  // to store the last bytes
   WeakSelf<DiskBacklog> self_{*this};
 };
 

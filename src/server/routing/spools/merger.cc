@@ -223,8 +223,9 @@ void SpoolMerger::interrupt(const store::SpoolGap& gap) {
   runtime_.log().write(
       LogLevel::warning,
       "Followers need a full copy, because writes of partition {} could not be journalled: they "
-      "exceeded replication-buffer-limit while waiting, or a flush or SWAPDB ran partition by "
-      "partition. If this repeats, raise that limit",
+      "exceeded replication-buffer-limit while waiting, one was too large for the free memory, "
+      "or a flush or SWAPDB ran partition by partition. If this repeats, raise that limit or "
+      "memory-limit",
       raw(gap.resume.partition));
   storage_.journal().skip();
 }
