@@ -464,6 +464,13 @@ ReadStatus RequestReader::commit(size_t count, const RequestLimits& limits) {
 }
 
 ReadStatus RequestReader::feed(std::string_view bytes, const RequestLimits& limits) {
+  // Doubling would copy a large input again. Under a limit, the buffer must grow in checked steps.
+  if (work_ == nullptr && bytes.size() > kCopySliceBytes && limits.buffer_max >= SIZE_MAX / 2) {
+    work_ = take_work();
+    work_->resize(bytes.size());
+    copy_bytes(work_->data, bytes);
+    return commit(bytes.size(), limits);
+  }
   ReadStatus status = ReadStatus::ok;
   while (!bytes.empty() && status == ReadStatus::ok) {
     const std::span<char> room = prepare();

@@ -138,7 +138,7 @@ class SpecialCases(AllWritesTest):
         (source,), follower = self.site("--maxmemory-policy", "volatile-random"), self.redis()
         follow(follower, source)
         with source.client() as client:
-            client.call("SET", "large", random.Random(SEED).randbytes(9 << 20))
+            client.call("SET", "large", random.Random(SEED).randbytes(33 << 20))
             client.pipeline([("SETEX", number, 1000, "value") for number in range(100)])
             client.call("CONFIG", "SET", "maxmemory", 1)
             wait_until(lambda: client.call("DBSIZE") == 1, "the keys are evicted")

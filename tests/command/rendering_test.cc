@@ -286,11 +286,11 @@ TEST_CASE("rendering: large values come in bounded commands", "[command]") {
   }
   pair.check();
   CHECK(pair.follower.command_bytes_max < 140'000);
-  const std::string value = std::string(size_t{9} << 20, 'v') + "end";
+  const std::string value = std::string(size_t{32} << 20, 'v') + std::string(200, 'e');
   pair.source.run({"SET", "s", value, "EX", "100"});
   pair.source.run({"SETRANGE", "r", "5000000", value});
   pair.check();
-  CHECK(pair.follower.command_bytes_max < (size_t{8} << 20) + 100);
+  CHECK(pair.follower.command_bytes_max < (size_t{32} << 20) + 100);
 }
 
 TEST_CASE("rendering: a change that no command expresses gives the whole value", "[command]") {
@@ -304,7 +304,9 @@ TEST_CASE("rendering: a change that no command expresses gives the whole value",
 
 TEST_CASE("rendering: a text that outgrows the memory is reported as lost", "[command]") {
   Pair pair;
-  pair.outbox.open_text().set_size_check([](size_t /*bytes*/) { return false; });
+  // The check runs when the text grows, and again when the batch is complete.
+  int grants = GENERATE(0, 1);
+  pair.outbox.open_text().set_size_check([&grants](size_t /*bytes*/) { return grants-- > 0; });
   CHECK(pair.source.run({"MSET", "a", std::string(size_t{3} << 20, 'v'), "b", "1"}) == "+OK");
   CHECK(pair.show().empty());
   CHECK(pair.units.at(0).is_lost);

@@ -21,8 +21,8 @@ constexpr uint64_t kOrdinaryCommandBytes = kMiB;
 // another. A transaction across partitions also has its steps and prepare records.
 constexpr uint64_t kBatchCopies = 2;
 constexpr uint64_t kBatchCopiesAtSequencer = 6;
-// A batch's text is also in the journal. Its own buffer is freed before the batch is copied.
-constexpr uint64_t kTextCopies = 1 + kBatchCopies;
+// A text is in the journal and in the encoded batch. Its own buffer is freed before the encoding.
+constexpr uint64_t kTextCopies = 2;
 // With many partitions it is also in the outbox and a spool, and twice on its way to the owner.
 constexpr uint64_t kSpooledTextCopies = kTextCopies + 4;
 
@@ -38,8 +38,11 @@ uint64_t heap_limit_of(Runtime& runtime) {
   return net_growth(limit, 16 * kMiB + limit / 32);
 }
 
-uint64_t peak_of_text(Storage& storage, uint64_t bytes) {
-  return bytes * (raw(storage.store().partitions()) > 1 ? kSpooledTextCopies : kTextCopies);
+uint64_t peak_of_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
+  // A cluster's backlog copies the text with its mutations, but only if they fit.
+  const bool is_in_backlog = runtime.cluster() != nullptr && 2 * bytes <= storage.budget().backlog;
+  return bytes * (raw(storage.store().partitions()) > 1 ? kSpooledTextCopies : kTextCopies) +
+         (is_in_backlog ? 2 * bytes : 0);
 }
 
 uint64_t written_bytes(const command::Command& command,
@@ -50,14 +53,14 @@ uint64_t written_bytes(const command::Command& command,
   return bytes;
 }
 
-MemoryNeed need_of_journalled_write(Storage& storage, uint64_t bytes) {
-  return {.allocated = bytes + peak_of_text(storage, bytes), .logged = bytes};
-}
-
 }  // namespace
 
 uint64_t available_memory(Runtime& runtime, const Storage& storage) {
   return net_growth(heap_limit_of(runtime), storage.used_memory());
+}
+
+void release_free_pages_for(Runtime& runtime, uint64_t bytes) {
+  if (bytes > heap_limit_of(runtime) / 16) runtime.host().purge_allocator();
 }
 
 std::set<std::string_view> keys_named_by(const command::Command& command,
@@ -82,9 +85,9 @@ uint64_t script_memory_max(Runtime& runtime, Storage& storage) {
 
 bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   store::Outbox& outbox = storage.outbox();
-  // An effect is rendered before its mutation is in the batch.
-  const uint64_t batch = std::max<uint64_t>(outbox.open_bytes() * kBatchCopies, bytes);
-  return peak_of_text(storage, bytes) + batch <=
+  // An effect is rendered before its mutation is in the batch, so the complete batch asks again.
+  const uint64_t batch = std::max<uint64_t>(outbox.open_bytes(), bytes);
+  return peak_of_text(runtime, storage, bytes) + batch <=
          available_memory(runtime, storage) + outbox.open_text().bytes();
 }
 
@@ -97,19 +100,21 @@ bool CommandMemory::make_room(const MemoryNeed& need) {
 
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
   const auto fits = [this](const MemoryNeed& one) {
+    // A command that doesn't know its result yet may still be refused. It must not empty the cache.
+    const uint64_t spared = one.kept > 0 ? 0 : parts_.runtime.values().maxmemory / 2;
     return has_room(peak_of(one)) ||
-           evict_for(one, keys_named_by(parts_.command, parts_.arguments), may_evict(one));
+           evict_for(one, keys_named_by(parts_.command, parts_.arguments), may_evict(one), spared);
   };
   if (const store::CommandText* const text = parts_.storage.outbox().text();
       text != nullptr && need.logged > 0) {
     // A text without room is dropped, so followers never cause a refusal.
     MemoryNeed with_text = need;
-    with_text.allocated += peak_of_text(parts_.storage, text->bytes() + need.logged);
+    with_text.allocated +=
+        peak_of_text(parts_.runtime, parts_.storage, text->bytes() + need.logged);
     static_cast<void>(fits(with_text));
   }
   if (!fits(need)) return false;
-  // Pages that were freed in the last seconds would stay resident beside the new ones.
-  if (need.allocated > heap_limit_of(parts_.runtime) / 16) parts_.runtime.host().purge_allocator();
+  release_free_pages_for(parts_.runtime, need.allocated);
   return true;
 }
 
@@ -151,8 +156,9 @@ uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
 void CommandMemory::make_room_for_text() {
   const uint64_t bytes = written_bytes(parts_.command, parts_.arguments);
   if (bytes <= kOrdinaryCommandBytes || parts_.caller.in_exec()) return;
-  static_cast<void>(evict_for(need_of_journalled_write(parts_.storage, bytes),
-                              keys_named_by(parts_.command, parts_.arguments), may_evict_now()));
+  const std::set<std::string_view> named = keys_named_by(parts_.command, parts_.arguments);
+  const bool is_string = parts_.command.spec->group == command::CommandGroup::string;
+  evict_for_text(bytes, is_string && named.size() == 1, named);
 }
 
 void CommandMemory::make_room_for_text(const Transaction& transaction) {
@@ -165,8 +171,23 @@ void CommandMemory::make_room_for_text(const Transaction& transaction) {
   transaction.for_each([&](const command::Command& command, auto arguments) {
     named.merge(keys_named_by(command, arguments));
   });
-  static_cast<void>(
-      evict_for(need_of_journalled_write(parts_.storage, bytes), named, may_evict_now()));
+  evict_for_text(bytes, false, named);
+}
+
+// Beside its text, a value is in the store and in the encoded batch. The outbox has a third copy,
+// unless the value `is_borrowed` from the request.
+void CommandMemory::evict_for_text(uint64_t bytes, bool is_borrowed,
+                                   const std::set<std::string_view>& named) {
+  const uint64_t peak =
+      bytes * (is_borrowed ? 2 : 3) + peak_of_text(parts_.runtime, parts_.storage, bytes);
+  // Beyond this, a full sync of the followers costs less than the lost keys.
+  const uint64_t spared = parts_.runtime.values().maxmemory / 4;
+  // The smaller margin covers the allocator's size classes. The larger one also covers buffers that
+  // grow by doubling, and the further copies in a standby cluster.
+  for (const uint64_t margin : {bytes * (is_borrowed ? 3 : 4) / 2, bytes / 2}) {
+    if (evict_for({.allocated = peak + margin}, named, may_evict_now(), spared)) break;
+  }
+  release_free_pages_for(parts_.runtime, peak);
 }
 
 // --- replies -------------------------------------------------------------------------------------
@@ -239,7 +260,7 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
 
 // Spares the `named` keys. Unless eviction `is_allowed`, it only frees deleted values.
 bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string_view>& named,
-                              bool is_allowed) {
+                              bool is_allowed, uint64_t spared_bytes) {
   constexpr size_t kElementsPerStep = 1000;
   constexpr size_t kEvictionsPerBatch = 256;
   Runtime& runtime = parts_.runtime;
@@ -264,9 +285,7 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
   rule->is_locked = [&storage, &named](DbIndex db, std::string_view key) {
     return named.contains(key) || storage.is_locked(db, key);
   };
-  // A command that does not know its result yet may still be refused. It must not empty the cache.
-  const uint64_t spared = need.kept > 0 ? 0 : runtime.values().maxmemory / 2;
-  if (shortage() > std::min(evictable_bytes(*rule), net_growth(stored_bytes(), spared))) {
+  if (shortage() > std::min(evictable_bytes(*rule), net_growth(stored_bytes(), spared_bytes))) {
     return false;
   }
 
@@ -284,6 +303,8 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
     outbox.end();
     outbox.begin();
   }
+  // A standby needs the room before it receives the write, so they must not form one transaction.
+  if (may_end_batch && !outbox.open_batch().empty()) outbox.open_text().end_unit();
   return shortage() == 0;
 }
 

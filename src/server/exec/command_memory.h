@@ -30,6 +30,10 @@ struct Transaction;
 // Returns the bytes that the node can still allocate within `memory-limit`.
 [[nodiscard]] uint64_t available_memory(Runtime& runtime, const Storage& storage);
 
+// Called before a large allocation. Pages that were freed in the last seconds would otherwise stay
+// resident beside the new ones.
+void release_free_pages_for(Runtime& runtime, uint64_t bytes);
+
 // Returns the part of the free memory that one growing buffer may take, such as an undo log.
 [[nodiscard]] uint64_t working_memory_share(Runtime& runtime, Storage& storage);
 
@@ -84,12 +88,13 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] uint64_t peak_of_reply(uint64_t more_bytes) const;
 
   void make_room_for_text();
+  void evict_for_text(uint64_t bytes, bool is_borrowed, const std::set<std::string_view>& named);
 
   [[nodiscard]] bool may_evict_now() const;
   [[nodiscard]] bool may_evict(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t evictable_bytes(const store::EvictionRule& rule) const;
   [[nodiscard]] bool evict_for(const MemoryNeed& need, const std::set<std::string_view>& named,
-                               bool is_allowed);
+                               bool is_allowed, uint64_t spared_bytes);
 
   Parts parts_;
   uint64_t changes_before_;

@@ -34,7 +34,9 @@ uint64_t standby_limit(const SettingValues& values) {
   const uint64_t maxmemory = std::min(values.maxmemory, kHeadroomMax);
   if (maxmemory == 0) return limit - limit / 8;
   const uint64_t room = limit == 0 ? kHeadroomMax : limit - std::min(limit, maxmemory);
-  return maxmemory + std::min({headroom_of(values) / 2, room / 2, maxmemory});
+  // With less room than this, the source exceeds `memory-limit` too, so the limit is not enforced.
+  const uint64_t excess = std::max(room / 2, limit / 32);
+  return maxmemory + std::min({headroom_of(values) / 2, excess, maxmemory});
 }
 
 }  // namespace

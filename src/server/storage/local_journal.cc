@@ -81,9 +81,10 @@ store::Spools& LocalJournal::spools() {
 
 void LocalJournal::on_text(const store::TextUnit& unit) {
   if (unit.is_lost) [[unlikely]] {
-    runtime_.log().write(LogLevel::warning,
-                         "Followers need a full sync, because a large write could not be journalled "
-                         "for lack of memory. If this repeats, lower maxmemory or raise memory-limit");
+    runtime_.log().write(
+        LogLevel::warning,
+        "Followers need a full sync, because a large write could not be journalled "
+        "for lack of memory. If this repeats, lower maxmemory or raise memory-limit");
   }
   if (raw(storage_.store().partitions()) > 1) return spools().append(unit, runtime_.data_time_ms());
   if (status().header.generation != 0) append(unit, storage_.outbox().keeps_text());

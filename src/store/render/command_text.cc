@@ -17,6 +17,7 @@ namespace {
 constexpr std::string_view kUnitOpening = "*1\r\n$5\r\nMULTI\r\n";
 constexpr std::string_view kUnitClosing = "*1\r\n$4\r\nEXEC\r\n";
 constexpr size_t kLengthLineMax = 1 + kInt64TextMax + 2;
+constexpr size_t kUncheckedTextBytes = size_t{2} << 20;
 
 char* put_line_end(char* at) {
   *at++ = '\r';
@@ -55,7 +56,11 @@ size_t CommandText::end_unit() {
 }
 
 size_t CommandText::join_units() {
-  if (end_unit() < 2 || size_ > kLargeItemBytes) return ended_.size();
+  const size_t units = end_unit();
+  if (size_ > kUncheckedTextBytes && size_check_ && !size_check_(size_)) [[unlikely]] {
+    for (EndedUnit& ended : ended_) ended.unit.is_lost = true;
+  }
+  if (units < 2 || size_ > kLargeItemBytes) return units;
   const auto is_plain = [](const TextUnit& one) { return !one.is_global && !one.is_lost; };
   auto last = ended_.begin();
   for (const EndedUnit& next : std::span(ended_).subspan(1)) {
@@ -138,11 +143,10 @@ void CommandText::word(std::string_view word) {
 }
 
 char* CommandText::reserve(size_t bytes) {
-  constexpr size_t kUncheckedBytes = size_t{2} << 20;
   const size_t size = size_ + bytes;
   if (size > bytes_.size()) [[unlikely]] {
     bool& is_lost = open_.unit.is_lost;
-    is_lost = is_lost || (size > kUncheckedBytes && size_check_ && !size_check_(size));
+    is_lost = is_lost || (size > kUncheckedTextBytes && size_check_ && !size_check_(size));
     if (is_lost) return nullptr;
     grow(bytes);
   }

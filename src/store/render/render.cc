@@ -17,8 +17,9 @@ namespace quoris::store {
 
 namespace {
 
-// A longer string is continued by further commands.
-constexpr size_t kRenderedStringBytes = size_t{8} << 20;
+// A longer string is continued by further commands. These form a transaction, for which a follower
+// needs twice the memory.
+constexpr size_t kRenderedStringBytes = size_t{32} << 20;
 
 // The text of a number or an element, without allocation.
 class WordText {

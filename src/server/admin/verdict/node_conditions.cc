@@ -157,6 +157,8 @@ void find_source_faults(Modules& node, RaisedConditions& found) {
   // A site with keys stays ready: it may have restarted while its source is down.
   if (!link.is_up() && link.replication_id.empty() && is_site_empty(node))
     found.raise(Condition::standby_never_synced);
+  if (link.problem.starts_with("OOM") && !node.storage.memory_limit().refuses_writes())
+    raise_with_problem(Condition::standby_memory_full);
   if (link.needs_operator) raise_with_problem(Condition::standby_stopped);
   if (link.phase == SourceStatus::Phase::syncing) {
     raise_with_problem(Condition::standby_syncing);

@@ -202,7 +202,7 @@ void DiskBacklog::copy_from(const std::string& id, uint64_t offset) {
                   .id = id,
                   .offset = offset,
                   .bytes_max = std::max(kBacklogCopyBytesMin, storage_.budget().journal_lag / 2),
-.floor = has_failed_ ? std::nullopt : std::optional(offset)},
+                  .floor = has_failed_ ? std::nullopt : std::optional(offset)},
                  [this, self = self_.ref(), offset, continues](JournalAnswer&& answer) {
                    if (self.get() == nullptr) return;
                    const store::JournalStatus& journal = answer.status;
@@ -229,8 +229,8 @@ void DiskBacklog::store(uint64_t offset, bool continues, JournalAnswer answer) {
               },
           .done =
               [this, is_behind](const Status& status) {
-has_failed_ = !status;
- if (status) return copy_after(is_behind ? 0 : kBacklogGatherUs);
+                has_failed_ = !status;
+                if (status) return copy_after(is_behind ? 0 : kBacklogGatherUs);
                 const bool is_full = status.error().code == Errc::no_space;
                 if (is_full) remove_all();
                 copy_after(is_full ? kBacklogFullPauseUs : kUsPerSecond);

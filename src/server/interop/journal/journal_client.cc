@@ -83,6 +83,7 @@ void JournalClient::send(JournalRequest request, Done done) {
   std::string local = storage_.journal().read_unconfirmed(request);
   RemoteRequestWriter writer(RemoteRequestKind::journal, ForwardedCaller("", ""));
   writer.word(encode_fields(request));
+  std::string().swap(request.bytes);  // the owner may be this node, and run the request at once
   replication->requests().submit(
       {.connection =
            request.action == JournalRequest::Action::read ? kJournalReadLane : kJournalWriteLane,

@@ -8,6 +8,7 @@
 #include "base/stream.h"
 #include "server/connection/connections.h"
 #include "server/connection/session.h"
+#include "server/exec/command_memory.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -99,6 +100,7 @@ InnerClient::~InnerClient() {
 }
 
 void InnerClient::flush() {
+  constexpr size_t kUnsentKeptBytesMax = size_t{2} << 20;
   while (session_ != nullptr && sent_ < unsent_.size()) {
     const std::span<char> room = session_->read_buffer();
     if (room.empty()) {  // resume_reading() follows
@@ -109,6 +111,11 @@ void InnerClient::flush() {
     std::copy_n(unsent_.data() + sent_, count, room.data());
     sent_ += count;
     session_->on_read(count);
+  }
+  if (unsent_.capacity() > kUnsentKeptBytesMax) {
+    const size_t bytes = unsent_.size();
+    std::string().swap(unsent_);
+    release_free_pages_for(runtime_, bytes);
   }
   unsent_.clear();
   sent_ = 0;

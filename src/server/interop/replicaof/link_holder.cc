@@ -73,6 +73,8 @@ void LinkHolder::tick() {
     checkpoint_ns_ = now_ns();
     if (replayer_->has_room()) replayer_->add_checkpoint();
     if (link_) link_->tick();
+    // Only an append lets a cluster's journal drop the applied bytes, whose memory the link awaits.
+    if (is_streaming() && link_->memory_shortage() > 0 && stream_.is_idle()) take_piece({});
     acknowledge();
   }
   advance();
@@ -383,6 +385,12 @@ SourceStatus LinkHolder::status() const {
   const SourceLink::Progress progress = link_ ? link_->progress() : SourceLink::Progress();
   std::string problem = stop_reason_.empty() ? replayer_->problem() : stop_reason_;
   if (problem.empty()) problem = stream_.problem();
+  const uint64_t shortage = is_streaming() ? link_->memory_shortage() : 0;
+  if (problem.empty() && shortage > 0) {
+    problem =
+        fmt::format("OOM a large write of the source needs {} MB more than memory-limit leaves",
+                    shortage / kMiB + 1);
+  }
   // A client that waits for the source's offset must then be able to promote this cluster.
   const uint64_t applied = is_flagged() ? 0 : replayer_->offset();
   return {.generation = source_.generation,

@@ -8,6 +8,7 @@
 
 #include "base/units.h"
 #include "command/errors.h"
+#include "server/exec/command_memory.h"
 #include "server/exec/exec.h"
 #include "server/exec/flush_log.h"
 #include "server/exec/link_gate.h"
@@ -99,7 +100,9 @@ void LocalApplier::run_group(Session& session) {
     offset = stream_.taken() - (commands.back().end - end);
     database = feed_.database();
   }
+  const uint64_t bytes = offset - applied_;
   commit(offset, database);
+  if (bytes > kLargePieceBytes) release_free_pages_for(parts_.runtime, outbox.open_bytes());
   outbox.end();
   replies_.clear();
   reader_.drop(taken);
@@ -112,17 +115,45 @@ void LocalApplier::commit(uint64_t offset, uint64_t database) {
   LocalJournal& journal = parts_.storage.journal();
   if (!journal.status().is_on()) return;
   if (from >= piece_from) {
-    const JournalRequest append{
+    JournalRequest append{
         .action = JournalRequest::Action::append,
         .id = stream_.id(),
         .offset = from,
-        .bytes = piece_.substr(from - piece_from, offset - from),
+        .bytes = take_from_piece(from - piece_from, offset - from),
         .floor = offset - offset % store::StoredJournal::kChunkBytes,  // spares most header writes
         .database = stream_database(database)};
+    if (append.bytes.size() > kLargePieceBytes) skip_if_too_large(append);
     if (journal.serve(append).is_done()) return;
   }
   static_cast<void>(journal.serve({.action = JournalRequest::Action::stop}));
   events_.on_lost("the journal does not end where the stream continues");
+}
+
+// A large part takes the buffer along, so that it is freed before the batch is encoded.
+std::string LocalApplier::take_from_piece(size_t at, size_t count) {
+  if (count <= kLargePieceBytes) return piece_.substr(at, count);
+  std::string bytes = std::exchange(piece_, piece_.substr(at + count));
+  bytes.resize(at + count);
+  bytes.erase(0, at);
+  return bytes;
+}
+
+// The journal's bytes only serve this node's own followers. Without memory for them, the journal
+// begins again behind the write.
+void LocalApplier::skip_if_too_large(JournalRequest& append) const {
+  Storage& storage = parts_.storage;
+  const store::JournalStatus& now = storage.journal().status();
+  const uint64_t encoded = storage.outbox().open_bytes() + append.bytes.size();
+  if (encoded <= available_memory(parts_.runtime, storage)) return;
+  if (!now.header.is_following || now.header.id != append.id || now.end != append.offset) return;
+  parts_.runtime.log().write(LogLevel::warning,
+                             "a large write of the source was applied, but could not be journalled "
+                             "for lack of memory. If this standby has followers, they need a full "
+                             "sync. Raise memory-limit to avoid that");
+  append.action = JournalRequest::Action::reset;
+  append.offset += append.bytes.size();
+  append.floor.reset();
+  append.bytes = storage.journal().missing_data();
 }
 
 bool LocalApplier::take(const Planned& planned) {

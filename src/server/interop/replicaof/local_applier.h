@@ -45,6 +45,8 @@ class LocalApplier {
   [[nodiscard]] bool admits(uint32_t flags);
   void pause(std::string problem);
   void commit(uint64_t offset, uint64_t database);
+  [[nodiscard]] std::string take_from_piece(size_t at, size_t count);
+  void skip_if_too_large(JournalRequest& append) const;
 
   LinkParts parts_;
   StoredStream& stream_;

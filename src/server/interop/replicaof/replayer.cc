@@ -18,6 +18,13 @@ namespace {
 // Bounds what the journal must keep for the next holder. Less: more requests to all partitions.
 constexpr uint64_t kBytesPerCheckpoint = uint64_t{4} << 20;
 
+// Returns true if only the few commands that arrived with a large one keep its buffer allocated.
+bool pins_large_buffer(const resp::RequestReader& reader) {
+  constexpr size_t kTailBytesMax = size_t{64} << 10;
+  return !reader.commands().empty() && reader.buffered() <= kTailBytesMax &&
+         reader.memory() > kLargePieceBytes;
+}
+
 }  // namespace
 
 Replayer::Replayer(const LinkParts& parts, const SourceSetting& source, StoredStream& stream,
@@ -171,7 +178,7 @@ void Replayer::begin_stream(const LinkCheckpoint& start) {
 }
 
 void Replayer::play() {
-  while (reader_ && !is_halted_ && applier_.has_room()) {
+  while (reader_ && !is_halted_ && (applier_.has_room() || pins_large_buffer(*reader_))) {
     if (!reader_->commands().empty()) {
       play_command();
       continue;

@@ -15,6 +15,7 @@
 #include "cluster/topology/tls_ports.h"
 #include "resp/psync_reply.h"
 #include "resp/reply_writer.h"
+#include "server/exec/command_memory.h"
 #include "server/interop/replicaof/staged_snapshot.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -51,6 +52,14 @@ int64_t port_for_source(const SettingValues& values) {
 
 const std::string& host_for_source(const SettingValues& values) {
   return values.replica_announce_ip.empty() ? values.announce_host : values.replica_announce_ip;
+}
+
+// Returns how often a write is in memory at once. A standalone node has the request, the value and
+// the encoded batch, and can do without the journal. A cluster also has the journal's bytes, the
+// parcel and the request to the primary. Only SET spares the outbox a copy.
+uint64_t copies_of(const StreamFramer::Incomplete& write, bool is_cluster) {
+  if (write.is_transaction) return is_cluster ? 8 : 6;
+  return (is_cluster ? 6U : 3U) + (write.is_set ? 0U : 1U);
 }
 
 std::string shown_line(std::string_view line) {
@@ -132,8 +141,15 @@ void SourceLink::on_connected() {
   }
 }
 
+uint64_t SourceLink::memory_shortage() const {
+  const StreamFramer::Incomplete write = framer_.incomplete();
+  if (write.bytes <= kLargePieceBytes) return 0;
+  return net_growth(write.bytes * copies_of(write, runtime_.cluster() != nullptr),
+                    available_memory(runtime_, storage_) + write.memory);
+}
+
 bool SourceLink::wants_more() const {
-  if (state_ == State::stream) return taker_.has_room_for_stream();
+  if (state_ == State::stream) return taker_.has_room_for_stream() && memory_shortage() == 0;
   if (state_ == State::settling) return false;
   if (state_ == State::snapshot && is_all_there()) return false;
   if (state_ == State::snapshot && staged_) return true;
@@ -409,6 +425,10 @@ void SourceLink::take_stream(std::string_view bytes) {
                           .buffer_max = storage_.link_request_max()});
   StreamPiece piece = framer_.take();
   has_frequent_pings_ = has_frequent_pings_ || piece.time_ms != 0;
+  if (piece.bytes.size() > kLargePieceBytes) {
+    release_free_pages_for(runtime_,
+                           piece.bytes.size() * copies_of({}, runtime_.cluster() != nullptr));
+  }
   if (!piece.bytes.empty()) taker_.take_piece(std::move(piece));
   if (!added) fail(added.error().message);
 }

@@ -120,6 +120,9 @@ class SourceLink final : private ConnectHandler {
   // A snapshot is being given to the taker, or is about to be.
   [[nodiscard]] bool is_loading() const;
 
+  // Returns how many bytes the node lacks for the write that is arriving. The link waits for them.
+  [[nodiscard]] uint64_t memory_shortage() const;
+
   [[nodiscard]] uint64_t heard_ns() const { return heard_ns_; }
 
   // Of the snapshot. `total` is 0 where the source doesn't know it either.

@@ -174,7 +174,7 @@ void StoredStream::on_answer(JournalAnswer&& answer) {
 void StoredStream::complete() {
   JournalRequest& change = changes_.front();
   if (change.action == Action::follow) id_ = change.id;
-  if (change.action == Action::append) {
+  if (change.action == Action::append && !change.bytes.empty()) {
     stored_ += change.bytes.size();
     if (!recent_.empty() &&
         recent_.back().size() + change.bytes.size() <= resp::RequestReader::kReadSize) {

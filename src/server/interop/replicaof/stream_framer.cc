@@ -59,7 +59,10 @@ inline StreamFramer::Scan StreamFramer::scan_command(size_t bulk_max) {
     size_t at = scanned_;
     if (const Scan scan = scan_length('$', at, length); scan != Scan::done) return scan;
     if (length > bulk_max) return Scan::damaged;
-    if (buffer_.size() - at < length + 2) return Scan::incomplete;
+    if (buffer_.size() - at < length + 2) {
+      awaited_ = length + 2 - (buffer_.size() - at);
+      return Scan::incomplete;
+    }
     if (word_ == 0) read_name({buffer_.data() + at, length});
     if (word_ == 1 && name_ != Name::other) read_argument({buffer_.data() + at, length});
     scanned_ = at + length + 2;
@@ -69,6 +72,14 @@ inline StreamFramer::Scan StreamFramer::scan_command(size_t bulk_max) {
 }
 
 Status StreamFramer::add(std::string_view bytes, const resp::RequestLimits& limits) {
+  // A large argument gets a buffer of its own size, once a part of it has really arrived.
+  constexpr size_t kGrowthMax = 32;
+  constexpr size_t kTailBytes = size_t{128} << 10;
+  const size_t awaited = std::exchange(awaited_, 0);
+  if (awaited > kLargePieceBytes / 2 && awaited / kGrowthMax < buffer_.size() &&
+      buffer_.size() + awaited + kTailBytes > buffer_.capacity()) [[unlikely]] {
+    buffer_.reserve(buffer_.size() + awaited + kTailBytes);
+  }
   buffer_ += bytes;
   Scan scan = scan_command(limits.bulk_max);
   for (; scan == Scan::done; scan = scan_command(limits.bulk_max)) {
@@ -90,6 +101,17 @@ Status StreamFramer::add(std::string_view bytes, const resp::RequestLimits& limi
                  "one of its commands is larger than client-query-buffer-limit allows"};
   }
   return ok();
+}
+
+StreamFramer::Incomplete StreamFramer::incomplete() const {
+  constexpr std::string_view kSetName = "\r\n$3\r\nSET\r\n";
+  constexpr size_t kNameAt = 2;  // behind "*3" or "*5"
+  return {
+      .bytes = buffer_.size() + awaited_,
+      .memory = buffer_.capacity(),
+      .is_transaction = is_in_transaction_,
+      .is_set = buffer_.size() > kNameAt &&
+                command::is(std::string_view(buffer_).substr(kNameAt, kSetName.size()), kSetName)};
 }
 
 StreamPiece StreamFramer::take() {

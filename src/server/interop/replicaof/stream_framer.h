@@ -14,6 +14,9 @@
 
 namespace quoris::server {
 
+// A larger command or transaction is received only if the node has the memory for its copies.
+inline constexpr size_t kLargePieceBytes = size_t{2} << 20;
+
 // Whole commands and transactions, as the source has sent them.
 struct StreamPiece {
   std::string bytes{};
@@ -34,6 +37,16 @@ class StreamFramer {
   // Returns all that is complete, which may be nothing.
   [[nodiscard]] StreamPiece take();
 
+  // The command or transaction that has begun. REQUIRES: take() has followed the last add().
+  struct Incomplete {
+    size_t bytes = 0;   // including the announced rest of the current argument
+    size_t memory = 0;  // already allocated for it
+    bool is_transaction = false;
+    bool is_set = false;
+  };
+
+  [[nodiscard]] Incomplete incomplete() const;
+
  private:
   enum class Scan : uint8_t { done, incomplete, damaged };
   enum class Name : uint8_t { other, multi, exec, select, ping, replconf, publish };
@@ -47,6 +60,7 @@ class StreamFramer {
   size_t whole_ = 0;    // the bytes of buffer_ that take() returns
   size_t command_ = 0;  // where the current command begins
   size_t scanned_ = 0;
+  size_t awaited_ = 0;  // the bytes that the current argument lacks
   uint64_t words_ = 0;  // of the current command; 0: its header is incomplete
   uint64_t word_ = 0;
   Name name_ = Name::other;
