@@ -2,9 +2,14 @@
 
 import contextlib
 import os
+import re
+import select
 import signal
+import socket
+import socketserver
 import subprocess
 import tempfile
+import threading
 import unittest
 
 from support.datasets.all_types import FAR_MS, fill, fill_streams
@@ -21,6 +26,7 @@ from support.tls_server import Certificates, TlsServer
 
 LIBRARY = "#!lua name=%s\nredis.register_function('answer', function() return 42 end)"
 FORBIDDEN = ("SYNC", "PSYNC", "REPLCONF", "REPLICAOF", "CONFIG", "MIGRATE", "DEBUG", "MONITOR")
+FAILING = "BITFIELD %s OVERFLOW FAIL INCRBY u8 80 -1"
 # The permissions that docs/copy.md lists.
 READER = "~* &* +@read +@connection +@pubsub +info +time +cluster +function|list"
 WRITER = READER + " +@write +@transaction"
@@ -62,7 +68,41 @@ def everything(site):
     return found
 
 
+def stream_without_counters(server, key):
+    with server.client() as client:
+        info = client.call("XINFO", "STREAM", key, "FULL", "COUNT", 0)
+    stream = dict(zip(info[::2], info[1::2]))
+    groups = [dict(zip(group[::2], group[1::2])) for group in stream[b"groups"]]
+    return stream[b"entries"], stream[b"last-generated-id"], [
+        (group[b"name"], group[b"last-delivered-id"], group[b"pending"],
+         [consumer[1] for consumer in group[b"consumers"]]) for group in groups]
+
+
+@contextlib.contextmanager
+def with_shifted_clock(server, shift_s):
+    """Yields the address of a proxy that changes the replies to TIME."""
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self):
+            with socket.create_connection(("127.0.0.1", server.port)) as behind:
+                other = {self.request: behind, behind: self.request}
+                while data := (ready := select.select(other, [], [])[0][0]).recv(1 << 16):
+                    other[ready].sendall(re.sub(rb"(?<=^\*2\r\n\$10\r\n)\d{10}",
+                                                lambda now: b"%d" % (int(now[0]) + shift_s), data))
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as proxy:
+        threading.Thread(target=proxy.serve_forever, args=(0.01,)).start()
+        try:
+            yield "%s:%d" % proxy.server_address
+        finally:
+            proxy.shutdown()
+
+
 class CopyTest(ToolTest):
+    def redis_6(self):
+        if peers()[0].version != (6, 2):
+            self.skipTest("no Redis 6.2: run scripts/peers others")
+        return self.server(peers()[0].start)
+
     def redis(self, *arguments):
         server = self.server(start_oracle, *arguments)
         seed(server)
@@ -102,6 +142,11 @@ class CopyTest(ToolTest):
         self.assertEqual(self.tool.returncode, status, self.said())
         self.assertIn(says, self.said())
 
+    def repeat_until_it_ends(self, server, line):
+        with server.client() as client:
+            wait_until(lambda: client.call(*line.split()) and self.tool.poll() is not None,
+                       "it ends", DEADLINE_S, 0.01)
+
     def check_equal(self, source, target):
         one, other = everything(source), everything(target)
         self.assertEqual([key for key in {*one, *other} if one.get(key) != other.get(key)], [])
@@ -129,6 +174,40 @@ class Servers(CopyTest):
         call(source, "FUNCTION", "LOAD", LIBRARY % "new")
         change(source)
         self.finish(source, self.target)
+
+    def test_a_failed_bitfield_pads_keys_without_a_notification(self):
+        source = self.redis()
+        write(source, "BITFIELD stock SET u8 0 5", "SELECT 3", "SET key:1 1")
+        self.follow(source, self.target)
+        self.assertNotIn("BITFIELD", self.said())
+        write(source, FAILING % "new", FAILING % "stock", "SELECT 3", FAILING % "key:1")
+        self.finish(source, self.target)
+        self.assertEqual(call(self.target, "GET", "new"), bytes(11))
+        self.assertNotIn("comparing again", self.said())
+
+    def test_a_failed_bitfield_at_quoris_and_at_the_target(self):
+        source, target = self.target, self.server(start_oracle)
+        self.follow(source, target)
+        write(source, FAILING % "new")
+        self.wait(lambda: call(target, "EXISTS", "new"), "Quoris announces the key")
+        write(target, FAILING % "stray")
+        self.finish(source, target)
+
+    def test_no_overflow_fail_skips_the_check_of_lengths(self):
+        source = self.redis()
+        self.follow(source, self.target, "--no-overflow-fail")
+        write(source, "BITFIELD stock SET u8 80 5")
+        self.finish(source, self.target)
+        self.assertNotIn(b"cmdstat_strlen", call(source, "INFO", "commandstats"))
+
+    def test_a_bitfield_that_keeps_failing_rules_out_status_0(self):
+        source = self.redis()
+        self.follow(source, self.target)
+        write(source, FAILING % "new")
+        self.wait(lambda: "string lengths after BITFIELD" in self.said(), "it tells of the pause")
+        self.tool.terminate()
+        self.repeat_until_it_ends(source, FAILING % "new")
+        self.check_ends(1, "keeps running BITFIELD")
 
     def test_a_lost_feed_and_a_restarted_target(self):
         source = self.redis()
@@ -183,9 +262,7 @@ class Servers(CopyTest):
     def test_writers_that_go_on_rule_out_status_0(self):
         source = self.redis()
         self.begin("copy", url(source), url(self.target))
-        with source.client() as client:
-            wait_until(lambda: client.call("INCR", "busy") and self.tool.poll() is not None,
-                       "it gives up", DEADLINE_S, 0.01)
+        self.repeat_until_it_ends(source, "INCR busy")
         self.check_ends(1, 'key "busy"')
 
     def test_large_values_are_read_in_pages(self):
@@ -221,6 +298,23 @@ class Servers(CopyTest):
                 if peer.version >= (7, 0):
                     self.check_equal(source, target)
 
+    def test_streams_go_to_redis_6(self):
+        source, old = self.target, self.redis_6()
+        seed(source)
+        with source.client() as client:
+            fill_streams(client)
+        write(source, "XGROUP CREATE unused group $ MKSTREAM", "XDEL queue 2-1",
+              f"PEXPIREAT queue {FAR_MS}")
+        for _ in range(30):  # too large for a transaction
+            call(source, "XADD", "log", "*", "field", os.urandom(100_000))
+        self.copy(source, old, says="equal, with 45 keys")
+        for key in ("queue", "stream", "empty stream", "unused", "log"):
+            self.assertTrue(
+                stream_without_counters(old, key) == stream_without_counters(source, key), key)
+        self.assertGreater(call(old, "TTL", "queue"), 0)
+        self.quoris("backup", "--data-only", "--from", url(source), self.backup)
+        self.quoris("restore", self.backup, "--to", url(self.redis_6()), says="verified 45 keys")
+
     def test_an_unsupported_value_is_named(self):
         source = self.server(newest("redis").start)
         write(source, "SET plain 1", "VADD vectors VALUES 2 1 0 a")
@@ -236,7 +330,7 @@ class Services(CopyTest):
         certificates = Certificates()
         self.addCleanup(certificates.remove)
         certificates.make("server", by="ca")
-        source = self.redis(*without(*FORBIDDEN))
+        source = self.redis(*without(*FORBIDDEN, "MGET"))
         target = self.server(TlsServer, certificates, "--tls-auth-clients", "no")
         write(source, f"ACL SETUSER reader on >one {READER}")
         write(target, f"ACL SETUSER writer on >two {WRITER}")
@@ -257,6 +351,20 @@ class Services(CopyTest):
         self.check_flows(source, self.target)
         write(source, "XACK queue group 1-1", "SELECT 1", "FLUSHDB")
         self.finish(source, self.target)
+        self.assertNotIn(b"cmdstat_flush", call(self.target, "INFO", "commandstats"))
+
+    def test_follow_is_refused_unless_a_probe_proves_the_events(self):
+        source = self.redis(*without("CLIENT"))
+        before = everything(source)
+        self.copy(source, self.target, "--follow", status=2, says="no keyspace event for del, hset")
+        write(source, "CONFIG SET notify-keyspace-events EA", f"ACL SETUSER ann on >word {READER}")
+        # Without MULTI and DEL, a probe that went on would leave its key behind.
+        for rights, refused in (("+set", "a transaction"), ("+@transaction", "the probe key")):
+            write(source, f"ACL SETUSER ann {rights}")
+            self.quoris("copy", url(source, "ann:word@"), url(self.target), "--follow", status=2,
+                        says=f"{refused}: NOPERM")
+            self.assertEqual(everything(source), before)
+        self.assertEqual(call(self.target, "DBSIZE"), 0)
 
     def test_events_that_are_switched_off_meanwhile(self):
         source = self.redis(*without("CLIENT"), "--notify-keyspace-events", "EA")
@@ -299,19 +407,53 @@ class Checks(CopyTest):
                 self.quoris(tool, url(sentinel), url(self.target), status=2,
                             says="a sentinel port has no keys")
 
-    def test_check_warns_of_a_target_before_redis_7(self):
-        for peer in peers()[:2]:
-            is_old = peer.version < (7, 0)
-            said = self.copy(self.redis(), self.server(peer.start), "--check", status=int(is_old))
-            self.assertEqual("need Redis 7.0 at the target" in said, is_old, said)
+    def test_functions_need_redis_7(self):
+        source, old = self.redis(), self.redis_6()
+        call(source, "FUNCTION", "LOAD", LIBRARY % "library")
+        self.copy(source, old, status=2, says="WARNING: the source's functions need Redis 7.0")
+        self.assertEqual(call(old, "DBSIZE"), 0)
 
     def test_a_target_in_use_is_refused(self):
-        self.begin("copy", url(self.redis()), url(self.target), "--overwrite")
-        with self.target.client() as client:
-            wait_until(lambda: client.call("INCR", "busy") and self.tool.poll() is not None,
-                       "it refuses", DEADLINE_S, 0.01)
-        self.check_ends(2, "other clients are writing")
-        self.assertEqual(call(self.target, "KEYS", "*"), [b"busy"])
+        for target in (self.target, self.server(start_oracle, *without("CLIENT"))):
+            self.begin("copy", url(self.redis()), url(target), "--overwrite")
+            self.repeat_until_it_ends(target, "INCR busy")
+            self.check_ends(2, "other clients are writing")
+            self.assertEqual(call(target, "KEYS", "*"), [b"busy"])
+
+    def test_a_wrong_clock_is_refused(self):
+        source = self.redis()
+        with with_shifted_clock(source, 30) as ahead:
+            self.quoris("copy", ahead, url(self.target), status=2, says="ms apart")
+        with with_shifted_clock(self.target, -30) as behind:
+            self.quoris("copy", url(source), behind, status=2, says="ms apart")
+        self.assertEqual(call(self.target, "DBSIZE"), 0)
+
+    def test_missing_permissions_at_the_target_are_refused(self):
+        source = self.redis()
+        for command in ("set", "del", "scan", "multi", "exec"):
+            write(self.target, f"ACL SETUSER ann reset on >word {WRITER} -{command}")
+            self.quoris("copy", url(source), url(self.target, "ann:word@"), status=2,
+                        says=f"run the '{command}' command")
+        self.assertEqual(call(self.target, "DBSIZE"), 0)
+
+    def test_a_replica_is_no_source(self):
+        source = self.redis()
+        call(source, "REPLICAOF", "127.0.0.1", self.server(start_oracle, *without("PSYNC")).port)
+        self.copy(source, self.target, status=2, says="source: it is a replica")
+
+    def test_a_full_target_rules_out_status_0(self):
+        source = self.redis()
+        call(source, "EVAL", "for i = 1, 200 do redis.call('SETRANGE', i, 50000, 1) end", 0)
+        for policy, says in (("noeviction", "is refused: OOM"), ("allkeys-lru", "has evicted")):
+            target = self.server(start_oracle, "--maxmemory", "5mb", "--maxmemory-policy", policy)
+            self.copy(source, target, status=2, says=says)
+
+    def test_a_new_database_that_the_target_lacks(self):
+        source = self.redis("--databases", "20")
+        self.follow(source, self.target)
+        write(source, "SELECT 19", "SET far 1")
+        self.tool.terminate()
+        self.check_ends(2, "database 19 has keys")
 
     def test_check_lists_what_the_target_lacks(self):
         source = self.redis()
@@ -362,6 +504,24 @@ class Clusters(CopyTest):
         cluster = RedisCluster(self, spares=2)
         self.reshard_and_fail_over(cluster, cluster, self.target)
 
+    def test_refusals_with_a_redis_cluster(self):
+        cluster = RedisCluster(self, spares=1)
+        first, second, replica = cluster.nodes
+        cluster.replicate(replica, first)
+        self.copy(first, second, status=2, says="the same server or cluster")
+        other = self.redis()
+        write(other, "SELECT 1", "SET far 1")
+        self.copy(other, cluster, status=2, says="database 1 has keys")
+        self.assertEqual(call(cluster, "KEYS", "*"), [])
+        # The replica misses all keys, and then takes over.
+        write(replica, "CONFIG SET masterauth wrong", "CLIENT KILL TYPE master")
+        seed(cluster)
+        self.follow(cluster, self.target)
+        with self.frozen():
+            cluster.fail_over(first, replica)
+        self.check_ends(2, "of 41 keys left")
+        self.assertEqual(call(self.target, "DBSIZE"), 41)
+
     def test_into_a_valkey_cluster(self):
         cluster = RedisCluster(self, spares=2, start=newest("valkey").start)
         self.reshard_and_fail_over(cluster, self.server(), cluster)
@@ -374,6 +534,7 @@ class Clusters(CopyTest):
         cluster.wait_agreed(2)
         cluster.wait_formed()
         cluster.wait_settled()
+        self.copy(*cluster.nodes, status=2, says="the same server or cluster")
         source = cluster.nodes[0]
         seed(source)
         write(source, f"ACL SETUSER ann on >word {READER} +consistency +nodes", "SELECT 3",
@@ -381,6 +542,7 @@ class Clusters(CopyTest):
         self.begin("copy", f"redis://ann:word@127.0.0.1:{ports[0]}", url(self.target), "--follow")
         self.wait(lambda: "\nready: " in self.said(), "it is ready")
         change(source)
+        write(cluster.nodes[1], *(FAILING % f"key:{number}" for number in range(35, 45)))
         self.finish(source, self.target)
 
     def test_quoris_clusters_lose_the_given_nodes(self):

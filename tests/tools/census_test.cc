@@ -31,6 +31,8 @@ TEST_CASE("census: changes that no feed names are a gap", "[tools]") {
   CHECK(gap("", "cmdstat_swapdb:calls=1,usec=3") == "has swapped databases");
   CHECK(gap("cmdstat_flushdb:calls=1", "cmdstat_flushdb:calls=2") == "was flushed");
   CHECK(gap("cmdstat_info:calls=7", "cmdstat_info:calls=1") == "has reset its statistics");
+  CHECK(gap("cmdstat_info:calls=1", "cmdstat_info:calls=1") == "has reset its statistics");
+  CHECK(gap("", "cmdstat_pfdebug:calls=1") == "may have converted a HyperLogLog");
   CHECK(gap("master_replid:1", "master_replid:2") == "has restarted or failed over");
 }
 
@@ -42,6 +44,14 @@ TEST_CASE("census: one shard that comes back empty has lost its keys", "[tools]"
   CHECK_FALSE(census_with(report_of("c", 0)).has_lost_keys_since(before));
   const Census merged{.masters = {report_of("a", 150), report_of("b", 150)}};
   CHECK_FALSE(merged.has_lost_keys_since(before));
+}
+
+TEST_CASE("census: versions compare as numbers, and an unknown one counts as new", "[tools]") {
+  const auto is_old = [](const std::string& version) {
+    return Census{.masters = {report_of("a", 1, "redis_version:" + version)}}.is_older_than(6, 2);
+  };
+  for (const char* version : {"5.9.1", "6.0.20", "6.0"}) CHECK(is_old(version));
+  for (const char* version : {"6.2.0", "6.10.0", "10.0.0", ""}) CHECK_FALSE(is_old(version));
 }
 
 TEST_CASE("marks: a name counts once, and the limit drops all names", "[tools]") {

@@ -118,6 +118,7 @@ class CopyRun {
     phase_ = Phase::finishing;
     copier_.finish();
     if (done) done = drain();
+    if (done && may_be_padded_ && !is_blind()) done = repair_padding();
     if (done) done = repair_streams();
     if (done) done = copy_functions();
     const uint64_t deadline_us = now_us() + kPatienceUs;
@@ -139,7 +140,8 @@ class CopyRun {
     const bool was_blind = is_blind();
     if (was_blind) unswept_ = databases_;
     if (done && !unswept_.empty()) done = sweep();
-    if (done && may_be_padded_) done = repair_padding();
+    const bool was_padded = may_be_padded_;
+    if (done && was_padded) done = repair_padding();
     if (done) done = repair_streams();
     if (done) done = copy_functions();
     if (done) done = poll();
@@ -147,7 +149,8 @@ class CopyRun {
     if (done) done = repair_everywhere(target_.marks().take());
     if (done) done = poll();
     if (!unswept_.empty()) note_difference("not verified: " + last_gap_);
-    if (may_be_padded_) note_difference("not verified: the source keeps running BITFIELD");
+    if (was_padded || may_be_padded_)
+      note_difference("not verified: the source keeps running BITFIELD");
     if (is_blind() && !was_blind) note_difference("not verified: changes may have been missed");
     return done;
   }

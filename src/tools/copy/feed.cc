@@ -20,6 +20,19 @@ Client::Options feed_options(const Client& master) {
 
 }  // namespace
 
+Status try_transaction(Client& master) {
+  const auto replies = master.pipeline(2, [](Connection& connection) {
+    connection.send({"MULTI"});
+    connection.send({"EXEC"});
+  });
+  if (!replies) return replies.error();
+  for (const resp::Value& reply : *replies) {
+    const std::string_view error = resp::error_in(reply);
+    if (!error.empty()) return Error{Errc::unsupported, fmt::format("a transaction: {}", error)};
+  }
+  return ok();
+}
+
 Feed::Feed(const Client& master, Marks& marks)
     : client_(master.edge(), feed_options(master), master.on_wait()), marks_(marks) {}
 
@@ -76,6 +89,8 @@ Status Feed::probe_events(Client& master, const std::string& key) {
   const std::vector<std::vector<std::string_view>> writes = {
       {"set", key, "1"},       {"rpush", key, "1"},     {"sadd", key, "1"},
       {"hset", key, "1", "1"}, {"zadd", key, "1", "1"}, {"xadd", key, "*", "1", "1"}};
+  // Behind a refused MULTI, the writes would run one by one, and might leave the key behind.
+  if (Status allowed = try_transaction(master); !allowed) return allowed;
   probe_key_ = key;
   awaited_events_ = {"del"};
   for (const auto& words : writes) awaited_events_.emplace(words.front());

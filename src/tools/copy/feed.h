@@ -18,6 +18,9 @@ namespace quoris::tools::copying {
 
 enum class FeedKind : uint8_t { none, tracking, events };
 
+// Runs an empty transaction. Errc::unsupported: the server refuses it.
+[[nodiscard]] Status try_transaction(Client& master);
+
 class Feed {
  public:
   // `marks` outlives this.

@@ -56,14 +56,15 @@ Status check_clocks(Side& source, Side& target) {
 // The key doesn't exist, so none of these commands changes anything.
 Status check_permissions(Side& side, bool writes) {
   const std::string key = side.probe_key(0);
-  return side.named(side.site().with_key(key, [&](Client& node) {
+  return side.named(side.site().with_key(key, [&](Client& node) -> Status {
     Result<resp::Value> reply = node.query({"SCAN", "0", "COUNT", "1"});
     for (const char* command : {"DUMP", "PTTL", "EXISTS", "TYPE"}) {
       if (reply) reply = node.query({command, key});
     }
     if (reply && writes) reply = node.query({"SET", key, "1", "XX"});
     if (reply && writes) reply = node.query({"DEL", key});
-    return reply ? ok() : Status(reply.error());
+    if (!reply) return reply.error();
+    return writes ? try_transaction(node) : ok();
   }));
 }
 
