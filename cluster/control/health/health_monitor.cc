@@ -5,7 +5,9 @@
 
 #include "base/field_codec.h"
 #include "base/planted.h"
+#include "base/units.h"
 #include "cluster/control/event_log.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/node_numbers.h"
 
 namespace quoris::control {
@@ -39,6 +41,14 @@ constexpr size_t kProbePaddingBytes = 10'000;
 constexpr size_t kProbeBytesMax = 4'096;
 constexpr size_t kEthernetFrameBytes = 1'500;
 constexpr uint32_t kPaddedRoundTripMaxUs = 50'000;
+
+// Returns for how many rounds an fsync's duration is reported. A slow one counts only until the
+// next would have ended. Otherwise two stalls of an idle disk would add up to a verdict.
+uint64_t sync_sample_rounds(const Context& context, uint64_t sync_us) {
+  if (sync_us < topology::degraded_latency_us(context.map)) return kHealthWindow;
+  const uint64_t round_us = context.options.health.round_us(context.map.members.size());
+  return std::min<uint64_t>(kHealthWindow, 1 + (kUsPerSecond + sync_us) / round_us);
+}
 
 }  // namespace
 
@@ -114,7 +124,7 @@ void HealthMonitor::send_probes(const membership::Gossip& gossip) {
 void HealthMonitor::report() {
   HealthReport own = load_.report();
   own.conditions = conditions_;
-  if (round_ <= syncs_.round + kHealthWindow) {
+  if (round_ <= syncs_.round + sync_sample_rounds(context_, syncs_.last_us)) {
     own.sync_us = static_cast<uint32_t>(std::min<uint64_t>(syncs_.last_us, kUnreachableUs));
     own.awaits_syncs = syncs_.are_awaited;
   }

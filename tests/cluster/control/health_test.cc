@@ -91,6 +91,19 @@ TEST_CASE("health: a node that is short of CPU loses every role", "[health]") {
   CHECK_FALSE(test.has_a_role(index));
 }
 
+TEST_CASE("health: a slow disk degrades its node, but two stalls of an idle one don't",
+          "[health]") {
+  const uint64_t slow_syncs = GENERATE(2U, 7U);
+  HealthWorld test(3);
+  for (uint64_t second = 1; second <= 7; ++second) {
+    test.world.control(0).monitor().note_syncs(second, 3'000, true);
+    test.world.control(1).monitor().note_syncs(second, 3'000, true);
+    test.world.control(2).monitor().note_syncs(std::min(second, slow_syncs), 500'000, true);
+    test.world.advance_ms(1'250);
+  }
+  CHECK(test.mark_of(2) == (slow_syncs == 2 ? Degradation::none : Degradation::slow));
+}
+
 TEST_CASE("health: a node that loses large packets stays degraded until they pass", "[health]") {
   HealthWorld test(3);
   test.set_links_of(2, {.packet_bytes_max = 1'400});
