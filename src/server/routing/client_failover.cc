@@ -37,6 +37,11 @@ bool starts_new_work(const Session& session, const command::Command& command) {
          command.full_name == "multi" || command.full_name == "publish";
 }
 
+SessionId newest_session(Connections& connections) {
+  const std::vector<Session*> sessions = connections.clients().all();
+  return sessions.empty() ? SessionId{0} : sessions.back()->id();
+}
+
 }  // namespace
 
 void ClientFailover::update(bool is_isolated) {
@@ -45,8 +50,12 @@ void ClientFailover::update(bool is_isolated) {
                          topology::client_master(cluster.map()) == cluster.number();
   // A drain is no reason: clients behind a load balancer would see an error in a planned restart.
   const bool is_unfit = topology::is_degraded(cluster.map(), cluster.number());
-  was_master_ = is_master || (was_master_ && (is_unfit || is_isolated || !cluster.has_lease()));
-  Reason reason = was_master_ && !is_master && is_unfit ? Reason::replaced : Reason::none;
+  const bool is_in_trouble = is_unfit || is_isolated || !cluster.has_lease();
+  // Libraries stay at a former master while it serves them.
+  if (was_master_ && !is_master && !is_in_trouble) master_cutoff_ = newest_session(connections_);
+  was_master_ = is_master || (was_master_ && is_in_trouble);
+  const bool has_led_clients = was_master_ || master_cutoff_ != SessionId{0};
+  Reason reason = has_led_clients && !is_master && is_unfit ? Reason::replaced : Reason::none;
   const std::string_view drill =
       topology::drill_for(cluster.map(), cluster.number(), cluster.boot());
   const bool is_new_drill = !drill.empty() && drill != drill_;
@@ -59,8 +68,8 @@ void ClientFailover::update(bool is_isolated) {
   updates_ = std::exchange(reason_, reason) == reason && !is_new_drill ? updates_ + 1 : 0;
   const bool is_due = updates_ == 0 || (is_isolated && updates_ % kUpdatesPerGracePeriod == 0);
   if (!is_active() || !is_due) return;
-  const std::vector<Session*> sessions = connections_.clients().all();
-  const SessionId newest = sessions.empty() ? SessionId{0} : sessions.back()->id();
+  const SessionId newest =
+      reason == Reason::replaced && !was_master_ ? master_cutoff_ : newest_session(connections_);
   cutoff_ = updates_ == 0 ? newest : next_cutoff_;
   next_cutoff_ = newest;
 }
@@ -94,7 +103,7 @@ bool ClientFailover::disconnect(Session& session, const command::Command& comman
                                   : "another node has replaced this one as the master for clients");
   // The cluster client of node-redis reloads the topology after a redirect, but not after a
   // connection loss. Its standalone client fails the command in both cases.
-  const bool is_announced = was_master_ || reason_ == Reason::drill ||
+  const bool is_announced = was_master_ || reason_ != Reason::isolated ||
                             runtime_.client_mode(session.port) == ClusterClientMode::slots;
   if (is_announced && runtime_.reports_cluster_mode(session.port) &&
       session.library_name().starts_with("node-redis")) {

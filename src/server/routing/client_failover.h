@@ -1,5 +1,5 @@
-// ClientFailover: makes client libraries leave a node that is isolated, or that has lost the role
-// of client master because it is degraded.
+// ClientFailover: makes client libraries leave a node that is isolated, or that is degraded and
+// was their master.
 //
 // Libraries ignore -UNAVAILABLE, and silently reopen a connection that was closed while idle. They
 // look for another node when a connection is lost under a command. So this node closes the
@@ -63,6 +63,8 @@ class ClientFailover {
   std::string drill_;         // the last drill that named this process
   SessionId cutoff_{0};       // the newest session that has to go
   SessionId next_cutoff_{0};  // takes effect after the current grace period
+  // The newest session when this node last lost the role of master while it was healthy.
+  SessionId master_cutoff_{0};
 };
 
 }  // namespace quoris::server

@@ -89,6 +89,29 @@ TEST_CASE("client failover: a degraded master closes a library once, between tra
   CHECK_FALSE(is_closed_by_write(master, unnamed));
 }
 
+TEST_CASE("client failover: a former master that is degraded later closes its old libraries",
+          "[server]") {
+  ThreeMembers members;
+  DurableMachine& former = members.machine(0);
+  Client old = connect_library(former, "ioredis");
+  members.run(1'000);
+  auto& next = members.world.node(1).member();
+  const auto record = topology::record_client_master(next.map(), next.number());
+  REQUIRE(record.has_value());
+  next.propose(*record, [](const auto&... /*result*/) {});
+  members.run(1'000);
+  REQUIRE(topology::client_master(next.map()) == next.number());
+  Client later = connect_library(former, "ioredis");
+  former.send(old, {"INCR", "n"});
+  members.run(100);
+  CHECK(old.received() == ":1\r\n");
+
+  degrade(members, 0);
+  members.run(1'000);
+  CHECK(is_closed_by_write(former, old));
+  CHECK_FALSE(is_closed_by_write(former, later));
+}
+
 TEST_CASE("client failover: a connection that is never idle is closed behind its replies",
           "[server]") {
   ThreeMembers members;
