@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/units.h"
+#include "cluster/member/member.h"
 #include "server/connection/session.h"
 #include "server/connection/transaction.h"
 #include "server/exec/exec.h"
@@ -23,8 +24,9 @@ constexpr uint64_t kBatchCopies = 2;
 constexpr uint64_t kBatchCopiesAtSequencer = 6;
 // A text is in the journal and in the encoded batch. Its own buffer is freed before the encoding.
 constexpr uint64_t kTextCopies = 2;
-// With many partitions it is also in the outbox and a spool, and twice on its way to the owner.
-constexpr uint64_t kSpooledTextCopies = kTextCopies + 4;
+// With many partitions it is also in a spool and in the merge's batch. The copies on its way to the
+// owner replace those in the request and the outbox.
+constexpr uint64_t kSpooledTextCopies = kTextCopies + 2;
 
 // The code is not OOM, because that tells a client that nothing has happened.
 constexpr std::string_view kReplyOfWriteDropped =
@@ -100,10 +102,8 @@ bool CommandMemory::make_room(const MemoryNeed& need) {
 
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
   const auto fits = [this](const MemoryNeed& one) {
-    // A command that doesn't know its result yet may still be refused. It must not empty the cache.
-    const uint64_t spared = one.kept > 0 ? 0 : parts_.runtime.values().maxmemory / 2;
     return has_room(peak_of(one)) ||
-           evict_for(one, keys_named_by(parts_.command, parts_.arguments), may_evict(one), spared);
+           evict_for(one, keys_named_by(parts_.command, parts_.arguments), Purpose::command);
   };
   if (const store::CommandText* const text = parts_.storage.outbox().text();
       text != nullptr && need.logged > 0) {
@@ -180,12 +180,10 @@ void CommandMemory::evict_for_text(uint64_t bytes, bool is_borrowed,
                                    const std::set<std::string_view>& named) {
   const uint64_t peak =
       bytes * (is_borrowed ? 2 : 3) + peak_of_text(parts_.runtime, parts_.storage, bytes);
-  // Beyond this, a full sync of the followers costs less than the lost keys.
-  const uint64_t spared = parts_.runtime.values().maxmemory / 4;
   // The smaller margin covers the allocator's size classes. The larger one also covers buffers that
   // grow by doubling, and the further copies in a standby cluster.
   for (const uint64_t margin : {bytes * (is_borrowed ? 3 : 4) / 2, bytes / 2}) {
-    if (evict_for({.allocated = peak + margin}, named, may_evict_now(), spared)) break;
+    if (evict_for({.allocated = peak + margin}, named, Purpose::text)) break;
   }
   release_free_pages_for(parts_.runtime, peak);
 }
@@ -258,9 +256,23 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
   return bytes;
 }
 
-// Spares the `named` keys. Unless eviction `is_allowed`, it only frees deleted values.
+// Returns true if evicting from `db` also makes room at all replicas of the command's partition.
+bool CommandMemory::frees_replicas(DbIndex db, bool spans_partitions) const {
+  Runtime& runtime = parts_.runtime;
+  if (runtime.replication() == nullptr) return true;
+  if (!parts_.storage.owns(db)) return false;
+  const PartitionIndex own = runtime.layout().partition_of(parts_.caller.db);
+  const PartitionIndex other = runtime.layout().partition_of(db);
+  if (other == own || !spans_partitions) return other == own;
+  const auto& partitions = runtime.cluster()->map().partitions;
+  return std::ranges::all_of(partitions[raw(own)].replicas, [&](NodeNumber node) {
+    return topology::contains(partitions[raw(other)].replicas, node);
+  });
+}
+
+// Spares the `named` keys. If eviction is not allowed, it only frees deleted values.
 bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string_view>& named,
-                              bool is_allowed, uint64_t spared_bytes) {
+                              Purpose purpose) {
   constexpr size_t kElementsPerStep = 1000;
   constexpr size_t kEvictionsPerBatch = 256;
   Runtime& runtime = parts_.runtime;
@@ -274,23 +286,26 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
     breath.work(kElementsPerStep);
   }
   auto rule = storage.memory_limit().eviction_rule();
-  if (!rule || !is_allowed) return shortage() == 0;
-
-  // The replicas need the room too, and only the same partition's deletes reach them all first.
-  rule->may_evict = [&](DbIndex db) {
-    if (runtime.replication() == nullptr) return true;
-    return storage.owns(db) &&
-           runtime.layout().partition_of(db) == runtime.layout().partition_of(parts_.caller.db);
-  };
-  rule->is_locked = [&storage, &named](DbIndex db, std::string_view key) {
-    return named.contains(key) || storage.is_locked(db, key);
-  };
-  if (shortage() > std::min(evictable_bytes(*rule), net_growth(stored_bytes(), spared_bytes))) {
-    return false;
-  }
+  const bool is_for_text = purpose == Purpose::text;
+  if (!rule || !(is_for_text ? may_evict_now() : may_evict(need))) return shortage() == 0;
 
   store::Outbox& outbox = storage.outbox();
   const bool may_end_batch = outbox.open_batch().empty();
+  // Only the same partition's deletes are sure to reach the replicas first. That matters less for a
+  // text, because many of its copies are made later, by the merge.
+  const bool spans_partitions = is_for_text && may_end_batch && runtime.replication() != nullptr &&
+                                runtime.cluster()->map().partitions.size() > 1 &&
+                                runtime.layout().holds_keys(parts_.caller.db);
+  rule->may_evict = [&](DbIndex db) { return frees_replicas(db, spans_partitions); };
+  rule->is_locked = [&storage, &named](DbIndex db, std::string_view key) {
+    return named.contains(key) || storage.is_locked(db, key);
+  };
+  // Neither a text nor a command that may still be refused must empty the cache.
+  const uint64_t spared = need.kept > 0 ? 0 : runtime.values().maxmemory / (is_for_text ? 4 : 2);
+  if (shortage() > std::min(evictable_bytes(*rule), net_growth(stored_bytes(), spared))) {
+    return false;
+  }
+
   store::Evictor evictor;
   while (shortage() > 0) {
     const size_t freed = storage.store().free_some(kElementsPerStep);
@@ -303,8 +318,13 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
     outbox.end();
     outbox.begin();
   }
+  if (!may_end_batch || outbox.open_batch().empty()) return shortage() == 0;
   // A standby needs the room before it receives the write, so they must not form one transaction.
-  if (may_end_batch && !outbox.open_batch().empty()) outbox.open_text().end_unit();
+  outbox.open_text().end_unit();
+  if (spans_partitions) {
+    outbox.end();
+    outbox.begin();
+  }
   return shortage() == 0;
 }
 

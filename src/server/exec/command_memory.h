@@ -78,6 +78,8 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] bool has_dropped_reply() const override;
 
  private:
+  enum class Purpose : uint8_t { command, text };  // of an eviction
+
   [[nodiscard]] bool allows_more(size_t count) const override;
   void replace_reply();
 
@@ -93,8 +95,9 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] bool may_evict_now() const;
   [[nodiscard]] bool may_evict(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t evictable_bytes(const store::EvictionRule& rule) const;
+  [[nodiscard]] bool frees_replicas(DbIndex db, bool spans_partitions) const;
   [[nodiscard]] bool evict_for(const MemoryNeed& need, const std::set<std::string_view>& named,
-                               bool is_allowed, uint64_t spared_bytes);
+                               Purpose purpose);
 
   Parts parts_;
   uint64_t changes_before_;

@@ -1,0 +1,117 @@
+"""Followers need no second full copy when memory is short, or when the disk backlogs fail."""
+
+from pathlib import Path
+
+from support.cluster import SHARDED
+from support.fixtures.replicaof import info_of
+from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs
+from support.harness import wait_until
+from support.process_memory import peak_bytes
+
+MB = 1 << 20
+EVICTING = ("--maxmemory-policy", "allkeys-lru")
+
+
+def fill(source, megabytes):
+    with source.client() as client:
+        client.pipeline([("SETRANGE", n, 65_000, "x") for n in range(16 * megabytes)])
+
+
+class Standalone(FollowingTest):
+    def node(self, *arguments):
+        return self.site("--appendonly", "yes", *arguments)[0]
+
+    def test_a_large_value_passes_between_full_caches(self):
+        limits = ("--memory-limit", "128mb", "--maxmemory", "96mb", *EVICTING)
+        source, standby = self.node(*limits), self.node(*limits)
+        follow(standby, source)
+        fill(source, 100)
+        catch_up(standby, source)
+        call(source, "SET", "large", bytes(10 * MB))
+        catch_up(standby, source)
+        self.assertEqual(call(standby, "STRLEN", "large"), 10 * MB)
+        self.assertEqual(full_syncs([source]), 1)
+        self.assertLess(peak_bytes(standby.pid), 128 * MB)
+
+    def test_the_link_waits_for_the_memory_of_a_large_value(self):
+        source = self.redis("--repl-backlog-size", "32mb")
+        standby = self.node("--memory-limit", "64mb", "--replicaof", f"127.0.0.1 {source.port}")
+        catch_up(standby, source)
+        call(source, "SET", "large", bytes(20 * MB))
+        wait_until(lambda: info_of(standby)["master_link_problem"].startswith("OOM"),
+                   "the link pauses", PATIENCE_S)
+        self.assertIn(b"standby-memory-full", call(standby, "INFO", "conditions"))
+        self.assertLess(peak_bytes(standby.pid), 64 * MB)
+        standby.kill()
+        standby.arguments += ["--memory-limit", "256mb"]
+        standby.launch()
+        wait_until(lambda: "resumed replication" in standby.output(), "it resumes", PATIENCE_S)
+        catch_up(standby, source)
+        self.assertEqual(call(standby, "STRLEN", "large"), 20 * MB)
+        self.assertEqual(full_syncs([source]), 1)
+
+
+class Member(Standalone):
+    def node(self, *arguments):
+        return self.cluster(1, *arguments).nodes[0]
+
+    def test_a_waiting_link_frees_the_previous_value(self):
+        source = self.redis()
+        standby = self.node("--memory-limit", "96mb", "--repl-backlog-size", "64kb")
+        follow(standby, source)
+        with source.client() as client:
+            client.pipeline([("SET", "large", bytes(11 * MB)), ("DEL", "large")] * 2)
+        catch_up(standby, source)
+        self.assertEqual(full_syncs([source]), 1)
+
+
+class SpecialCases(FollowingTest):
+    def test_a_value_that_the_journal_cannot_hold_is_applied(self):
+        source = self.redis("--repl-backlog-size", "1mb")
+        standby, = self.site("--memory-limit", "64mb", "--appendonly", "yes")
+        follow(standby, source)
+        call(source, "APPEND", "once", "x")
+        call(source, "SET", "large", bytes(11 * MB))
+        catch_up(standby, source)
+        self.assertIn("could not be journalled", standby.output())
+        standby.kill()
+        standby.start()
+        follow(standby, source)
+        self.assert_same(standby, source)
+        self.assertEqual(full_syncs([source]), 1)
+
+    def test_maxmemory_may_equal_the_memory_limit(self):
+        limits = ("--memory-limit", "24mb", "--maxmemory", "24mb", *EVICTING)
+        (source,), (standby,) = self.site(*limits), self.site(*limits)
+        follow(standby, source)
+        with source.client() as client:
+            for turn in range(70):
+                client.pipeline([["MULTI"], *(("SET", f"{turn}:{n}", bytes(4000))
+                                              for n in range(100)), ["EXEC"]])
+        catch_up(standby, source)
+        self.assertEqual(full_syncs([source]), 1)
+
+
+class Sharded(FollowingTest):
+    SHAPE = SHARDED
+
+    def test_a_full_cache_evicts_from_other_partitions_for_a_large_value(self):
+        source, = self.cluster(1, "--memory-limit", "160mb", "--maxmemory", "75%", *EVICTING).nodes
+        follower = self.redis()
+        follow(follower, source)
+        fill(source, 120)
+        call(source, "SET", "large", bytes(10 * MB))
+        catch_up(follower, source)
+        self.assertEqual(call(follower, "STRLEN", "large"), 10 * MB)
+        self.assertEqual(full_syncs([source]), 1)
+
+    def test_a_failing_disk_backlog_does_not_stall_the_journal(self):
+        source, = self.cluster(1, "--maxmemory", "48mb", "--repl-backlog-size", "1mb").nodes
+        Path(source.data, "journal-new.tmp", "obstacle").mkdir(parents=True)
+        follower = self.redis()
+        follow(follower, source)
+        wait_until(lambda: "disk backlog is incomplete" in source.output(), "it fails", PATIENCE_S)
+        for _ in range(4):
+            call(source, "SET", "key", bytes(400_000))
+            catch_up(follower, source)
+        self.assertEqual(full_syncs([source]), 1)
