@@ -2,8 +2,8 @@
 //
 // A key is written again after a transient error or a lost connection, and with the commands of its
 // own type if the server refuses its RESTORE. A stream is written without its counters if the
-// server has none. Any other refusal ends the run, but see
-// skip_refused_keys(). The client must not be used otherwise between put() and settle().
+// server has none. Any other refusal ends the run, but see skip_refused_keys(). The client must
+// not be used otherwise between put() and settle().
 #pragma once
 
 #include <bitset>
