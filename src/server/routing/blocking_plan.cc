@@ -152,6 +152,7 @@ Step BlockingPlan::on_attempt(const PlanContext& context, const Response& respon
     if (turn.deferred_in) {
       end_deferral();
       backlog_ = turn.backlog;
+      first_.count = PopDemand::of(*first_.request.command, first_.arguments()).count;
       // An offer may have overtaken this answer. The primary repeats it after a report.
       waits_.reporter_.report_later(*turn.deferred_in);
       return defer(deferred_in_.emplace(*turn.deferred_in));
@@ -172,7 +173,8 @@ Step BlockingPlan::on_attempt(const PlanContext& context, const Response& respon
 
 Step BlockingPlan::defer(const TurnQueue& queue) {
   if (!queued_us_) queued_us_ = waits_.pools_.now_us();
-  return step::Suspend{waits_.reporter_.defer(queue, {ticket_, first_.arrival}, backlog_)};
+  return step::Suspend{
+      waits_.reporter_.defer(queue, {ticket_, first_.arrival, first_.count}, backlog_)};
 }
 
 Step BlockingPlan::send_deferred(const PlanContext& context, const TurnQueue& queue) {

@@ -46,6 +46,7 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
                       .group = std::string(wait.again.group()),
                       .claim = std::string(wait.again.claim())};
   wait.queue = queue;
+  wait.count = PopDemand::of(*wait.request.command, wait.arguments()).count;
   // The sequencer doesn't tell primaries of waiting nodes, so this node has to poll. With a shared
   // answer, the client whose attempt it was has just done so.
   const bool must_poll =
@@ -286,11 +287,14 @@ void RemoteWaits::serve(SessionId id, std::string&& reply) {
     for (const std::string& key : keys) {
       // A pop at its key's primary has reported the next client itself.
       const TurnQueue turns = wait.turn_queue(key);
-      if (wait.is_sequenced || key != wait.asked || reporter_.has_deferred(turns)) {
+      if (wait.is_sequenced || wait.is_in_window || key != wait.asked ||
+          reporter_.has_deferred(turns)) {
         reporter_.report_later(turns);
       }
     }
   }
+  if (wait.is_in_window && keys.size() == 1 && queue.claim.empty() && !serves_in_place())
+    keys.clear();
   // The next turn may be another node's. A poll finds that out more cheaply than a retry.
   const bool polls = keys.size() == 1 && !wait.has_next_turn && queue.type != store::Type::stream &&
                      !serves_in_place() && reporter_.is_supported();

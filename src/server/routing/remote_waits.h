@@ -5,7 +5,7 @@
 // Clients that would take the same elements form a queue. Only its head retries, so they are served
 // in the order of their arrival at this node. A client whose retry has failed is *stalled* until a
 // retry is answered: the next client retries beside it. The primary decides between the heads of
-// different nodes (turns/arbiter.h).
+// different nodes (turns/arbiter.h), and may let the clients behind them retry too.
 //
 // The primary of the only partition needs no notification for its own clients. Like a standalone
 // node, it serves them right after the command that fills their key. Only their replies wait.
@@ -131,6 +131,7 @@ class RemoteWaits final : public store::KeyWaiters {
     PartitionIndex partition{0};
     QueueId queue{};
     Arrival arrival = kEarliestArrival;
+    uint32_t count = TurnWaiter::kAll;  // the most elements that the command takes
     std::vector<std::string> filled{};  // keys to retry, in the order in which they were filled
     WorkerPools::Pool* pool = nullptr;
     bool is_in_flight = false;
@@ -138,6 +139,7 @@ class RemoteWaits final : public store::KeyWaiters {
     bool is_sequenced = false;  // the latest retry went to the sequencer
     bool is_stalled = false;
     bool has_next_turn = false;  // the primary has offered the turn to a later client of this node
+    bool is_in_window = false;   // the primary offers several turns at once, so nobody has to poll
     size_t last_polls = 0;       // the retries that may still follow the timeout
     std::string asked{};         // the key of the latest request
     std::string reply{};

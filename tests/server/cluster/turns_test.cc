@@ -149,12 +149,41 @@ TEST_CASE("turns: a busy queue keeps most of its throughput", "[server]") {
   TurnBench ordered(1);
   TurnBench racing(1, "0.4.0");
   const std::string_view pop = "BLPOP other {0} 0";
-  for (const int jobs : {20, 100}) {
+  for (const int jobs : {8, 20, 100}) {
     CAPTURE(jobs);
     CHECK(jobs_done(ordered, pop, jobs) > jobs_done(racing, pop, jobs) / 2);
   }
   // Without a backlog each job needs a turn, which takes less than two round trips of 2 ms.
   CHECK(jobs_done(ordered, pop, 4) > 150 / 4);
+}
+
+TEST_CASE("turns: a window serves the earliest clients that are still there", "[server]") {
+  TurnBench bench(GENERATE(1, 8));
+  const auto [pop, add, count] = GENERATE(table<std::string, std::string, size_t>(
+      {{"BLPOP {0} 0", "'RPUSH', KEYS[1]", 1},
+       {"BLPOP other {0} 0", "'RPUSH', KEYS[1]", 1},
+       {"XREADGROUP GROUP g c COUNT 2 BLOCK 0 STREAMS {0} >", "'XADD', KEYS[1], '*', 'f'", 2}}));
+  CAPTURE(pop);
+  if (count == 2) bench.producer.ask(bench.with_queue("XGROUP CREATE {0} g $ MKSTREAM"));
+  const auto push = [&bench, call = add, each = count](size_t clients, int wait_ms) {
+    bench.producer.ask(fmt::format("EVAL \"for i = 1, {} do redis.call({}, 'job') end\" 1 {}",
+                                   clients * each, call, bench.queue),
+                       wait_ms);
+    std::string served;
+    for (InlineClient& client : bench.clients) served += has(client.received(), "job") ? 'x' : '.';
+    return served;
+  };
+  for (size_t i = 0; i < 48; ++i) bench.blocked(i % 3, pop);
+  CHECK(push(20, 500) == std::string(20, 'x') + std::string(28, '.'));
+  // Single turns would take longer.
+  CHECK(push(16, has(pop, "other") ? 40 : 10).substr(20) == "xxxxxxxxxxxxxxxx............");
+  bench.clients[37].hang_up();
+  bench.clients[41].hang_up();
+  CHECK(push(5, 100).substr(36) == "x.xxx.x.....");
+  // A silent node's element is kept for it at first.
+  bench.world.isolate(1);
+  if (has(pop, "other")) return;  // that node may lead the other key
+  CHECK(push(3, 100).substr(43) == ".xx..");
 }
 
 TEST_CASE("turns: the order survives a failover", "[server]") {

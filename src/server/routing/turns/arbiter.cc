@@ -21,6 +21,10 @@ namespace {
 constexpr uint64_t kOfferCheckUs = 50'000;
 constexpr uint8_t kOfferChecksMax = 5;
 
+// Further contended queues, and those with longer names, get single turns.
+constexpr size_t kTurnWindowsMax = 256;
+constexpr size_t kTurnWindowNameBytesMax = 4'096;
+
 size_t turn_entry_bytes(const TurnQueue& queue) {
   constexpr size_t kOverheadBytes = 192;
   return kOverheadBytes + queue.key.size() + queue.group.size();
@@ -52,6 +56,47 @@ std::optional<size_t> TurnArbiter::front_of(const Entries& entries) {
 
 bool TurnArbiter::has_elements(DbIndex keyspace, const TurnQueue& queue, uint64_t count) const {
   return exec_.waiting().has_elements({keyspace, queue.key, queue.type}, queue.group, count);
+}
+
+// --- windows ------------------------------------------------------------------------------------
+
+std::vector<TurnWindow::Client> TurnArbiter::heads_of(const TurnQueue& queue) const {
+  std::vector<TurnWindow::Client> heads;
+  for (const Entry& entry : queues_.at(queue)) {
+    if (!entry.is_skipped()) heads.push_back({entry.node, {entry.first}});
+  }
+  return heads;
+}
+
+bool TurnArbiter::fits_window(DbIndex keyspace, const TurnQueue& queue,
+                              const TurnWindow::Client& client) const {
+  const auto window = windows_.find(queue);
+  if (exec_.sequenced() != nullptr || window == windows_.end() || !window->second.is_open())
+    return false;
+  const std::optional<uint64_t> needed = window->second.elements_needed(heads_of(queue), client);
+  return needed && has_elements(keyspace, queue, *needed);
+}
+
+std::vector<TurnWindow::Client> TurnArbiter::granted_in(const TurnQueue& queue) const {
+  const auto window = windows_.find(queue);
+  if (window == windows_.end() || !window->second.is_open()) return {};
+  const DbIndex keyspace = runtime_.database_of(queue.key, queue.database);
+  return window->second.granted(
+      heads_of(queue), [&](uint64_t count) { return has_elements(keyspace, queue, count); });
+}
+
+void TurnArbiter::note_turn(const TurnQueue& queue, Arrival arrival) {
+  if (windows_.size() == kTurnWindowsMax && !windows_.contains(queue)) return;
+  if (queue.key.size() + queue.group.size() <= kTurnWindowNameBytesMax &&
+      has_elements(runtime_.database_of(queue.key, queue.database), queue, 1)) {
+    windows_[queue].note_contention(arrival);
+  }
+}
+
+void TurnArbiter::note_served(const TurnQueue& queue, NodeNumber node, Arrival arrival) {
+  const auto window = windows_.find(queue);
+  if (window != windows_.end() && exec_.sequenced() == nullptr)
+    window->second.note_served(node, arrival);
 }
 
 // --- commands -----------------------------------------------------------------------------------
@@ -86,7 +131,8 @@ std::optional<TurnQueue> TurnArbiter::obstacle(DbIndex keyspace, const PopDemand
   for (const std::string_view key : demand.keys) {
     if (!exec_.waiting().has_elements({keyspace, key, demand.type}, demand.group, 1)) continue;
     TurnQueue queue = demand.queue(runtime_.layout().number_of(keyspace), key);
-    if (is_behind(queue, node, turn) && !has_elements(keyspace, queue, demand.backlog)) {
+    if (is_behind(queue, node, turn) && !has_elements(keyspace, queue, demand.backlog) &&
+        !fits_window(keyspace, queue, {node, {turn.arrival, demand.count}})) {
       return queue;
     }
     if (demand.type != store::Type::stream) break;  // a pop takes from one key only
@@ -116,8 +162,13 @@ TurnArbiter::Entry* TurnArbiter::find_or_add(const TurnQueue& queue, NodeNumber 
   return &queues_[queue].emplace_back(Entry{.node = node, .first = first});
 }
 
-void TurnArbiter::join(const TurnQueue& queue, NodeNumber node, uint64_t ticket, Arrival arrival) {
+void TurnArbiter::join(const TurnQueue& queue, NodeNumber node, uint64_t ticket,
+                       TurnWaiter waiter) {
   if (exec_.sequenced() != nullptr) return;
+  const Arrival arrival = waiter.arrival;
+  if (const auto window = windows_.find(queue); window != windows_.end() && arrival == newest_) {
+    window->second.join({node, waiter}, ticket, !has_entry(queue, node));
+  }
   Entry* const entry = find_or_add(queue, node, arrival);
   if (entry == nullptr) return;
   entry->first = std::min(entry->first, arrival);
@@ -129,18 +180,25 @@ void TurnArbiter::join(const TurnQueue& queue, NodeNumber node, uint64_t ticket,
 void TurnArbiter::update(const TurnReport& report, Source source) {
   if (exec_.sequenced() != nullptr) return;
   observe(report.first);
-  Entry* const entry = find_or_add(report.queue, report.node, report.first);
+  const auto window = windows_.find(report.queue);
+  const Arrival first = window == windows_.end() ? report.first : window->second.update(report);
+  Entry* const entry = find_or_add(report.queue, report.node, first);
   if (entry == nullptr) return;
   changed_.insert(report.queue);
-  if (report.first == kNoArrival) {
+  const Arrival previous = entry->first;
+  if (first == kNoArrival) {
     if (entry->joined_ticket >= report.open_ticket) return;
     Entries& entries = queues_.at(report.queue);
     std::erase_if(entries, [&](const Entry& one) { return one.node == report.node; });
     bytes_ -= turn_entry_bytes(report.queue);
-    if (entries.empty()) queues_.erase(report.queue);
+    if (!entries.empty()) return note_turn(report.queue, previous);
+    if (window != windows_.end() && !window->second.is_open()) windows_.erase(window);
+    queues_.erase(report.queue);
     return;
   }
-  const bool has_advanced = std::exchange(entry->first, report.first) != report.first;
+  if (first > previous) note_turn(report.queue, previous);
+  const bool has_advanced = std::exchange(entry->first, first) != first;
+  if (has_advanced) entry->granted = kNoArrival;
   if (has_advanced || source == Source::notification) entry->is_offered = false;
   // A skipped node gets its place back when it speaks again, unless it still leaves elements.
   const auto is_back = [&] {
@@ -164,6 +222,9 @@ void TurnArbiter::add_tokens(DbIndex database, std::string_view key,
       if (entry.first <= at->second[*front].first) {
         tokens.push_back(turn_token(at->first, entry.first));
       }
+    }
+    for (const TurnWindow::Client& client : granted_in(at->first)) {
+      tokens.push_back(turn_token(at->first, client.waiter.arrival));
     }
   }
 }
@@ -203,10 +264,10 @@ void TurnArbiter::send_offers() {
 
 void TurnArbiter::offer(const TurnQueue& queue, Entries& entries) {
   const DbIndex keyspace = runtime_.database_of(queue.key, queue.database);
-  const auto send = [&](NodeNumber node, Arrival first) {
+  const auto send = [&](NodeNumber node, Arrival first, Arrival last) {
     shared_.replication().notify(node, {.kind = member::Notification::Kind::turn_offer,
                                         .subject = {},
-                                        .text = encode_fields(TurnOffer{queue, first})});
+                                        .text = encode_fields(TurnOffer{queue, first, last})});
   };
   if (!shared_.is_led_here(keyspace) ||
       !shared_.replication().supports(topology::Feature::wait_turns)) {
@@ -214,14 +275,18 @@ void TurnArbiter::offer(const TurnQueue& queue, Entries& entries) {
   }
   const size_t front =
       has_elements(keyspace, queue, 1) ? front_of(entries).value_or(SIZE_MAX) : SIZE_MAX;
+  std::map<NodeNumber, Arrival> last_granted;
+  for (const auto& client : granted_in(queue)) last_granted[client.node] = client.waiter.arrival;
   for (size_t i = 0; i < entries.size(); ++i) {
     Entry& entry = entries[i];
     const bool was_offered = std::exchange(entry.is_offered, i == front);
-    if (i == front && !was_offered) send(entry.node, entry.first);
+    const Arrival last = last_granted[entry.node];
+    const bool has_more = std::exchange(entry.granted, last) < last;
+    if (has_more || (i == front && !was_offered)) send(entry.node, entry.first, last);
     if (i != front && !entry.is_skipped()) entry.checks = 0;
     if (entry.backlog != 0 && (front == SIZE_MAX || has_elements(keyspace, queue, entry.backlog))) {
       entry.backlog = 0;
-      send(entry.node, kNoArrival);
+      send(entry.node, kNoArrival, kNoArrival);
     }
   }
   if (front == SIZE_MAX) return;
@@ -246,6 +311,9 @@ void TurnArbiter::check_offers() {
 
 void TurnArbiter::age(uint64_t ttl_seconds) {
   ++seconds_;
+  for (auto at = windows_.begin(); at != windows_.end();) {
+    at = at->second.age() ? std::next(at) : windows_.erase(at);
+  }
   const auto is_expired = [&](const Entry& one) { return seconds_ >= one.renewed + ttl_seconds; };
   for (auto at = queues_.begin(); at != queues_.end();) {
     bytes_ -= std::erase_if(at->second, is_expired) * turn_entry_bytes(at->first);

@@ -2,7 +2,8 @@
 //
 // For each queue it knows when each node's first client arrived. That time may be too early: the
 // node corrects it when it is offered the turn. The arbiter only holds commands back, and never
-// pops, so a wrong or lost entry costs time or order, but no element.
+// pops, so a wrong or lost entry costs time or order, but no element. A contended queue also
+// gets a TurnWindow, which adds turns for the clients behind the first.
 //
 // Limits: entries lapse like wait registrations, and share their memory. A node whose entry does
 // not fit can be overtaken.
@@ -19,6 +20,7 @@
 
 #include "server/routing/turns/demand.h"
 #include "server/routing/turns/protocol.h"
+#include "server/routing/turns/window.h"
 #include "server/routing/wait_registrations.h"
 
 namespace quoris::server {
@@ -49,7 +51,9 @@ class TurnArbiter {
   [[nodiscard]] bool defers(DbIndex keyspace, const command::Command& command,
                             std::span<const std::string_view> words) const;
   // Adds a client whose first attempt has to wait.
-  void join(const TurnQueue& queue, NodeNumber node, uint64_t ticket, Arrival arrival);
+  void join(const TurnQueue& queue, NodeNumber node, uint64_t ticket, TurnWaiter waiter);
+  // Notes that a client's pop has run. Call update() next.
+  void note_served(const TurnQueue& queue, NodeNumber node, Arrival arrival);
 
   enum class Source : uint8_t { request, notification };
   void update(const TurnReport& report, Source source);
@@ -72,7 +76,7 @@ class TurnArbiter {
 
   [[nodiscard]] bool has_entry(const TurnQueue& queue, NodeNumber node) const;
 
-  [[nodiscard]] size_t size() const { return queues_.size(); }
+  [[nodiscard]] size_t size() const { return queues_.size() + windows_.size(); }
 
   [[nodiscard]] size_t memory() const { return bytes_; }
 
@@ -83,10 +87,11 @@ class TurnArbiter {
   struct Entry {
     NodeNumber node{0};
     Arrival first = kNoArrival;
-    uint64_t joined_ticket = 0;  // of the node's latest first attempt
-    uint64_t backlog = 0;        // from its report
-    uint64_t renewed = 0;        // the value of `seconds_`
-    uint8_t checks = 0;          // how often check_offers() has found its turn unused
+    uint64_t joined_ticket = 0;    // of the node's latest first attempt
+    uint64_t backlog = 0;          // from its report
+    uint64_t renewed = 0;          // the value of `seconds_`
+    Arrival granted = kNoArrival;  // the `last` of the latest offer, unless `first` has changed
+    uint8_t checks = 0;            // how often check_offers() has found its turn unused
     bool is_offered = false;
 
     [[nodiscard]] bool is_skipped() const;
@@ -100,6 +105,11 @@ class TurnArbiter {
   [[nodiscard]] bool is_behind(const TurnQueue& queue, NodeNumber node,
                                const TurnRequest& turn) const;
   [[nodiscard]] bool has_elements(DbIndex keyspace, const TurnQueue& queue, uint64_t count) const;
+  [[nodiscard]] std::vector<TurnWindow::Client> heads_of(const TurnQueue& queue) const;
+  [[nodiscard]] bool fits_window(DbIndex keyspace, const TurnQueue& queue,
+                                 const TurnWindow::Client& client) const;
+  [[nodiscard]] std::vector<TurnWindow::Client> granted_in(const TurnQueue& queue) const;
+  void note_turn(const TurnQueue& queue, Arrival arrival);
   void offer(const TurnQueue& queue, Entries& entries);
   void check_offers();
 
@@ -108,6 +118,7 @@ class TurnArbiter {
   SharedData& shared_;
   const WaitRegistrations& registrations_;
   std::map<TurnQueue, Entries> queues_;
+  std::map<TurnQueue, TurnWindow> windows_;
   std::set<TurnQueue> changed_;  // since send_offers()
   std::set<TurnQueue> offered_;  // since check_offers(), which is scheduled if this isn't empty
   Arrival newest_ = kEarliestArrival;

@@ -11,9 +11,12 @@ namespace {
 // trip, so otherwise busy workers would keep queueing behind each other, however many jobs wait.
 constexpr uint64_t kElementsLeftMin = 8;
 
-uint64_t backlog_for(std::string_view count_word) {
-  const int64_t count = parse_int64(count_word).value_or(0);
-  return count > 0 ? static_cast<uint64_t>(count) + kElementsLeftMin : PopDemand::kNoBacklog;
+void set_pop_count(PopDemand& demand, std::string_view word) {
+  const int64_t count = parse_int64(word).value_or(0);
+  demand.backlog =
+      count > 0 ? static_cast<uint64_t>(count) + kElementsLeftMin : PopDemand::kNoBacklog;
+  demand.count =
+      count > 0 && count < TurnWaiter::kAll ? static_cast<uint32_t>(count) : TurnWaiter::kAll;
 }
 
 PopDemand group_read_demand(std::span<const std::string_view> words) {
@@ -23,7 +26,7 @@ PopDemand group_read_demand(std::span<const std::string_view> words) {
       demand.group = words[at + 1];
       at += 2;
     } else if (equals_ignoring_case(words[at], "COUNT")) {
-      demand.backlog = backlog_for(words[++at]);
+      set_pop_count(demand, words[++at]);
     } else if (equals_ignoring_case(words[at], "STREAMS")) {
       const auto keys = words.subspan(at + 1, (words.size() - at - 1) / 2);
       const auto is_new = [](std::string_view id) { return id == ">"; };
@@ -45,12 +48,13 @@ PopDemand PopDemand::of(const command::Command& command, std::span<const std::st
   if (!found || found->empty()) return {};
   PopDemand demand{
       .type = spec.group == command::CommandGroup::list ? store::Type::list : store::Type::zset,
-      .backlog = 1 + kElementsLeftMin};
+      .backlog = 1 + kElementsLeftMin,
+      .count = 1};
   for (const command::FoundKey& key : *found) demand.keys.push_back(words[key.position]);
   if (spec.name == "BLMOVE" || spec.name == "BRPOPLPUSH") {
     demand.keys.resize(1);
   } else if (words.size() > size_t{found->back().position} + 2) {
-    demand.backlog = backlog_for(words.back());  // the COUNT of BLMPOP or BZMPOP
+    set_pop_count(demand, words.back());  // the COUNT of BLMPOP or BZMPOP
   }
   return demand;
 }

@@ -20,6 +20,7 @@ struct PopDemand {
   std::string_view group{};
   // A new command may run before earlier clients if a key has this many elements.
   uint64_t backlog = kNoBacklog;
+  uint32_t count = TurnWaiter::kAll;
 
   // The result refers to the words. REQUIRES: the command is blocking, and its arity fits.
   [[nodiscard]] static PopDemand of(const command::Command& command,

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/fields.h"
 #include "base/ids.h"
@@ -32,17 +33,29 @@ struct TurnQueue {
       kFields{};
 };
 
-// A node tells a primary about its first client in a queue.
+struct TurnWaiter {
+  static constexpr uint32_t kAll = UINT32_MAX;
+
+  Arrival arrival = kNoArrival;
+  uint32_t count = kAll;  // the most elements that its command takes
+
+  static constexpr FieldList<&TurnWaiter::arrival, &TurnWaiter::count> kFields{};
+};
+
+// A node tells a primary about its first clients in a queue.
 struct TurnReport {
+  static constexpr size_t kWaitersMax = 16;
+
   TurnQueue queue{};
   NodeNumber node{0};
   Arrival first = kNoArrival;
   // The report doesn't cover this ticket and later ones, whose first attempts are unanswered.
   uint64_t open_ticket = 0;
   uint64_t backlog = 0;  // the elements with which its first deferred command may run; 0: none
+  std::vector<TurnWaiter> waiters{};  // includes those whose pops are in flight
 
   static constexpr FieldList<&TurnReport::queue, &TurnReport::node, &TurnReport::first,
-                             &TurnReport::open_ticket, &TurnReport::backlog>
+                             &TurnReport::open_ticket, &TurnReport::backlog, &TurnReport::waiters>
       kFields{};
 };
 
@@ -51,8 +64,9 @@ struct TurnReport {
 struct TurnOffer {
   TurnQueue queue{};
   Arrival first = kNoArrival;
+  Arrival last = kNoArrival;  // if set, its clients up to this arrival may all take theirs
 
-  static constexpr FieldList<&TurnOffer::queue, &TurnOffer::first> kFields{};
+  static constexpr FieldList<&TurnOffer::queue, &TurnOffer::first, &TurnOffer::last> kFields{};
 };
 
 // Follows a RemoteRequestKind::blocking, as a list of one word.

@@ -1,5 +1,6 @@
 #include "server/routing/turns/reporter.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "base/field_codec.h"
@@ -20,37 +21,48 @@ bool TurnReporter::is_supported() const {
   return waits_.shared_.replication().supports(topology::Feature::wait_turns);
 }
 
-TurnReporter::First TurnReporter::first_of(const TurnQueue& queue, uint64_t except,
-                                           uint64_t after) const {
-  First first;
-  if (const auto found = deferred_.find(queue); found != deferred_.end()) {
-    auto at = found->second.begin();
-    if (at->first == except) ++at;
-    if (at != found->second.end()) first = {{at->first, at->second.arrival}};
-  }
+std::vector<TurnReporter::Waiter> TurnReporter::waiters_of(const TurnQueue& queue,
+                                                           uint64_t after) const {
+  constexpr size_t kMax = TurnReport::kWaitersMax;
+  std::vector<Waiter> waiters;
+  waiters.reserve(kMax);
   const WaitKeyView key{queue.database, queue.key, queue.type};
-  while (const auto next = waits_.waits_.index().next(key, after)) {
+  while (waiters.size() < kMax) {
+    const auto next = waits_.waits_.index().next(key, after);
+    if (!next) break;
     after = next->ticket;
-    if (after > first.ticket) break;
     const RemoteWaits::Wait& wait = waits_.waits_.at(next->session);
     if (wait.queue.group == queue.group && !wait.is_served && !wait.is_stalled &&
         !waits_.connections_.clients().find(next->session)->is_leaving()) {
-      return {{wait.ticket, wait.arrival}, next->session};
+      waiters.push_back({{wait.ticket, wait.arrival, wait.count}, next->session});
     }
   }
-  return first;
+  const auto found = deferred_.find(queue);
+  if (found == deferred_.end()) return waiters;
+  for (const auto& [ticket, deferred] : found->second) {
+    if (waiters.size() == 2 * kMax) break;
+    waiters.push_back({{ticket, deferred.arrival, deferred.count}});
+  }
+  std::ranges::sort(waiters, {}, &Waiter::ticket);
+  waiters.resize(std::min(waiters.size(), kMax));
+  return waiters;
 }
 
-TurnReport TurnReporter::report_of(const TurnQueue& queue, Arrival first) const {
+TurnReport TurnReporter::report_of(const TurnQueue& queue,
+                                   const std::vector<Waiter>& waiters) const {
+  std::vector<TurnWaiter> listed;
+  listed.reserve(waiters.size());
+  for (const Waiter& one : waiters) listed.push_back({one.arrival, one.count});
   const PartitionIndex partition{raw(waits_.runtime_.database_of(queue.key))};
   const auto open = open_.lower_bound({partition, 0});
   const bool has_open = open != open_.end() && open->first == partition;
   const auto deferred = deferred_.find(queue);
   return {.queue = queue,
           .node = waits_.runtime_.cluster()->number(),
-          .first = first,
+          .first = waiters.empty() ? kNoArrival : waiters.front().arrival,
           .open_ticket = has_open ? open->second : waits_.last_ticket_ + 1,
-          .backlog = deferred == deferred_.end() ? 0 : deferred->second.begin()->second.backlog};
+          .backlog = deferred == deferred_.end() ? 0 : deferred->second.begin()->second.backlog,
+          .waiters = std::move(listed)};
 }
 
 // --- requests -----------------------------------------------------------------------------------
@@ -60,27 +72,28 @@ TurnRequest TurnReporter::begin_attempt(PartitionIndex partition, uint64_t ticke
   return {.ticket = ticket, .newest = waits_.arbiter_.newest()};
 }
 
-TurnRequest TurnReporter::request_of(const TurnQueue& queue, Client client, Arrival first,
-                                     Arrival next) const {
+TurnRequest TurnReporter::request_of(const TurnQueue& queue, Client client, uint64_t after) const {
+  const std::vector<Waiter> waiters = waiters_of(queue, after);
+  const size_t next = !waiters.empty() && waiters.front().ticket == client.ticket ? 1 : 0;
   return {.ticket = client.ticket,
           .arrival = client.arrival,
-          .report = report_of(queue, first),
-          .next = next};
+          .report = report_of(queue, waiters),
+          .next = next < waiters.size() ? waiters[next].arrival : kNoArrival};
 }
 
 TurnRequest TurnReporter::for_deferred(const TurnQueue& queue, Client client) const {
-  return request_of(queue, client, first_of(queue).arrival, first_of(queue, client.ticket).arrival);
+  return request_of(queue, client, 0);
 }
 
 TurnRequest TurnReporter::for_retry(const TurnQueue& queue, Client client, bool is_stalled) const {
-  const First other = first_of(queue, 0, client.ticket);
-  const bool is_first = !is_stalled && client.ticket < other.ticket;
-  return request_of(queue, client, is_first ? client.arrival : other.arrival, other.arrival);
+  // In these cases the earlier clients are served or stalled, and there may be thousands.
+  return request_of(queue, client, is_stalled || waits_.is_serving_ ? client.ticket - 1 : 0);
 }
 
 TurnRequest TurnReporter::for_poll(const TurnQueue& queue) const {
-  const Arrival first = first_of(queue).arrival;
-  return request_of(queue, {0, std::max(first, kEarliestArrival)}, first, first);
+  TurnRequest request = request_of(queue, {.ticket = 0}, 0);
+  request.arrival = std::max(request.next, kEarliestArrival);
+  return request;
 }
 
 // --- deferred commands --------------------------------------------------------------------------
@@ -97,7 +110,7 @@ std::function<void()>* TurnReporter::defer(const TurnQueue& queue, Client client
     }));
   }
   Deferred& deferred = deferred_[queue][client.ticket];
-  deferred = {.arrival = client.arrival, .backlog = backlog};
+  deferred = {.arrival = client.arrival, .count = client.count, .backlog = backlog};
   return &deferred.resume;
 }
 
@@ -127,7 +140,7 @@ void TurnReporter::send_reports() {
   for (const TurnQueue& queue : std::exchange(unreported_, {})) {
     const size_t partition = raw(waits_.runtime_.database_of(queue.key));
     if (!is_supported() || partition >= partitions.size()) continue;
-    const TurnReport report = report_of(queue, first_of(queue).arrival);
+    const TurnReport report = report_of(queue, waiters_of(queue));
     // The primary forgets this node, so the next client that waits across partitions must poll.
     if (report.first == kNoArrival) waits_.watched_.erase({queue.database, queue.key, queue.type});
     const NodeNumber primary = partitions[partition].primary.node;
@@ -138,13 +151,30 @@ void TurnReporter::send_reports() {
   }
 }
 
+void TurnReporter::take_turns(const TurnOffer& offer, const std::vector<Waiter>& waiters) {
+  const TurnQueue& queue = offer.queue;
+  for (const Waiter& waiter : waiters) {
+    if (waiter.arrival > std::max(offer.first, offer.last)) return;
+    if (!waiter.blocked) {
+      resume(queue, waiter.ticket);
+    } else if (waits_.waits_.all().contains(*waiter.blocked)) {
+      RemoteWaits::Wait& wait = waits_.waits_.at(*waiter.blocked);
+      wait.is_in_window = true;
+      const RemoteWaits::QueueId blocked = wait.queue;
+      waits_.wake_queue(queue.key, blocked, waiter.ticket - 1);
+    }
+  }
+}
+
 void TurnReporter::on_offer(const TurnOffer& offer) {
   const TurnQueue& queue = offer.queue;
   if (offer.first == kNoArrival) return resume(queue);
-  const First first = first_of(queue);
+  const std::vector<Waiter> waiters = waiters_of(queue);
+  const Waiter first = waiters.empty() ? Waiter() : waiters.front();
   // The offer may be for a client whose first attempt is still unanswered.
   if (first.arrival == kNoArrival) waits_.woken_ticket(queue.key) = waits_.last_ticket_;
   if (first.arrival == kNoArrival || first.arrival > offer.first) return report_later(queue);
+  if (offer.last != kNoArrival) return take_turns(offer, waiters);
   if (!first.blocked) return resume(queue, first.ticket);
   RemoteWaits::Wait& wait = waits_.waits_.at(*first.blocked);
   if (first.arrival < offer.first) wait.has_next_turn = true;

@@ -14,6 +14,7 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "base/table_sizes.h"
 #include "server/routing/turns/protocol.h"
@@ -27,6 +28,7 @@ class TurnReporter {
   struct Client {
     uint64_t ticket = UINT64_MAX;
     Arrival arrival = kNoArrival;
+    uint32_t count = TurnWaiter::kAll;
   };
 
   explicit TurnReporter(RemoteWaits& waits) : waits_(waits) {}
@@ -40,7 +42,6 @@ class TurnReporter {
   void end_attempt(PartitionIndex partition, uint64_t ticket) { open_.erase({partition, ticket}); }
 
   [[nodiscard]] TurnRequest for_deferred(const TurnQueue& queue, Client client) const;
-  // REQUIRES: no earlier blocked client of the queue can take an element.
   [[nodiscard]] TurnRequest for_retry(const TurnQueue& queue, Client client, bool is_stalled) const;
   [[nodiscard]] TurnRequest for_poll(const TurnQueue& queue) const;
 
@@ -70,20 +71,22 @@ class TurnReporter {
  private:
   struct Deferred {
     Arrival arrival = kNoArrival;
+    uint32_t count = 0;
     uint64_t backlog = 0;
     std::function<void()> resume{};  // empty while the command is in flight
   };
 
-  struct First : Client {
+  struct Waiter : Client {
     std::optional<SessionId> blocked{};
   };
 
-  // Returns the queue's first client other than `except`. Skips the blocked ones up to `after`.
-  [[nodiscard]] First first_of(const TurnQueue& queue, uint64_t except = 0,
-                               uint64_t after = 0) const;
-  [[nodiscard]] TurnReport report_of(const TurnQueue& queue, Arrival first) const;
-  [[nodiscard]] TurnRequest request_of(const TurnQueue& queue, Client client, Arrival first,
-                                       Arrival next) const;
+  // Returns the queue's first clients, by ticket. Skips the blocked ones up to `after`.
+  [[nodiscard]] std::vector<Waiter> waiters_of(const TurnQueue& queue, uint64_t after = 0) const;
+  [[nodiscard]] TurnReport report_of(const TurnQueue& queue,
+                                     const std::vector<Waiter>& waiters) const;
+  [[nodiscard]] TurnRequest request_of(const TurnQueue& queue, Client client, uint64_t after) const;
+  // Sends the pops of all clients in the offer's window.
+  void take_turns(const TurnOffer& offer, const std::vector<Waiter>& waiters);
   // Sends the deferred commands up to `last_ticket` again.
   void resume(const TurnQueue& queue, uint64_t last_ticket = UINT64_MAX);
 

@@ -37,18 +37,21 @@ bool RequestTurn::begin(DbIndex keyspace) {
 std::optional<TurnAnswer> RequestTurn::end(const BlockingAnswer& answer) {
   if (!turn_) return std::nullopt;
   if (turn_->report) {
-    if (!answer.reply.empty()) turn_->report->first = turn_->next;
+    if (!answer.reply.empty()) {
+      turn_->report->first = turn_->next;
+      arbiter_.note_served(turn_->report->queue, node_, turn_->arrival);
+    }
     arbiter_.update(*turn_->report, TurnArbiter::Source::request);
   }
   if (is_retry_ || !(answer.waits || obstacle_)) return std::nullopt;
   const Arrival arrival = turn_->arrival == kNoArrival ? arbiter_.next_arrival() : turn_->arrival;
   if (obstacle_) {
     QUORIS_REACHED("server: a new pop waits for its turn");
-    arbiter_.join(*obstacle_, node_, turn_->ticket, arrival);
+    arbiter_.join(*obstacle_, node_, turn_->ticket, {arrival, demand_.count});
     return TurnAnswer{arrival, obstacle_, demand_.backlog};
   }
   for (const std::string_view key : demand_.keys) {
-    arbiter_.join(demand_.queue(database_, key), node_, turn_->ticket, arrival);
+    arbiter_.join(demand_.queue(database_, key), node_, turn_->ticket, {arrival, demand_.count});
   }
   return TurnAnswer{arrival};
 }
