@@ -61,9 +61,8 @@ class Healthy(BatchedReadsTest):
         for node in self.cluster.nodes:
             node.call("CONFIG", "RESETSTAT")
         self.client.call(*words)
-        lines = [node.info("commandstats").get(f"cmdstat_{words[0].lower()}", "calls=0,")
-                 for node in self.cluster.nodes]
-        return [int(line.split(",")[0].split("=")[1]) for line in lines]
+        histograms = [node.ask("LATENCY", "HISTOGRAM", words[0]) for node in self.cluster.nodes]
+        return [sum(each["calls"] for each in one.values()) for one in histograms]
 
     def test_a_read_runs_once_per_node(self):
         # A slow machine may make a node repeat a read for each partition.

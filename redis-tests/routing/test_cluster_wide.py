@@ -77,11 +77,21 @@ class ThreeNodes(Clients):
             self.assertEqual([line for line in shown if line in ('"MULTI"', '"EXEC"')],
                              ['"MULTI"', '"EXEC"'])
 
-    def test_monitor_shows_a_command_on_all_keys_once_per_node(self):
+    def test_a_split_command_is_shown_and_counted_once(self):
         self.cluster.wait_takes_transactions()
-        for words in (("FLUSHDB",), ("SWAPDB", 0, 1), ("KEYS", "*"), ("DBSIZE",)):
-            shown = [line.split()[0] for line in self.monitored([words])]
-            self.assertEqual(shown.count(f'"{words[0]}"'), len(self.nodes), words)
+        for words in (("FLUSHDB",), ("SWAPDB", 0, 1), ("KEYS", "*"), ("DBSIZE",), ("SCAN", 0),
+                      ("RANDOMKEY",), ("MGET", *self.keys), ("TOUCH", *self.keys),
+                      ("EXISTS", self.keys[0]), ("DEL", *self.keys)):
+            for level in ("QUORUM", "ONE"):
+                for node in self.nodes:
+                    node.call("CONFIG", "RESETSTAT")
+                shown = self.monitored([("CONSISTENCY", level), words])
+                self.assertEqual([line for line in shown if line.startswith(f'"{words[0]}"')],
+                                 [" ".join(f'"{word}"' for word in words)])
+                lines = [node.info("commandstats").get(f"cmdstat_{words[0].lower()}", "calls=0")
+                         for node in self.nodes]
+                self.assertEqual(sorted(line.split(",")[0] for line in lines),
+                                 ["calls=0", "calls=0", "calls=1"], words)
         shown = self.monitored([("MULTI",), ("FLUSHDB",), ("EXEC",)])
         self.assertEqual(shown.count('"FLUSHDB"'), 1)
 

@@ -131,6 +131,7 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
   caller.protocol = request.protocol();
   caller.consistency.write = write_level_;
   caller.no_touch = request.no_touch();
+  caller.retries_blocked_command = request.is_part();  // like a retry, it was counted before
   caller.ignores_script_cache = request.script_options().ignores_cache;
   if (request.script_options().reports_reads) caller.script_reads = &script_reads_;
   if (request.user()) [[unlikely]]

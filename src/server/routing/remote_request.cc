@@ -139,6 +139,11 @@ RemoteRequestReader::RemoteRequestReader(std::string_view bytes)
   may_redirect_ = (flags & kMayRedirect) != 0;
   if ((flags & kTraced) != 0) trace_ = read_trailer();
   if ((flags & kKnownBatch) != 0) known_batch_ = member::BatchId{read_trailer()};
+  if (kind_ == RemoteRequestKind::part || kind_ == RemoteRequestKind::stamped_part) [[unlikely]] {
+    is_part_ = true;
+    kind_ = kind_ == RemoteRequestKind::part ? RemoteRequestKind::command
+                                             : RemoteRequestKind::stamped_read;
+  }
   if (kind_ == RemoteRequestKind::stamped_read) {
     kind_ = RemoteRequestKind::command;
     const uint64_t moment = read_trailer();
@@ -170,6 +175,11 @@ void allow_redirect(std::string& request) { set_flag(request, kMayRedirect); }
 
 void set_request_kind(std::string& request, RemoteRequestKind kind) {
   request[0] = static_cast<char>(kind);
+}
+
+void mark_as_part(std::string& request) {
+  const bool has_stamp = request[0] == static_cast<char>(RemoteRequestKind::stamped_read);
+  set_request_kind(request, has_stamp ? RemoteRequestKind::stamped_part : RemoteRequestKind::part);
 }
 
 void set_script_options(std::string& request, ScriptOptions options) {

@@ -60,6 +60,9 @@ enum class RemoteRequestKind : uint8_t {
   // Commands that run one by one, in the layout of a `transaction` without watched keys. An older
   // release reads that as an empty command. The reply is described in contract/bundle.h.
   bundle = 22,
+  // A `command` and a `stamped_read` after mark_as_part(). kind() reports them as `command`.
+  part = 23,
+  stamped_part = 24,
 };
 
 // Says where and when one part of a snapshot read has run. docs/protocol.md, "Snapshot reads".
@@ -188,6 +191,8 @@ class RemoteRequestReader {
 
   [[nodiscard]] bool may_redirect() const { return may_redirect_; }
 
+  [[nodiscard]] bool is_part() const { return is_part_; }
+
   [[nodiscard]] ScriptOptions script_options() const { return script_options_; }
 
   [[nodiscard]] bool asks_for_position() const { return asks_for_position_; }
@@ -228,6 +233,7 @@ class RemoteRequestReader {
   DbIndex database_{0};
   uint64_t trace_ = 0;
   bool may_redirect_ = false;
+  bool is_part_ = false;
   bool asks_for_position_ = false;
   ScriptOptions script_options_;
   std::optional<member::BatchId> known_batch_;
@@ -240,6 +246,10 @@ void allow_redirect(std::string& request);
 
 // REQUIRES: the request has no ScriptOptions, and does not ask for a position.
 void set_request_kind(std::string& request, RemoteRequestKind kind);
+
+// Says that the sender has counted the command that this is a part of. Needs release 0.5.0.
+// REQUIRES: the request is a `command` or a `stamped_read`, as for set_request_kind().
+void mark_as_part(std::string& request);
 
 void set_script_options(std::string& request, ScriptOptions options);
 [[nodiscard]] std::string tracked_reply(const TrackedAnswer& answer);

@@ -15,6 +15,7 @@
 #include "server/routing/blocking_plan.h"
 #include "server/routing/client_address.h"
 #include "server/routing/command_order.h"
+#include "server/routing/counted_plan.h"
 #include "server/routing/interleaved_reads.h"
 #include "server/routing/message_plan.h"
 #include "server/routing/remote_request.h"
@@ -468,7 +469,12 @@ void Router::scatter(Route route, Session& session, const command::Command& comm
       is_keyless_write(command) && !session.policy.has_fixed_routes && has_transactions(session) &&
       shared_.spools().wants_transaction(command.has(command::swaps_databases), arguments);
   auto plan = plan_scatter(command, arguments, std::move(options), reply);
-  if (plan != nullptr) driver_.run(session, std::move(plan), {}, rank_of(session, command));
+  if (plan == nullptr) return;
+  // The release that reads bundles also reads the mark of a part.
+  if (!session.policy.has_fixed_routes && replication_.supports(topology::Feature::bundles)) {
+    plan = count_once(std::move(plan), exec_.dispatcher().reporter(), command, arguments);
+  }
+  driver_.run(session, std::move(plan), {}, rank_of(session, command));
 }
 
 void Router::look_ahead(Session& session, Arguments arguments) {

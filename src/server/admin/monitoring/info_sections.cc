@@ -438,7 +438,9 @@ void write_modules(Modules& /*node*/, InfoWriter& out) {
 void write_commandstats(Modules& node, InfoWriter& out) {
   for (uint32_t index = 0; index < node.runtime.commands().size(); ++index) {
     const CommandStats& stats = node.runtime.stats().commands[index];
-    if (stats.calls == 0 && stats.rejected == 0 && stats.failed == 0) continue;
+    // The parts of a split command take time on nodes that don't count it.
+    const bool has_parts = node.shared_data != nullptr && stats.nanoseconds > 0;
+    if (stats.calls == 0 && stats.rejected == 0 && stats.failed == 0 && !has_parts) continue;
     const uint64_t microseconds = stats.nanoseconds / kNsPerUs;
     out.line("cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}",
              node.runtime.commands().at(index).full_name, stats.calls, microseconds,

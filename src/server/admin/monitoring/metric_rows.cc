@@ -75,7 +75,7 @@ template <class Write>
 void for_each_command(const Scrape& scrape, const Write& write) {
   const std::vector<CommandStats>& all = scrape.stats.commands;
   for (uint32_t index = 0; index < scrape.node.runtime.commands().size(); ++index) {
-    if (all[index].calls == 0 && all[index].rejected == 0) continue;
+    if (all[index].calls == 0 && all[index].rejected == 0 && all[index].nanoseconds == 0) continue;
     write(scrape.node.runtime.commands().at(index).full_name, all[index]);
   }
 }
