@@ -68,15 +68,15 @@ class Member(Standalone):
 class SpecialCases(FollowingTest):
     def test_a_value_that_the_journal_cannot_hold_is_applied(self):
         source = self.redis("--repl-backlog-size", "1mb")
-        standby, = self.site("--memory-limit", "64mb", "--appendonly", "yes")
-        follow(standby, source)
+        standby, = self.site("--memory-limit", "64mb", "--appendonly", "yes",
+                             "--replicaof", f"127.0.0.1 {source.port}")
+        catch_up(standby, source)
         call(source, "APPEND", "once", "x")
         call(source, "SET", "large", bytes(11 * MB))
         catch_up(standby, source)
         self.assertIn("could not be journalled", standby.output())
         standby.kill()
         standby.start()
-        follow(standby, source)
         self.assert_same(standby, source)
         self.assertEqual(full_syncs([source]), 1)
 

@@ -60,6 +60,7 @@ MARKS = {
     "slow": (
         "test_all_writes.OnePartition.*beyond_the_memory*",
         "test_rejoin.*forgotten*",
+        "test_memory_limits.Member.test_a_waiting_link_*",
         "test_all_writes.Sharded.*",
         "test_beside_sentinel.*.test_every_job_*",
         "test_beside_sentinel.*.test_they_neither_*",

@@ -34,9 +34,9 @@ bool LocalApplier::has_work() const {
 }
 
 void LocalApplier::pause(std::string problem) {
-  constexpr uint64_t kRetryUs = 50'000;
+  constexpr uint64_t kApplyRetryUs = 50'000;
   problem_ = std::move(problem);
-  pause_.set(kRetryUs);
+  pause_.set(kApplyRetryUs);
 }
 
 void LocalApplier::run(Session* session) {
