@@ -33,8 +33,13 @@ std::string draw_volume_file(SimDisk& disk, SimRng& rng) {
 }  // namespace
 
 void copy_volume(Machine& from, Machine& to, SimRng& rng) {
-  // Simulated boot ids only count power cuts, but those of two real machines always differ.
-  if (to.disk().boot_id() == from.disk().boot_id()) to.disk().crash(rng);
+  // Simulated boot ids only count power cuts. A real machine's id differs from every id that the
+  // volume's files may name.
+  const auto boots = [](Machine& machine) {
+    const std::string id = machine.disk().boot_id();
+    return std::pair(id.size(), id);
+  };
+  while (boots(to) <= boots(from)) to.disk().crash(rng);
   const std::vector<std::string> names = from.disk().list(Machine::kDirectory).value();
   for (const std::string& name : names) {
     const std::string path = persistence::join(Machine::kDirectory, name);
