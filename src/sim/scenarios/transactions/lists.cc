@@ -21,6 +21,7 @@
 #include "base/fault_point.h"
 #include "base/text.h"
 #include "sim/check/transaction_history.h"
+#include "sim/cluster_looks.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
 
 namespace quoris::sim {
@@ -290,11 +291,12 @@ class TransactionLists final : public TransactionScenario {
     const std::pair redirect(worker.connection(), false);
     const size_t id = begin(worker, round, steps, declared, Route::script);
     if (is_redirected) round.history.transactions[id].route = route_after_redirect(round, redirect);
+    const bool is_learned = is_redirected && is_sharded();
     pipeline.add_script(round.commands_of(steps), declared,
                         declared.size() == 1 ? round.script_variant() : 0,
-                        [this, &round, id, is_redirected, redirect](const Reply& reply) {
+                        [this, &round, id, is_learned, redirect](const Reply& reply) {
                           end_with_results(round, id, reply);
-                          if (is_redirected && reply.is_ok()) round.redirects.insert(redirect);
+                          if (is_learned && reply.is_ok()) round.redirects.insert(redirect);
                         });
   }
 
@@ -309,8 +311,9 @@ class TransactionLists final : public TransactionScenario {
                              std::to_string(rng.between(1, 4)), round.text(round.last_element)};
     const std::pair redirect(worker.connection(), true);
     const Route route = route_after_redirect(round, redirect);
+    const bool is_learned = is_sharded();
     pipeline.add(join_words(eval_of(kPointerScript, round.script_variant(), declared), arguments),
-                 [this, &round, id, first, redirect, route](const Reply& reply) {
+                 [this, &round, id, first, redirect, route, is_learned](const Reply& reply) {
                    Transaction& transaction = end(round, id, reply);
                    if (!reply.is_ok()) return;
                    record_path(round, transaction, first, reply.value.items);
@@ -318,7 +321,7 @@ class TransactionLists final : public TransactionScenario {
                    if (!spans_partitions(round.keys_of(transaction.steps))) return;
                    QUORIS_REACHED("sim: a script finds a key in another partition");
                    transaction.route = route;
-                   round.redirects.insert(redirect);
+                   if (is_learned) round.redirects.insert(redirect);
                  });
   }
 
@@ -351,6 +354,12 @@ class TransactionLists final : public TransactionScenario {
                                           .is_strict = is_strict(worker),
                                           .steps = std::move(steps)});
     return round.history.transactions.size() - 1;
+  }
+
+  // Before the split no script is redirected, so its node learns nothing about it.
+  [[nodiscard]] bool is_sharded() {
+    const topology::ClusterMap* const map = newest_map(world());
+    return map != nullptr && map->partitions.size() > 1;
   }
 
   // Only a script's first redirect may be overtaken: afterwards its node expects it.
