@@ -117,10 +117,13 @@ class Comparison {
 
   // Returns true if most observers report their link to the member as stuck, and the member has
   // confirmed that to any node. A frozen or isolated node confirms nothing, so this needs no time
-  // to tell it from a brief stall.
-  [[nodiscard]] bool is_stuck(NodeNumber member) const {
+  // to tell it from a brief stall. A stuck link soon times out, so a closed one counts if the
+  // member `was_stuck` in the last round.
+  [[nodiscard]] bool is_stuck(NodeNumber member, bool was_stuck) const {
     const std::vector<uint64_t> seen = round_trips_to(member);
-    return 2 * static_cast<size_t>(std::ranges::count(seen, kStuckUs)) > seen.size() &&
+    const auto stuck = std::ranges::count(seen, kStuckUs) +
+                       (was_stuck ? std::ranges::count(seen, kUnreachableUs) : 0);
+    return 2 * static_cast<size_t>(stuck) > seen.size() &&
            std::ranges::any_of(reports_, [member](const auto& each) {
              return each.second->lists_as_stuck(member);
            });
@@ -217,7 +220,7 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
                                  .usual_us = comparison.majority_us()};
     }
     // A report from a brief stall arrives late, and is replaced before the next round.
-    if (record.symptom == Degradation::none || !comparison.is_stuck(member.number)) {
+    if (record.symptom == Degradation::none || !comparison.is_stuck(member.number, record.stuck != Stuck::no)) {
       record.stuck = Stuck::no;
     } else if (!QUORIS_PLANTED("health: a node with stuck links is judged slowly")) {
       record.stuck = record.stuck == Stuck::no ? Stuck::once : Stuck::confirmed;

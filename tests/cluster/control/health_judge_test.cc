@@ -239,6 +239,18 @@ TEST_CASE("health judge: a node that confirms its stuck links is replaced at onc
   CHECK_FALSE(test.is_primary(3));
 }
 
+TEST_CASE("health judge: a stuck link that times out still confirms the verdict", "[health]") {
+  const uint32_t first_report_us = GENERATE(kStuckUs, kUnreachableUs);
+  JudgedCluster test(3);
+  test.reports[node(3)].stuck_nodes = {node(3)};
+  test.reports[node(2)].links[2].round_trip_us = kStuckUs;
+  test.reports[node(1)].links[2].round_trip_us = first_report_us;
+  test.now_us += HealthOptions().probe_us;
+  test.judge.observe(test.cluster.map, test.reports, test.without_map, test.now_us);
+  test.reports[node(1)].links[2].round_trip_us = kUnreachableUs;
+  CHECK(test.after(1) == (first_report_us == kStuckUs ? "..u" : "..."));
+}
+
 TEST_CASE("health judge: a node's own word does not make it stuck", "[health]") {
   JudgedCluster test(5);
   for (auto& [author, report] : test.reports) report.stuck_nodes = {node(3)};
