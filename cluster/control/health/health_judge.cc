@@ -220,7 +220,8 @@ void HealthJudge::observe(const ClusterMap& map, const HealthReports& reports,
                                  .usual_us = comparison.majority_us()};
     }
     // A report from a brief stall arrives late, and is replaced before the next round.
-    if (record.symptom == Degradation::none || !comparison.is_stuck(member.number, record.stuck != Stuck::no)) {
+    if (record.symptom == Degradation::none ||
+        !comparison.is_stuck(member.number, record.stuck != Stuck::no)) {
       record.stuck = Stuck::no;
     } else if (!QUORIS_PLANTED("health: a node with stuck links is judged slowly")) {
       record.stuck = record.stuck == Stuck::no ? Stuck::once : Stuck::confirmed;

@@ -121,15 +121,19 @@ class PlatformScenario final : public Scenario {
     world().queue().schedule(kPollUs, [this] { poll(); });
   }
 
-  [[nodiscard]] const PlatformAction& draw_action() {
+  [[nodiscard]] const PlatformAction& draw_action(World& site) {
     const SimOptions& options = context().options;
     const auto named =
         std::ranges::find(kPlatformActions, options.scenarios.front(), &PlatformAction::scenario);
     if (named != kPlatformActions.end()) return *named;
-    const bool allows_surge = std::ranges::any_of(
-        options.settings, [](const auto& setting) { return setting.first == "auto-split"; });
+    // A surge spreads a sharded cluster over one more node, and a full one can't shrink again.
+    const bool can_shrink = !is_cache_ || newest_map(site)->partitions.size() == 1;
+    const bool allows_surge =
+        can_shrink && std::ranges::any_of(options.settings, [](const auto& setting) {
+          return setting.first == "auto-split";
+        });
     const PlatformAction& drawn = kPlatformActions[rng_.below(kPlatformActions.size())];
-    return allows_surge || drawn.queue != &Platform::surge ? drawn : draw_action();
+    return allows_surge || drawn.queue != &Platform::surge ? drawn : draw_action(site);
   }
 
   void begin_round() {
@@ -140,7 +144,7 @@ class PlatformScenario final : public Scenario {
       platform.destroy();
       return check_recovery();
     }
-    const PlatformAction& action = draw_action();
+    const PlatformAction& action = draw_action(sites_[is_at_standby ? 1 : 0].world);
     rounds_.push_back(fmt::format("{}{}", action.scenario, is_at_standby ? " (standby)" : ""));
     // These checkers assume one machine for each member.
     if (standby_world_ && action.queue == &Platform::clone)
