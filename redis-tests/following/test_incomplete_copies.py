@@ -39,7 +39,7 @@ class Standalone(FollowingTest):
         for node in site:
             self.assertIn("has not synced", promote(node))
         self.assertEqual(promote(site[0], "FORCE"), "+OK")
-        self.assertEqual(call(site[0], "INCR", "n"), 1)
+        self.assertEqual(info_of(site[0])["site_role"], "source")
 
     def test_a_mistyped_address_can_be_undone(self):
         node = self.site()[0]

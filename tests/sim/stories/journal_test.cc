@@ -114,12 +114,13 @@ TEST_CASE("journal: a pipeline of writes at the primary is one change", "[sim][s
   }
   SECTION("which runs once, whether a failover keeps or loses it") {
     const bool is_lost = GENERATE(false, true);
-    const Hold& hold = is_lost ? f.cluster.hold<data::Change>(kSequencer, kReplicas)
-                               : f.cluster.hold<data::Acknowledgements>(kReplica1, {kSequencer});
+    const Hold& hold = is_lost ? f.cluster.hold<data::Change>(kSequencer, {kReplica1})
+                               : f.cluster.hold<data::Acknowledged, data::Acknowledgements>(
+                                     kReplica1, {kSequencer});
     const Hold& other = f.cluster.hold<data::Change>(kSequencer, {kReplica2});
     local.send_pipeline(writes);
     REQUIRE_FALSE(local.has_reply());
-    f.cluster.set_primary("x", kReplica1);
+    f.cluster.set_primary("", kReplica1);
     f.cluster.release(hold);
     f.cluster.release(other);
     CHECK(local.replies() == "1, 2, 3, 4, 5, 6, 7, 8");

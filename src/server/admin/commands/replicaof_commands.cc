@@ -36,8 +36,12 @@ std::string promotion_error(Modules& node) {
   // Any other site only undoes a REPLICAOF that has changed nothing, as in Redis.
   const bool is_declared =
       node.runtime.settings().is_given("replicaof") || node.failover->keeps_role();
-  if (!is_declared || !node_conditions(node).has(Condition::standby_never_synced)) return {};
+  if (!is_declared) return {};
   const member::Member* const cluster = node.runtime.cluster();
+  const std::optional<SourceSetting>& source = node.runtime.upstream().source;
+  // In a new cluster, the link has no status until a node claims it.
+  const bool is_unclaimed = cluster != nullptr && source && source->holder == topology::kNoNode;
+  if (!is_unclaimed && !node_conditions(node).has(Condition::standby_never_synced)) return {};
   if (cluster != nullptr && is_loading_from_source(cluster->map()))
     return std::string(kPromotionWhileLoading);
   return "ERR this standby is empty, and has not synced with its source. Wait for "
