@@ -302,9 +302,9 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
   };
   // Neither a text nor a command that may still be refused must empty the cache.
   const uint64_t spared = need.kept > 0 ? 0 : runtime.values().maxmemory / (is_for_text ? 4 : 2);
-  if (shortage() > std::min(evictable_bytes(*rule), net_growth(stored_bytes(), spared))) {
-    return false;
-  }
+  uint64_t evictable = evictable_bytes(*rule);
+  if (spans_partitions) evictable -= evictable / 4;  // this primary's hottest keys
+  if (shortage() > std::min(evictable, net_growth(stored_bytes(), spared))) return false;
 
   store::Evictor evictor;
   while (shortage() > 0) {
