@@ -22,7 +22,7 @@ using MemberOffsets = std::map<NodeNumber, MemberOffset>;
 
 [[nodiscard]] uint64_t own_member_offset(Modules& node);
 
-// Returns this node's offset and, if it is a primary, those of all other members. They are behind by
+// Returns this node's offset and, if it is a primary, those of the others. They are behind by
 // what they lack of its partitions, so a spare is never behind. REQUIRES: the node is in a cluster.
 [[nodiscard]] MemberOffsets member_offsets(Modules& node);
 
