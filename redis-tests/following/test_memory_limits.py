@@ -91,6 +91,15 @@ class SpecialCases(FollowingTest):
         catch_up(standby, source)
         self.assertEqual(full_syncs([source]), 1)
 
+    def test_the_link_does_not_wait_for_room_that_maxmemory_gives_to_keys(self):
+        source = self.redis()
+        standby, = self.site("--memory-limit", "64mb", "--maxmemory", "64mb")
+        follow(standby, source)
+        fill(source, 45)
+        call(source, "SET", "large", bytes(3 * MB))
+        catch_up(standby, source)
+        self.assertEqual(full_syncs([source]), 1)
+
 
 class Sharded(FollowingTest):
     SHAPE = SHARDED

@@ -387,9 +387,9 @@ SourceStatus LinkHolder::status() const {
   if (problem.empty()) problem = stream_.problem();
   const uint64_t shortage = is_streaming() ? link_->memory_shortage() : 0;
   if (problem.empty() && shortage > 0) {
-    problem =
-        fmt::format("OOM a large write of the source needs {} MB more than memory-limit leaves",
-                    shortage / kMiB + 1);
+    problem = fmt::format(
+        "OOM a large write of the source needs at least {} MB more than memory-limit leaves",
+        shortage / kMiB + 1);
   }
   // A client that waits for the source's offset must then be able to promote this cluster.
   const uint64_t applied = is_flagged() ? 0 : replayer_->offset();
