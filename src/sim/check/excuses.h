@@ -36,7 +36,7 @@ namespace quoris::sim {
   X(health_repeated, "health: a member is degraded again (skipped)") \
   X(hints_later_epoch, "hints: the write's epoch has ended (skipped)") \
   X(liveness_relay, "liveness: a slow reply may have been relayed (skipped)") \
-  X(liveness_thin_link, "liveness: a thin link stays below degraded-latency") \
+  X(liveness_thin_link, "liveness: a thin or lossy link stays below degraded-latency") \
   X(long_script_failure, "long-scripts: a write is uncertain after a failure") \
   X(loss_discarded, "losses: the operator has discarded replicas") \
   X(loss_power_cut, "losses: a power cut without appendfsync always") \

@@ -147,7 +147,9 @@ class LivenessScenario final : public OutageScenario {
 
   // A node may keep its partitions if its thin link carries the largest value within
   // `degraded-latency`. Returns that setting while `node` has a link to such a node, or else 0.
+  // A node may also keep them if it loses too few packets to delay a third of the probes.
   [[nodiscard]] uint64_t tolerated_delay_us(size_t node) {
+    constexpr uint64_t kMildLossPermille = 150;
     const topology::ClusterMap* const map = newest_map(world());
     if (map == nullptr) return 0;
     const uint64_t limit_us = topology::degraded_latency_us(*map);
@@ -161,6 +163,9 @@ class LivenessScenario final : public OutageScenario {
         const uint64_t rate = world().network().quality(from, to).bytes_per_second;
         const bool is_thin = rate != world().options().link.bytes_per_second;
         if (is_thin && kLargeValueBytes * kUsPerSecond < rate * limit_us) return limit_us;
+        const uint64_t loss = world().network().quality(from, to).loss_permille;
+        if (loss > world().options().link.loss_permille && loss < kMildLossPermille)
+          return kUsPerSecond;  // two retransmissions
       }
     }
     return 0;
