@@ -50,6 +50,17 @@ class Standalone(FollowingTest):
         self.assertEqual(call(standby, "STRLEN", "large"), 20 * MB)
         self.assertEqual(full_syncs([source]), 1)
 
+    def test_a_full_sync_replaces_a_transaction_that_never_fits(self):
+        source = self.redis()
+        standby = self.node("--memory-limit", "64mb", "--maxmemory", "48mb")
+        follow(standby, source)
+        catch_up(standby, source)
+        with source.client() as client:
+            client.pipeline([["MULTI"], *(("SET", n, bytes(65_000)) for n in range(200)), ["EXEC"]])
+        catch_up(standby, source)
+        self.assertEqual(call(standby, "DBSIZE"), 200)
+        self.assertEqual(full_syncs([source]), 2)
+
 
 class Member(Standalone):
     def node(self, *arguments):

@@ -73,13 +73,32 @@ void LinkHolder::tick() {
     checkpoint_ns_ = now_ns();
     if (replayer_->has_room()) replayer_->add_checkpoint();
     if (link_) link_->tick();
-    // Only an append lets a cluster's journal drop the applied bytes, whose memory the link awaits.
-    if (is_streaming() && link_->memory_shortage() > 0 && stream_.is_idle()) take_piece({});
+    relieve_memory_shortage();
     acknowledge();
   }
   advance();
   update_loading_flag();
   update_setting();
+}
+
+// Called once a second.
+void LinkHolder::relieve_memory_shortage() {
+  constexpr unsigned kShortageSecondsMax = 5;
+  if (!is_streaming() || link_->memory_shortage() == 0) {
+    shortage_seconds_ = 0;
+    return;
+  }
+  // Only an append lets a cluster's journal drop the applied bytes, whose memory the link awaits.
+  if (stream_.is_idle()) take_piece({});
+  const bool is_applied = replayer_->offset() == stream_.received().offset;
+  if (++shortage_seconds_ < kShortageSecondsMax || !is_applied || !stop_reason_.empty()) return;
+  // A full sync brings a transaction's result in parts. A site whose data has outgrown `maxmemory`
+  // might not finish that, so it keeps its copy.
+  const uint64_t maxmemory = runtime_.values().maxmemory;
+  if (link_->is_within_transaction() && !source_.is_promoting &&
+      parts_.storage.counted_memory() <= maxmemory + maxmemory / 16) {
+    copy_anew("a transaction is too large for the memory that memory-limit leaves");
+  }
 }
 
 // Never called from within the link.
@@ -329,6 +348,7 @@ void LinkHolder::begin_stream(const StreamPlace& place, const rdb::FileReader* s
 void LinkHolder::take_piece(StreamPiece&& piece) {
   if (end_ != End::none || !stop_reason_.empty()) return;
   const uint64_t end = stream_.received().offset + piece.bytes.size();
+  if (!piece.bytes.empty()) shortage_seconds_ = 0;
   if (piece.time_ms != 0) pings_.emplace_back(end, piece.time_ms);
   if (piece.has_sentinel_hello) memory_.sentinel_hello_ns = now_ns();
   if (piece.asks_for_ack) asked_at_ = end;

@@ -96,6 +96,7 @@ class LinkHolder final : private SourceLink::Taker {
   // --- link_holder.cc
   void make_replayer();
   void advance();
+  void relieve_memory_shortage();
   void connect();
   void end_snapshot(const StreamPlace& place, const rdb::FileReader& snapshot);
   void note_applied();
@@ -132,6 +133,7 @@ class LinkHolder final : private SourceLink::Taker {
   StoredStream stream_;
   std::unique_ptr<Replayer> replayer_;
   uint64_t checkpoint_ns_ = 0;
+  unsigned shortage_seconds_ = 0;  // for which the link has awaited memory for one write
 
   // The connection.
   std::unique_ptr<SourceLink> link_;  // null: the next one is made at retry_ns_

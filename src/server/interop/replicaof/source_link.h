@@ -123,6 +123,8 @@ class SourceLink final : private ConnectHandler {
   // Returns how many bytes the node lacks for the write that is arriving. The link waits for them.
   [[nodiscard]] uint64_t memory_shortage() const;
 
+  [[nodiscard]] bool is_within_transaction() const { return framer_.incomplete().is_transaction; }
+
   [[nodiscard]] uint64_t heard_ns() const { return heard_ns_; }
 
   // Of the snapshot. `total` is 0 where the source doesn't know it either.
