@@ -34,11 +34,14 @@ class Standalone(FollowingTest):
         reserved.bind(("127.0.0.1", 0))
         return reserved.getsockname()[1]
 
-    def test_a_declared_standby_needs_a_sync(self):
+    def test_only_a_cluster_that_is_declared_a_standby_needs_a_sync(self):
         site = self.site("--replicaof", f"127.0.0.1 {self.closed_port()}")
-        for node in site:
-            self.assertIn("has not synced", promote(node))
-        self.assertEqual(promote(site[0], "FORCE"), "+OK")
+        if len(site) == 1:
+            self.assertEqual(promote(site[0]), "+OK")
+        else:
+            for node in site:
+                self.assertIn("has not synced", promote(node))
+            self.assertEqual(promote(site[0], "FORCE"), "+OK")
         self.assertEqual(info_of(site[0])["site_role"], "source")
 
     def test_a_mistyped_address_can_be_undone(self):

@@ -33,16 +33,17 @@ namespace errors = command::errors;
 std::string promotion_error(Modules& node) {
   if (node.runtime.is_copying_source()) return std::string(kPromotionWhileLoading);
   if (std::string error = node.replicaof.missing_data_error(); !error.empty()) return error;
-  // Any other site only undoes a REPLICAOF that has changed nothing, as in Redis.
+  // Any other site only undoes a REPLICAOF that has changed nothing, as in Redis. Tools for Redis
+  // also start standalone nodes as replicas of nobody, and then promote one.
+  const member::Member* const cluster = node.runtime.cluster();
   const bool is_declared =
       node.runtime.settings().is_given("replicaof") || node.failover->keeps_role();
-  if (!is_declared) return {};
-  const member::Member* const cluster = node.runtime.cluster();
+  if (cluster == nullptr || !is_declared) return {};
   const std::optional<SourceSetting>& source = node.runtime.upstream().source;
   // In a new cluster, the link has no status until a node claims it.
-  const bool is_unclaimed = cluster != nullptr && source && source->holder == topology::kNoNode;
+  const bool is_unclaimed = source && source->holder == topology::kNoNode;
   if (!is_unclaimed && !node_conditions(node).has(Condition::standby_never_synced)) return {};
-  if (cluster != nullptr && is_loading_from_source(cluster->map()))
+  if (is_loading_from_source(cluster->map()))
     return std::string(kPromotionWhileLoading);
   return "ERR this standby is empty, and has not synced with its source. Wait for "
          "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
