@@ -43,8 +43,7 @@ std::string promotion_error(Modules& node) {
   // In a new cluster, the link has no status until a node claims it.
   const bool is_unclaimed = source && source->holder == topology::kNoNode;
   if (!is_unclaimed && !node_conditions(node).has(Condition::standby_never_synced)) return {};
-  if (is_loading_from_source(cluster->map()))
-    return std::string(kPromotionWhileLoading);
+  if (is_loading_from_source(cluster->map())) return std::string(kPromotionWhileLoading);
   return "ERR this standby is empty, and has not synced with its source. Wait for "
          "master_link_status:up, or start without data with REPLICAOF NO ONE FORCE";
 }
