@@ -10,6 +10,7 @@
 #include "cluster/member/member.h"
 #include "server/exec/link_gate.h"
 #include "server/interop/journal/journal_client.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
