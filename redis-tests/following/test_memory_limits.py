@@ -57,8 +57,7 @@ class Standalone(FollowingTest):
         catch_up(standby, source)
         with source.client() as client:
             client.pipeline([["MULTI"], *(("SET", n, bytes(65_000)) for n in range(200)), ["EXEC"]])
-        catch_up(standby, source)
-        self.assertEqual(call(standby, "DBSIZE"), 200)
+        self.assert_same(standby, source)
         self.assertEqual(full_syncs([source]), 2)
 
 
