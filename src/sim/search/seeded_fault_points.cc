@@ -8,6 +8,7 @@
 #include "cluster/data/request_faults.h"
 #include "cluster/data/slow_moves.h"
 #include "cluster/data/transport/pipe.h"
+#include "server/routing/turns/fault_points.h"
 #include "sim/world.h"
 
 namespace quoris::sim {
@@ -47,8 +48,8 @@ SeededFaultPoints::Point& SeededFaultPoints::point(std::string_view name) {
   const auto found = points_.find(name);
   if (found != points_.end()) return found->second;
   Point& made = points_.emplace(name, Point{.rng = world().rng_for(name)}).first->second;
-  // This point causes a resync each time, so it fires only in the runs that favour it.
-  if (name == data::kStalledSendPoint) return made;
+  // These fire only in the runs that favour them. The first causes a resync each time.
+  if (name == data::kStalledSendPoint || name == server::kEarlyWindowPoint) return made;
   if (made.rng.chance(is_disruptive(name) ? kDisruptivePermille : kEnabledPermille)) {
     made.permille = kFiringPermille[made.rng.below(kFiringPermille.size())];
     if (acts_together(name)) made.permille = kAlwaysPermille;

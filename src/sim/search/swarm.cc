@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/units.h"
+#include "server/routing/turns/fault_points.h"
 #include "sim/clients/workload.h"
 #include "sim/scenarios/scenario.h"
 #include "sim/search/drawn_timing.h"
@@ -337,6 +338,9 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
     swarm.draw_split();
     swarm.draw_follower();
     swarm.draw_healing();
+    // The clients in a window may swap their elements, which `waiter-order` forbids.
+    if (seed % 2 == 1 && std::ranges::count(options.scenarios, "waiter-order") == 0)
+      options.favoured_fault_points.push_back(server::kEarlyWindowPoint);
   }
   swarm.configure_split();
   return options;

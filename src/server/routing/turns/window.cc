@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fault_point.h"
+#include "server/routing/turns/fault_points.h"
+
 namespace quoris::server {
 namespace {
 
@@ -15,7 +18,8 @@ constexpr uint64_t kWindowElementsMax = 1'024;
 void TurnWindow::note_contention(Arrival arrival) {
   if (arrival <= counted_) return;
   counted_ = arrival;
-  ++contended_turns_;
+  contended_turns_ += QUORIS_LIMIT(kEarlyWindowPoint, 1, kTurnsToOpen);
+  if (is_open()) QUORIS_REACHED("server: a window of turns is open");
   is_contended_ = true;
 }
 
