@@ -277,7 +277,7 @@ class SlowFollowers(PsyncTest):
         fields = call(node, "CLIENT", "LIST", "TYPE", "replica").decode().split()
         self.assertLess(int(dict(field.split("=") for field in fields)["omem"]), 2_400_000)
         self.assertLess(len(follower.input.read()), 30 << 20)
-        self.assertIn("Raise repl-backlog-size", node.output())
+        self.assertIn("raise repl-backlog-size", node.output())
 
     def test_a_copy_keeps_up_with_megabytes_of_writes_per_turn(self):
         node, = self.site(*SHORT_BACKLOG, "--enable-debug-command", "yes")
