@@ -51,6 +51,7 @@ void ReleaseChecker::check_request(std::string_view content) {
   if (reader.stamp()) {
     check_received(WireFamily::request, raw(server::RemoteRequestKind::stamped_read));
   }
+  if (reader.is_part()) check_received(WireFamily::request, raw(server::RemoteRequestKind::part));
   if (reader.asks_for_position()) check_received(WireFamily::request_flag, kPositionFlag);
 }
 

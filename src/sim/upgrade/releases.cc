@@ -41,7 +41,7 @@ constexpr auto kWireRanges = std::to_array<WireRange>({
     {"0.4.0", WireFamily::request, 20, 21},
     {"0.4.0", WireFamily::item, 48, 48},
     {"0.4.0", WireFamily::notification, 40, 41, "upgrade: directed messages begin"},
-    {"0.5.0", WireFamily::request, 22, 22},
+    {"0.5.0", WireFamily::request, 22, 24},
     {"0.5.0", WireFamily::mutation, 19, 19, "upgrade: move_key mutations begin"},
     {"0.5.0", WireFamily::data_format, 11, 11},
 });
