@@ -1,7 +1,7 @@
 // HMAC-SHA256: the one piece of cryptography that the channel needs.
 //
 // A function of its arguments: no randomness, no clock, no state, so that the simulator runs the
-// same code. The library behind it is libcrypto (docs/decisions.md).
+// same code. The library behind it is libcrypto (docs/internals/decisions.md).
 // Source: RFC 2104, FIPS 180-4.
 #pragma once
 

@@ -1,6 +1,6 @@
 // NumberFence: confirms that this member has forgotten the former holders of retired node numbers.
 //
-// docs/protocol.md, "Node numbers".
+// docs/internals/protocol.md, "Node numbers".
 #pragma once
 
 #include <utility>

@@ -10,7 +10,7 @@
 //
 // Without an LRU or LFU policy only OBJECT IDLETIME needs the clocks. Then only replicas send them,
 // and only those of their own reads.
-// docs/protocol.md, "Memory".
+// docs/internals/load.md, "Memory".
 #pragma once
 
 #include <cstdint>

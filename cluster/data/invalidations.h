@@ -8,7 +8,7 @@
 //
 // Limit: if a turn changes more than kBytesMax of keys, or a subscriber is unreachable or far
 // behind, the subscriber is later told to invalidate all keys.
-// docs/protocol.md, "Client-side caching".
+// docs/internals/notifications.md, "Client-side caching".
 #pragma once
 
 #include <map>

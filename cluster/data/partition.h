@@ -2,7 +2,7 @@
 //
 // enter() gets each newer entry of the map, in order, though some may be skipped. Messages of other
 // epochs are ignored. Before open() this process has had no lease, so it only tracks epochs.
-// docs/protocol.md, "Fence".
+// docs/internals/protocol.md, "Fence".
 #pragma once
 
 #include <memory>
@@ -56,7 +56,7 @@ class Partition {
   }
 
   // Returns true if this node can tell that a quorum has everything in its replica, and that the
-  // replica has all changes that the primary's later messages have followed. docs/protocol.md,
+  // replica has all changes that the primary's later messages have followed. docs/internals/protocol.md,
   // "Changes".
   [[nodiscard]] bool is_stable() const;
   // These are the conditions of is_stable() for a replica that is not the primary: those of the

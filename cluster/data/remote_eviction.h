@@ -14,7 +14,7 @@
 //
 // Invariants: one round of requests is open at a time. Nodes not yet heard from are not asked.
 // The server measures memory and evicts (server/storage/memory_limit.h).
-// docs/protocol.md, "Memory".
+// docs/internals/load.md, "Memory".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Replicator: the fork, which divides this node's only partition when the cluster has split.
-// docs/protocol.md, "The split".
+// docs/internals/rebalancing.md, "The split".
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "cluster/data/replicator.h"

@@ -4,7 +4,7 @@
 // A long command yields periodically to serve the control link (a *breath*, see member.h). A node
 // is busy when it has done only that for a while. A frozen node doesn't yield, so it sends nothing.
 // Any message may be lost: notices repeat, and expire.
-// docs/protocol.md, "Busy nodes".
+// docs/internals/load.md, "Busy nodes".
 #pragma once
 
 #include <cstdint>

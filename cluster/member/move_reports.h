@@ -8,7 +8,7 @@
 // chosen primary may have gone down.
 //
 // Invariants: one report per partition; at most one proposal is under way.
-// Pure. Source: docs/protocol.md, "Moves".
+// Pure. Source: docs/internals/rebalancing.md, "Moves".
 #pragma once
 
 #include <cstdint>

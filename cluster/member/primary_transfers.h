@@ -8,7 +8,7 @@
 //
 // Partitions do not come straight back: the node announces by gossip that it declines them, and a
 // node that has received some waits for that gossip to arrive before it rebalances.
-// Source: docs/protocol.md, "Moves".
+// Source: docs/internals/rebalancing.md, "Moves".
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // It observes the log during recovery, which knows nothing about replicas. A replica that may lack
 // changes it has acknowledged must not count as complete, or the next takeover would lose
 // acknowledged writes. The opposite mistake only costs time, so any doubt counts as a loss.
-// docs/protocol.md, "Takeover" and "What is stored".
+// docs/internals/protocol.md, "Takeover", and storage.md, "What is stored".
 #pragma once
 
 #include <optional>

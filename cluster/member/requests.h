@@ -4,7 +4,7 @@
 // commands are submitted, and the primary's Executor runs them. While a primary is unreachable or
 // is not waited for, writes may be stored as hints, which go to a separate database.
 // All calls forward to cluster/data, which the server doesn't see.
-// docs/protocol.md, "Replies" and "Hints".
+// docs/internals/protocol.md, "Replies", and repair.md, "Hints".
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,7 @@
 // Numbers: the lowest that is free (node_numbers.h).
 // A change that this version can't decode (decode_change) must not be skipped by some and applied
 // by others: whoever proposes a new kind makes sure that all members know it.
-// Pure. Source: docs/protocol.md, "Fence" and "Moves".
+// Pure. Source: docs/internals/protocol.md, "Fence", and rebalancing.md, "Moves".
 #pragma once
 
 #include <cstdint>

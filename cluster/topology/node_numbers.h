@@ -2,7 +2,7 @@
 //
 // A number is free, held by a member, vacant or retired. Retired numbers become free once every
 // member has confirmed their retirement, which begins a new generation. The rules and their reasons
-// are in docs/protocol.md, "Node numbers". Pure.
+// are in docs/internals/protocol.md, "Node numbers". Pure.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //
 // The pins are one setting of the map. The sequencer adds and removes them
 // (data/transactions/pin_keeper.h), and the planner carries out the valid ones by ordinary moves.
-// Pure. docs/transactions.md, "Pins".
+// Pure. docs/internals/transactions.md, "Pins".
 #pragma once
 
 #include <map>

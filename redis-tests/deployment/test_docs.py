@@ -18,7 +18,7 @@ from support import harness
 from support.links import broken_links, read
 
 PAGES = [os.path.join(harness.ROOT, "README.md"),
-         *sorted(glob.glob(os.path.join(harness.ROOT, "docs/*.md")))]
+         *sorted(glob.glob(os.path.join(harness.ROOT, "docs/**/*.md"), recursive=True))]
 DEADLINE_S = 180  # the simulator's page takes over a minute on a busy machine
 
 # A node that was started is waited for until it serves data, and a cluster until its partitions are
@@ -113,11 +113,11 @@ class DocsTest(unittest.TestCase):
             self.assertEqual(status, 0, output.read()[-3000:])
 
     def test_each_guarantee_names_a_test_that_exists(self):
-        page = read(os.path.join(harness.ROOT, "docs/guarantees.md"))
+        page = read(os.path.join(harness.ROOT, "docs/internals/guarantees.md"))
         rows = re.findall(r"^\| (?!Guarantee|---)(.*) \| (.*) \|$", page, re.MULTILINE)
         self.assertTrue(rows)
         for guarantee, cell in rows:
-            tests = re.findall(r"\[([^]]+)\]\(\.\./([^)]+)\)", cell)
+            tests = re.findall(r"\[([^]]+)\]\(\.\./\.\./([^)]+)\)", cell)
             self.assertTrue(tests, guarantee)
             for name, path in tests:
                 self.assertTrue(name in read(os.path.join(harness.ROOT, path)), f"{path}: {name}")

@@ -26,7 +26,8 @@ EXPECTED = re.compile(
 ABOUT_A_NODE = {"config", "connection", "protocol", "pubsub_resp3", "server", "tracking",
                 "tracking_resp3", "ACL LOG"}
 
-# Sections that no cluster passes. docs/upstream-tests.md and docs/compatibility.md say why.
+# Sections that no cluster passes.
+# docs/internals/upstream-tests.md and docs/compatibility.md say why.
 NOT_IN_A_CLUSTER = {
     # They wait for their write to commit, and then follow the reply, as in Redis 7.2.
     "pubsub_resp3": {"events of one's own commands come before the reply"},

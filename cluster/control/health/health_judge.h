@@ -2,7 +2,7 @@
 //
 // Every node runs a judge, so a new leader already knows the history. Only the leader's verdicts
 // are proposed. Invariant: the verdicts leave less than half of the members degraded.
-// Pure: time comes in as an argument. Source: docs/protocol.md, "Node health".
+// Pure: time comes in as an argument. Source: docs/internals/load.md, "Node health".
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // the judge. It writes the state of each link, and the relay around a bad one, to PeerHealth.
 //
 // It keeps reporting while a long command blocks the node, but probes are not answered then.
-// Source: docs/protocol.md, "Node health".
+// Source: docs/internals/load.md, "Node health".
 #pragma once
 
 #include <algorithm>

@@ -10,7 +10,7 @@
 //
 // A script that needs another partition is redirected by its primary. It stays parked in its lane
 // while a copy runs at the sequencer. This node then sends that script to the sequencer at once.
-// docs/protocol.md, "Order of a connection".
+// docs/internals/requests.md, "Order of a connection".
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,7 @@
 //
 // Each request ends once: done, refused (it surely did not happen), or uncertain. One that is given
 // up is cancelled, so it can't start after a later request of this node has been answered.
-// docs/protocol.md, "Order" and "Exactly once".
+// docs/internals/requests.md, "Order" and "Exactly once".
 #pragma once
 
 #include <cstdint>

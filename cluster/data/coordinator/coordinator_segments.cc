@@ -1,5 +1,5 @@
 // Coordinator: requests that stand for several commands.
-// docs/protocol.md, "Segments" and "Bundles".
+// docs/internals/requests.md, "Segments" and "Bundles".
 #include <algorithm>
 #include <utility>
 #include <vector>

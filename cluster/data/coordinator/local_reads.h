@@ -7,7 +7,7 @@
 // the keys have not changed since a committed position, or the reply waits for the commit.
 //
 // This class also does the primary's part: it tells the nodes that read what it has logged.
-// Source: ReadIndex, in Ongaro's dissertation on Raft, 6.4. docs/protocol.md, "Local reads".
+// Source: ReadIndex, in Ongaro's dissertation on Raft, 6.4. docs/internals/reads.md, "Local reads".
 #pragma once
 
 #include <array>

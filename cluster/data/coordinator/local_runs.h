@@ -1,7 +1,7 @@
 // LocalRuns: admits the commands that run in place, because this node is their primary. A reply
 // that has to wait for replicas becomes an open request of the coordinator.
 //
-// docs/protocol.md, "Order" and "Segments".
+// docs/internals/requests.md, "Order" and "Segments".
 #pragma once
 
 #include <cstdint>

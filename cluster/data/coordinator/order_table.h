@@ -2,7 +2,7 @@
 //
 // OpenWork summarises the work that is ahead of a point in a connection's list. Adding work never
 // allows more, so a summary that still includes ended work is safe, and only too cautious.
-// docs/protocol.md, "Order of a connection".
+// docs/internals/requests.md, "Order of a connection".
 #pragma once
 
 #include <array>

@@ -13,7 +13,7 @@
 //
 // Invariants: no hint is stored until all members have confirmed support for hints, because other
 // nodes keep no tombstones. The floor passes a hint only once its deletion is durable in the log.
-// docs/protocol.md, "Hints".
+// docs/internals/repair.md, "Hints".
 #pragma once
 
 #include <cstdint>

@@ -10,7 +10,7 @@
 // a hint.
 // Limit: above the memory budget, a keyspace with more than its share merges its older half into
 // one tombstone for all absent keys. An older hint for an absent key then goes to the conflict log.
-// docs/protocol.md, "Hints".
+// docs/internals/repair.md, "Hints".
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // A request goes on to its partition's RequestQueue when there is room for its reply, and waits
 // here until then. A command of this node's own client may instead run in place (directly, without
 // a request) if it would neither wait nor overtake anything.
-// A transaction across partitions goes to the Sequencer's queue. docs/protocol.md, "Memory".
+// A transaction across partitions goes to the Sequencer's queue. docs/internals/load.md, "Memory".
 #pragma once
 
 #include <span>

@@ -3,7 +3,7 @@
 // A batched read is an optimisation that may always fail: it runs only if all its partitions serve
 // requests at once, it is refused at any new epoch, and its coordinator then asks each partition by
 // itself. Its reply leaves when it has passed the ReplyGate of every partition.
-// docs/protocol.md, "Batched reads".
+// docs/internals/reads.md, "Batched reads".
 #pragma once
 
 #include <cstdint>

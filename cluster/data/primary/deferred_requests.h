@@ -5,7 +5,7 @@
 // so one client's large replies delay another client by one turn, not by its whole pipeline.
 //
 // Invariant: the requests of one client leave in the order in which they were added.
-// Pure. docs/protocol.md, "Memory".
+// Pure. docs/internals/load.md, "Memory".
 #pragma once
 
 #include <cstdint>

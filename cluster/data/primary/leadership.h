@@ -11,7 +11,7 @@
 //
 // Invariant: every request that is pending at the end of the epoch is answered by end(), or carried
 // over by inherit() if the next epoch has the same primary.
-// docs/protocol.md, "Takeover".
+// docs/internals/protocol.md, "Takeover".
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //
 // During a move, a quorum is also a majority of the new replicas, once count_newcomers() was
 // called.
-// docs/protocol.md, "Replies".
+// docs/internals/protocol.md, "Replies".
 #pragma once
 
 #include <algorithm>

@@ -4,7 +4,7 @@
 // becoming an error. The connection's later requests are refused too, until the first one is back,
 // because a request that has been overtaken must fail. And a connection's oldest open request may
 // use a reserve, so that deep pipelines can't keep other connections out. Pure.
-// docs/protocol.md, "Overload".
+// docs/internals/load.md, "Overload".
 #pragma once
 
 #include <cstddef>

@@ -8,7 +8,7 @@
 //
 // A reply waits until a majority agrees on it. That usually costs no time, because the votes
 // precede the map check that confirms the read.
-// docs/protocol.md, "Anti-entropy".
+// docs/internals/repair.md, "Anti-entropy".
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // All reads of an event loop turn share one round. At the end of the turn the other replicas are
 // asked for the versions of their maps; an answer confirms the round unless it names a map that
-// this node lacks. Pure. docs/protocol.md, "Replies".
+// this node lacks. Pure. docs/internals/protocol.md, "Replies".
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 //
 // Invariant: every reply that is added is answered once: done, or given up at its timeout or at the
 // end of the epoch.
-// docs/protocol.md, "Replies".
+// docs/internals/protocol.md, "Replies".
 #pragma once
 
 #include <cstdint>

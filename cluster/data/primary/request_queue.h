@@ -5,7 +5,7 @@
 // hint for a key that a transaction has locked waits, and so do its connection's later requests.
 //
 // Invariant: a connection's requests run in the order of their arrival; only a hint may overtake.
-// docs/protocol.md, "Order".
+// docs/internals/requests.md, "Order".
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // A retry is first looked up, and is answered without running if an earlier attempt has survived.
 // The changes of a retryable request are sent when it has ended, because they carry its reply.
 // Every reply goes to the ReplyGate.
-// docs/protocol.md, "Changes" and "Exactly once".
+// docs/internals/protocol.md, "Changes", and requests.md, "Exactly once".
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 //
 // A primary that has restarted has no result table. It prefers a replica with one, even if it must
 // discard changes of its own for that, but only changes that no client was told of.
-// docs/protocol.md, "Takeover".
+// docs/internals/protocol.md, "Takeover".
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //
 // Before another node becomes the primary, new requests are paused until all open ones are
 // answered, so that the new epoch interrupts none.
-// docs/protocol.md, "Moves".
+// docs/internals/rebalancing.md, "Moves".
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // A change counts once the log has acknowledged it, as `appendfsync` defines that. A replica's
 // state record counts only after an fsync, under every policy.
-// docs/protocol.md, "Changes".
+// docs/internals/protocol.md, "Changes".
 #pragma once
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 // Unlike a comparison of versions, this needs no lookup, and notices a key that was created and
 // deleted again. The table has a fixed size, so it may report a change that never happened. It
 // never misses one. While no read watches, there is no table, and a batch costs one branch. Pure.
-// docs/protocol.md, "Snapshot reads".
+// docs/internals/reads.md, "Snapshot reads".
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,7 @@
 //
 // Invariants: the persisted state matches the data, also after a crash. The on_* functions validate
 // all that a peer sends except the data itself, and ignore messages of other requests.
-// docs/protocol.md, "Changes" and "Resync".
+// docs/internals/protocol.md, "Changes", and repair.md, "Resync".
 #pragma once
 
 #include <cstdint>

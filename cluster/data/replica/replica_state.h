@@ -3,7 +3,7 @@
 // A replica holds a prefix of the primaries' changes, so two replicas at the same position have the
 // same values. Positions compare by `synced` first, because a deposed primary may have made further
 // changes alone.
-// Pure. docs/protocol.md, "Terms".
+// Pure. docs/internals/protocol.md, "Terms".
 #pragma once
 
 #include <cstddef>

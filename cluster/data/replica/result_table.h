@@ -8,7 +8,7 @@
 // Invariants: the table holds the results of exactly those changes that the replica has; a resync
 // replaces both together. Whatever was dropped, for any reason, is at or below its coordinator's
 // `forgotten`. So find() says "absent" only of a request that has made no change.
-// Pure. docs/protocol.md, "Exactly once".
+// Pure. docs/internals/requests.md, "Exactly once".
 #pragma once
 
 #include <array>

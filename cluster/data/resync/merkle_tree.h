@@ -13,7 +13,7 @@
 // Writes go on meanwhile, so the leaves of a node are hashed at different positions. That is safe:
 // the receiver skips the changes of a leaf until the leaf is in sync (*covered*), and a matching
 // hash covers a leaf only if none of its changes was skipped.
-// docs/protocol.md, "Resync".
+// docs/internals/repair.md, "Resync".
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // The receiver may lack a rename's source, so it skips the rename and later changes of that value.
 // The sender tracks the same keys, and sends each value once, at the end of the resync. The
 // receiver sees only some of the changes, so its keys are among the sender's.
-// docs/protocol.md, "Resync".
+// docs/internals/repair.md, "Resync".
 #pragma once
 
 #include <set>

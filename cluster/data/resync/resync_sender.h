@@ -13,7 +13,7 @@
 //
 // A Merkle descent (merkle_tree.h) replaces the LeafHashes, unless most leaves must differ anyway.
 //
-// docs/protocol.md, "Resync".
+// docs/internals/repair.md, "Resync".
 #pragma once
 
 #include <cstdint>

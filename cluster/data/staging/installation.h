@@ -7,7 +7,7 @@
 //
 // New keys don't pile up beside the old ones. When memory grows, later removals are applied early.
 // When none is left and the node is full, the installation waits for those of other partitions.
-// docs/protocol.md, "Staging".
+// docs/internals/repair.md, "Staging".
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // One limit bounds two things: the received data that waits in memory, and the applied data that
 // the log buffers until its fsync. The rest waits in spill files, which all partitions share.
-// docs/protocol.md, "Staging".
+// docs/internals/repair.md, "Staging".
 #pragma once
 
 #include <cstdint>

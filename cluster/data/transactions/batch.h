@@ -3,7 +3,7 @@
 // A batch locks what its requests are known to need, and runs them in a Workspace. If they meet
 // other keys, it locks those too and runs again. Then it prepares the locked partitions, or
 // validates the locks if nothing was written. The Sequencer decides what follows.
-// docs/protocol.md, "Transactions".
+// docs/internals/requests.md, "Transactions".
 #pragma once
 
 #include <cstdint>

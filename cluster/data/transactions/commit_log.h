@@ -2,7 +2,7 @@
 //
 // The sequencer tells each partition to apply its batch until that partition acknowledges. Only the
 // newest batch per partition is kept: a partition prepares a batch after it has applied the last.
-// docs/protocol.md, "Transactions".
+// docs/internals/requests.md, "Transactions".
 #pragma once
 
 #include <cstdint>

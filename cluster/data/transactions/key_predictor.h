@@ -2,7 +2,7 @@
 //
 // Such a script gets an *early run*: a speculative run on the local replicas before its first lock
 // request, so that one round of locks covers all its keys. A wrong prediction only locks a needless
-// key. docs/transactions.md, "A batch".
+// key. docs/internals/transactions.md, "A batch".
 #pragma once
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 //
 // Locks without a prepare record live in memory and may be dropped at any time; the batch is then
 // aborted. A prepare record outlives its primary, and only the sequencer's decision removes it.
-// docs/protocol.md, "Transactions".
+// docs/internals/requests.md, "Transactions".
 #pragma once
 
 #include <cstdint>

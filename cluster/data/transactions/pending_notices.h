@@ -1,7 +1,7 @@
 // PendingNotices: one round of `pending` answers to requests that wait behind long commands.
 //
 // Such an answer restarts the timeouts of its whole lane, so each connection gets only one.
-// docs/transactions.md, "Long scripts".
+// docs/internals/transactions.md, "Long scripts".
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 //
 // Pins never affect safety: the sequencer uses a local value only if it has the granted version.
 // Only the pins themselves are in the map. A new sequencer counts each as just used.
-// docs/transactions.md, "Pins".
+// docs/internals/transactions.md, "Pins".
 #pragma once
 
 #include <cstdint>

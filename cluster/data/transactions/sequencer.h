@@ -8,7 +8,7 @@
 //
 // Invariant: a batch with a commit record is never aborted. A batch without one ends with its
 // epoch.
-// docs/protocol.md, "Transactions".
+// docs/internals/requests.md, "Transactions".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The messages between the sequencer and the primaries that take part in a batch.
-// docs/protocol.md, "Transactions".
+// docs/internals/requests.md, "Transactions".
 #pragma once
 
 #include <cstdint>

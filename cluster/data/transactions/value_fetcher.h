@@ -3,7 +3,7 @@
 // Small values that a request may read come with their locks. Any other value is fetched only after
 // a run has tried to read it, when its size is known. A request whose values exceed
 // `transaction-size-limit` leaves the batch, and waits for local replicas (pin_keeper.h).
-// docs/transactions.md, "Values".
+// docs/internals/transactions.md, "Values".
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,7 @@
 // means the same at both ends. When the sender's dictionary is full it starts again at index 0,
 // which empties the receiver's too. Both are reset with their pipe.
 //
-// Pure. docs/protocol.md, "Scripts".
+// Pure. docs/internals/requests.md, "Scripts".
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // BusyWatch: decides whether a request waits for a busy node or fails with -BUSY. A node is busy
 // while a long command holds its event loop, and blocked once a script has run past
 // busy-reply-threshold.
-// docs/protocol.md, "Busy nodes".
+// docs/internals/load.md, "Busy nodes".
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // Items travel in a Pipe (pipe.h), exactly once and in order. An item about a partition names the
 // epoch in which it was sent, and is valid only in that epoch. The ordinals of the Item variant are
-// on the wire: append only. docs/protocol.md explains what each message is for.
+// on the wire: append only. docs/internals/protocol.md explains what each message is for.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // A frame that was sent with a newer map is held until this node has that map, so every item that
 // is handed on belongs to an epoch that this node knows. A turn receives and sends a bounded number
 // of bytes per peer.
-// docs/protocol.md, "Fence".
+// docs/internals/protocol.md, "Fence".
 #pragma once
 
 #include <cstdint>

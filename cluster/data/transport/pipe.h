@@ -12,7 +12,7 @@
 // A large item may exceed the limit, and TransferWatch decides whether to drop it. Only a window of
 // its parts is in flight, so that the links' buffers never hold a second copy.
 //
-// Pure. docs/protocol.md, "Fence".
+// Pure. docs/internals/protocol.md, "Fence".
 #pragma once
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 // While they move, it pauses the timeouts of the requests that may wait behind them, and makes
 // further large writes wait for room. A peer or a disk that stalls is not waited for, and a
 // replica that holds back a much faster majority is reported, so that it becomes degraded.
-// docs/protocol.md, "Large values".
+// docs/internals/load.md, "Large values".
 #pragma once
 
 #include <cstddef>

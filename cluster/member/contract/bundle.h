@@ -1,5 +1,5 @@
 // The answer to a bundle: a mark, and the replies of all its commands. Pure.
-// docs/protocol.md, "Bundles".
+// docs/internals/requests.md, "Bundles".
 #pragma once
 
 #include <string_view>

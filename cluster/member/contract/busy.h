@@ -1,5 +1,5 @@
 // What the server and the data path know about nodes whose loop is held by a long command.
-// docs/protocol.md, "Busy nodes".
+// docs/internals/load.md, "Busy nodes".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What the server and the data path exchange about reads from this node's own replicas. Pure.
-// docs/protocol.md, "Local reads".
+// docs/internals/reads.md, "Local reads".
 #pragma once
 
 #include <cstdint>

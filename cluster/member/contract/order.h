@@ -1,5 +1,5 @@
 // What the coordinator needs to know to keep a connection's order. Pure.
-// docs/protocol.md, "Order of a connection".
+// docs/internals/requests.md, "Order of a connection".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Transactions across partitions: what the server does for the sequencer and for the primaries that
-// take part. docs/protocol.md, "Transactions".
+// take part. docs/internals/requests.md, "Transactions".
 #pragma once
 
 #include <cstdint>

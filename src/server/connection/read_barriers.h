@@ -1,7 +1,7 @@
 // ReadBarriers: the barriers that cover a connection's buffered commands, oldest first.
 //
 // Commands are numbered from 0 in the order of their arrival. Pure.
-// docs/protocol.md, "Local reads".
+// docs/internals/reads.md, "Local reads".
 #pragma once
 
 #include <cstddef>

@@ -2,7 +2,7 @@
 // each command of the source takes effect once, in order, and only while that link is current.
 //
 // These are sent between nodes: append only. Pure.
-// Source: docs/protocol.md, "Following a source".
+// Source: docs/internals/following.md, "Following a source".
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // Each such read waits for the commands before it and holds those behind it, which costs several
 // round trips. At the sequencer, the reads and the commands between them share one batch.
-// docs/protocol.md, "Snapshot reads".
+// docs/internals/reads.md, "Snapshot reads".
 #pragma once
 
 namespace quoris::server {

@@ -7,7 +7,7 @@
 //
 // Invariant: may_skip() is false on all nodes for a subscription that has been confirmed. It needs
 // clock rates within 10 % of each other. Input from peers is validated, never asserted.
-// docs/protocol.md, "Messages". Source: Gray and Cheriton 1989 (leases).
+// docs/internals/notifications.md, "Messages". Source: Gray and Cheriton 1989 (leases).
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,7 @@
 // Limits: the gate is *full* at kBytesMax. New writes then wait, so only the running request and
 // expiring keys add to it. A gate that is full for kFullMaxUs is *stalled*: it lets writes run, and
 // drops their messages. A message is also dropped if its write takes longer than kWaitMaxUs.
-// docs/protocol.md, "Messages".
+// docs/internals/notifications.md, "Messages".
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,7 @@
 // declined becomes a request to the primary, like a write.
 //
 // This class chooses the commands and alone opens and drops barriers. The data path decides what
-// is safe (member::Requests::check_read()). docs/protocol.md, "Local reads".
+// is safe (member::Requests::check_read()). docs/internals/reads.md, "Local reads".
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Route: the way in which a data command reaches its keys, and the function that chooses it.
 //
 // The choice is made once. Only `in_place` is an attempt: a command that can't finish at once
-// continues as `primary` or `blocking`. docs/protocol.md, "Routes".
+// continues as `primary` or `blocking`. docs/internals/requests.md, "Routes".
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 // server has remembered about the only partition. cluster/data does the seal and the fork.
 //
 // Invariant: no data command starts in a turn that begins with different numbers of partitions in
-// the store and in the map. docs/protocol.md, "The split".
+// the store and in the map. docs/internals/rebalancing.md, "The split".
 #pragma once
 
 #include <cstdint>

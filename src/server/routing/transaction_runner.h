@@ -2,7 +2,7 @@
 //
 // At the sequencer it makes a run repeatable and revocable: time and random numbers are fixed, and
 // all changes, messages and statistics are held back. The Executor runs the requests themselves.
-// docs/protocol.md, "Transactions".
+// docs/internals/requests.md, "Transactions".
 #pragma once
 
 #include <cstdint>

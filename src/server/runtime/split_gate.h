@@ -1,7 +1,7 @@
 // SplitGate: keeps data commands from starting while the cluster splits into partitions.
 //
 // SplitProgress (routing/split_progress.h) sets its state. Unlike a CLIENT PAUSE, no client can end
-// the hold. docs/protocol.md, "The split".
+// the hold. docs/internals/rebalancing.md, "The split".
 #pragma once
 
 #include <cstdint>

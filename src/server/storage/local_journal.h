@@ -4,7 +4,7 @@
 // show changes that may not be committed yet. JournalClient (interop/journal) reaches the owner
 // from any node. A change joins the outbox's open batch, or is a batch of its own.
 //
-// Invariant: an id and an offset never name two different bytes. docs/journal.md, "Ids".
+// Invariant: an id and an offset never name two different bytes. docs/internals/journal.md, "Ids".
 #pragma once
 
 #include <cstdint>

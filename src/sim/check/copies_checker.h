@@ -4,7 +4,7 @@
 //    have the same entries, whenever each of them came there.
 //  - Soon after the last fault each partition has a primary that serves, and all its replicas are
 //    in line; and so it is in the end, all of them at one place, where the plan wants them.
-// docs/protocol.md, "Terms".
+// docs/internals/protocol.md, "Terms".
 #pragma once
 
 #include <cstdint>

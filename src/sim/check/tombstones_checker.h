@@ -1,5 +1,5 @@
 // TombstonesChecker: replicas remember removals for as long as an older hint may come
-// (docs/protocol.md, "Hints" 4).
+// (docs/internals/repair.md, "Hints" 4).
 //
 //  - A node drops tombstones only up to a floor that each member has reached.
 //  - A replica that is in sync has the tombstone of every removal in its history, however it got

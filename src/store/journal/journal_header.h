@@ -1,4 +1,4 @@
-// JournalHeader: names the history that a journal holds. docs/journal.md.
+// JournalHeader: names the history that a journal holds. docs/internals/journal.md.
 //
 // An offset counts the bytes before it, as master_repl_offset does. The encodings are part of data
 // format 10. Pure.

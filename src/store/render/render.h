@@ -1,4 +1,4 @@
-// Renders effects as the Redis commands that repeat them on a follower (docs/journal.md).
+// Renders effects as the Redis commands that repeat them on a follower (docs/internals/journal.md).
 #pragma once
 
 #include "store/mutation.h"

@@ -1,4 +1,4 @@
-// The records that hold a partition's spool and the state of the merge. docs/journal.md.
+// The records that hold a partition's spool and the state of the merge. docs/internals/journal.md.
 //
 // All are strings in the records keyspace of their partition, and part of data format 10. Pure.
 #pragma once

@@ -1,4 +1,4 @@
-// The seal and the fork on one node: docs/protocol.md, "The split".
+// The seal and the fork on one node: docs/internals/rebalancing.md, "The split".
 #include <fmt/format.h>
 
 #include <catch2/catch.hpp>

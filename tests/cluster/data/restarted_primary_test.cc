@@ -1,4 +1,4 @@
-// A primary that restarts and keeps its partition has lost its result table: docs/protocol.md,
+// A primary that restarts and keeps its partition has lost its result table: docs/internals/protocol.md,
 // "Takeover".
 #include <catch2/catch.hpp>
 #include <string>

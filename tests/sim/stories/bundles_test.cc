@@ -1,4 +1,4 @@
-// Forwarded commands that share one request: docs/protocol.md, "Bundles".
+// Forwarded commands that share one request: docs/internals/requests.md, "Bundles".
 #include <fmt/format.h>
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-// Two-phase commit: docs/transactions.md, "A batch" and "Failures".
+// Two-phase commit: docs/internals/transactions.md, "A batch" and "Failures".
 #include <catch2/catch.hpp>
 
 #include "base/units.h"

@@ -1,4 +1,4 @@
-// A follower returns after an outage that only the disk backlog covers: docs/journal.md.
+// A follower returns after an outage that only the disk backlog covers: docs/internals/journal.md.
 #include <fmt/format.h>
 
 #include <catch2/catch.hpp>

@@ -1,4 +1,4 @@
-// The journal's safety rules, as a follower sees them. docs/journal.md, "Storage".
+// The journal's safety rules, as a follower sees them. docs/internals/journal.md, "Storage".
 #include <catch2/catch.hpp>
 #include <functional>
 #include <string>

@@ -1,4 +1,4 @@
-// A replica reports its position after the epoch's first writes: docs/protocol.md, "Replies".
+// A replica reports its position after the epoch's first writes: docs/internals/protocol.md, "Replies".
 #include <catch2/catch.hpp>
 
 #include "sim/check/service_checker.h"

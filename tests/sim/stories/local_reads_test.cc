@@ -1,4 +1,4 @@
-// When a node may answer a read from its own replica: docs/protocol.md, "Local reads".
+// When a node may answer a read from its own replica: docs/internals/reads.md, "Local reads".
 #include <catch2/catch.hpp>
 #include <functional>
 #include <string>

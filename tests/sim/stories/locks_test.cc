@@ -1,4 +1,4 @@
-// The isolation of transactions: docs/transactions.md, "A batch", "Locks at a primary" and "Split
+// The isolation of transactions: docs/internals/transactions.md, "A batch", "Locks at a primary" and "Split
 // reads".
 #include <catch2/catch.hpp>
 

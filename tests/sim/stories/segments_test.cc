@@ -1,4 +1,4 @@
-// Commands that share one request at their primary: docs/protocol.md, "Segments".
+// Commands that share one request at their primary: docs/internals/requests.md, "Segments".
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 

@@ -1,4 +1,4 @@
-// What clients see of the split: docs/protocol.md, "The split".
+// What clients see of the split: docs/internals/rebalancing.md, "The split".
 #include <catch2/catch.hpp>
 #include <string>
 

@@ -1,4 +1,4 @@
-// The journal of many partitions: docs/journal.md, "Many partitions".
+// The journal of many partitions: docs/internals/journal.md, "Many partitions".
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-// FAILOVER's safety rules. docs/journal.md, "Switchover".
+// FAILOVER's safety rules. docs/internals/journal.md, "Switchover".
 #include <catch2/catch.hpp>
 #include <string>
 

@@ -1,4 +1,4 @@
-// A replica with little bandwidth: docs/protocol.md, "Large values".
+// A replica with little bandwidth: docs/internals/load.md, "Large values".
 #include <catch2/catch.hpp>
 
 #include "base/units.h"

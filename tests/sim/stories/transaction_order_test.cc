@@ -1,5 +1,5 @@
-// The order of a connection around its transactions: docs/protocol.md, "Order of a connection", and
-// docs/transactions.md, "Requests" and "Redirects".
+// The order of a connection around its transactions: docs/internals/requests.md, "Order of a connection", and
+// docs/internals/transactions.md, "Requests" and "Redirects".
 #include <catch2/catch.hpp>
 
 #include "tests/sim/stories/scripted_cluster.h"

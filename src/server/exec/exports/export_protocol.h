@@ -1,5 +1,5 @@
 // The requests of an export (server/interop/jobs/snapshot_export.h) to the primary of a partition,
-// and their answers. They are sent between nodes. docs/transactions.md, "Exports".
+// and their answers. They are sent between nodes. docs/internals/transactions.md, "Exports".
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // A key that the sequencer has not fetched appears absent, so a loop that computes with the values
 // fails at the first one, and would find one key per run. Wrong guesses only lock needless keys,
-// because a speculative run never counts. Pure. docs/transactions.md, "Values".
+// because a speculative run never counts. Pure. docs/internals/transactions.md, "Values".
 #pragma once
 
 #include <cstddef>

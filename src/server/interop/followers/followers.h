@@ -1,4 +1,4 @@
-// Followers: the servers and tools that follow this node by PSYNC. docs/journal.md.
+// Followers: the servers and tools that follow this node by PSYNC. docs/internals/journal.md.
 #pragma once
 
 #include <cstddef>

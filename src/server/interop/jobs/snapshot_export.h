@@ -4,7 +4,7 @@
 // page by page while clients go on. The `begin` requests are the parts of a split read, so they all
 // see the same batches of transactions, or one of them says that it has applied a newer batch. In
 // that case the sequencer is paused until an attempt succeeds. Correctness does not depend on the
-// pause. docs/transactions.md, "Exports".
+// pause. docs/internals/transactions.md, "Exports".
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // BundleRunner: runs a bundle at the primary, as one change with one answer.
 //
 // Unlike in an EXEC, each command is admitted or refused by itself, and followers get it by itself.
-// docs/protocol.md, "Bundles".
+// docs/internals/requests.md, "Bundles".
 #pragma once
 
 #include <cstddef>

@@ -2,7 +2,7 @@
 //
 // At most one bundle is *growing*. Its commands have their reply slots, but the coordinator doesn't
 // know them yet. Replies closes it like a segment: before another connection runs, before output is
-// sent, and before its connection opens another slot. docs/protocol.md, "Bundles".
+// sent, and before its connection opens another slot. docs/internals/requests.md, "Bundles".
 #pragma once
 
 #include <cstddef>

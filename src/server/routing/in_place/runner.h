@@ -3,7 +3,7 @@
 // A reply that has to wait for replicas begins a segment (segments.h). The connection's next data
 // commands and MULTI blocks in that partition are appended to it, without being routed. A blocking
 // command is only tried: if it finds nothing, it takes the route `blocking`.
-// docs/protocol.md, "Segments".
+// docs/internals/requests.md, "Segments".
 #pragma once
 
 #include <bitset>

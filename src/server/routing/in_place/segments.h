@@ -3,7 +3,7 @@
 // At most one segment is *growing*. It has its reply slot, but its replies still lie in the
 // session's output, and the coordinator doesn't know it yet. Replies closes it before another
 // connection runs, before output is sent, and before its connection opens another slot.
-// docs/protocol.md, "Segments".
+// docs/internals/requests.md, "Segments".
 #pragma once
 
 #include <cstddef>

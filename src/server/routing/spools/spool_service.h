@@ -1,5 +1,5 @@
 // SpoolService: a node's part in journalling a cluster with many partitions, as a primary, as the
-// sequencer and as the journal's owner. docs/journal.md.
+// sequencer and as the journal's owner. docs/internals/journal.md.
 #pragma once
 
 #include <cstddef>
