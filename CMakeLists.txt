@@ -36,6 +36,7 @@ quoris_library(store DIR src/store DEPS base)
 quoris_library(rdb DIR src/rdb DEPS base store)
 quoris_library(command DIR src/command DEPS base resp store rdb)
 quoris_library(types DIR src/types DEPS base resp store rdb command)
+quoris_library(search DIR src/search DEPS base resp store rdb command types)
 quoris_library(script DIR src/script DEPS base resp)
 quoris_library(access DIR src/access DEPS base command)
 quoris_library(persistence DIR persistence DEPS base store)
@@ -55,26 +56,27 @@ quoris_library(stats DIR src/server/stats DEPS base resp store settings)
 quoris_library(runtime DIR src/server/runtime DEPS base resp persistence command topology contract
                member settings stats)
 quoris_library(storage DIR src/server/storage DEPS base store persistence command contract member
-               settings stats runtime)
+               search settings stats runtime)
 quoris_library(connection DIR src/server/connection DEPS base resp store persistence command
                contract member settings stats runtime storage)
 quoris_library(exec DIR src/server/exec DEPS base resp store persistence rdb command script access
-               contract member settings stats runtime storage connection)
+               search contract member settings stats runtime storage connection)
 quoris_library(routing DIR src/server/routing DEPS base resp store persistence command access
-               topology contract member settings stats runtime storage connection exec)
+               search topology contract member settings stats runtime storage connection exec)
 quoris_library(interop DIR src/server/interop DEPS base resp store persistence rdb command script
-               types topology contract member settings stats runtime storage connection exec routing)
+               types search topology contract member settings stats runtime storage connection exec
+               routing)
 quoris_library(admin DIR src/server/admin DEPS base resp store persistence command script access
                topology contract member settings stats runtime storage connection exec routing
-               interop)
+               interop search)
 quoris_library(node DIR src/server/node DEPS base member settings stats runtime storage connection
                exec routing interop admin)
 quoris_library(sim_env DIR src/sim/env COLD DEPS base)
 quoris_library(sim DIR src/sim COLD DEPS base resp store persistence command fault bus raft membership
-                                         topology contract control data member sim_env rdb
+                                         topology contract control data member sim_env rdb search
                settings stats runtime storage connection exec routing interop admin node)
 quoris_library(tools DIR src/tools COLD DEPS base resp store rdb command types persistence raft
-                                        topology control data)
+                                        topology control data search)
 quoris_library(http DIR src/http COLD DEPS base resp types)
 quoris_library(net DIR src/net DEPS base)
 quoris_library(tls DIR src/tls DEPS base)
@@ -88,6 +90,7 @@ if(CMAKE_CXX_FLAGS_DEBUG MATCHES -Og)
   target_compile_definitions(${base_library} PRIVATE XXH_NO_INLINE_HINTS=1)
 endif()
 target_link_libraries(${types_library} PRIVATE PkgConfig::simdjson quoris_re2)
+target_link_libraries(${search_library} PRIVATE quoris_language)
 # The store declares the lookup of record types, and src/types/all.cc defines it. This edge is for
 # the linker only, which may need several passes over the cycle.
 target_link_libraries(${store_library} INTERFACE $<LINK_ONLY:${types_library}>)

@@ -31,6 +31,15 @@ add_library(quoris_lua INTERFACE)
 target_include_directories(quoris_lua SYSTEM INTERFACE ${LUA_HEADERS})
 target_link_libraries(quoris_lua INTERFACE ${LUA_ARCHIVE} m dl)
 
+# Stemming and case folding are linked statically, so that all nodes index the same terms.
+find_library(STEMMER_ARCHIVE libstemmer.a REQUIRED)
+find_path(STEMMER_HEADERS libstemmer.h REQUIRED)
+find_library(UTF8PROC_ARCHIVE libutf8proc.a REQUIRED)
+find_path(UTF8PROC_HEADERS utf8proc.h REQUIRED)
+add_library(quoris_language INTERFACE)
+target_include_directories(quoris_language SYSTEM INTERFACE ${STEMMER_HEADERS} ${UTF8PROC_HEADERS})
+target_link_libraries(quoris_language INTERFACE ${STEMMER_ARCHIVE} ${UTF8PROC_ARCHIVE})
+
 # libbacktrace symbolises crash reports. Debian and Ubuntu ship it in GCC's own directory, whose
 # other headers must not replace clang's: so that directory is searched last.
 find_library(BACKTRACE_LIBRARY backtrace HINTS ${CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES} REQUIRED)

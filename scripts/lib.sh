@@ -14,7 +14,8 @@ if is_debian_12; then boost_package=libboost1.81-dev; fi
 # Debian 12 and 13 and Ubuntu 24.04 have all of these names.
 build_packages=(g++ cmake ninja-build pkg-config libuv1-dev libxxhash-dev libspdlog-dev libfmt-dev
   libcxxopts-dev libjemalloc-dev libssl-dev liblua5.1-0-dev "$boost_package"
-  nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs)
+  nlohmann-json3-dev zlib1g-dev libzstd-dev libsimdjson-dev libre2-dev libjs-dygraphs
+  libstemmer-dev libutf8proc-dev)
 catch2_package=catch2
 unit_packages=(ccache "$catch2_package" libhiredis-dev mold)
 # The modules whose unit tests the smoke tier of scripts/test runs.

@@ -29,6 +29,7 @@ ROOMS = {
     "rdb": ("src/rdb", ["base", "store"]),
     "command": ("src/command", ["base", "resp", "store", "rdb"]),
     "types": ("src/types", ["base", "resp", "store", "rdb", "command"]),
+    "search": ("src/search", ["base", "resp", "store", "rdb", "command", "types"]),
     "script": ("src/script", ["base", "resp"]),
     "membership": ("cluster/membership", ["base"]),
     "topology": ("cluster/topology", ["base"]),
@@ -54,19 +55,20 @@ ROOMS = {
     "settings": server_room("settings", "base store command access topology"),
     "stats": server_room("stats", "base resp store"),
     "runtime": server_room("runtime", "base resp persistence command topology contract member"),
-    "storage": server_room("storage", "base store persistence command contract member"),
+    "storage": server_room("storage", "base store persistence command search contract member"),
     "connection": server_room("connection", "base resp store persistence command contract member"),
     "exec": server_room(
-        "exec", "base resp store persistence rdb command script access contract member"
+        "exec", "base resp store persistence rdb command script access search contract member"
     ),
     "routing": server_room(
-        "routing", "base resp store persistence command access topology contract member"
+        "routing", "base resp store persistence command access search topology contract member"
     ),
     "interop": server_room(
-        "interop", "base resp store persistence rdb command script types topology contract member"
+        "interop",
+        "base resp store persistence rdb command script types search topology contract member",
     ),
     "admin": server_room(
-        "admin", "base resp store persistence command script access topology contract member"
+        "admin", "base resp store persistence command script access search topology contract member"
     ),
     "node": server_room("node", "base member"),
     "http": ("src/http", ["base", "resp", "types"]),
@@ -75,14 +77,15 @@ ROOMS = {
         "src/sim",
         [
             "base", "resp", "store", "persistence", "command", "fault", "bus", "raft", "membership",
-            "topology", "contract", "control", "data", "member", "sim_env", "rdb", *SERVER,
+            "topology", "contract", "control", "data", "member", "sim_env", "rdb", "search",
+            *SERVER,
         ],
     ),
     "tools": (
         "src/tools",
         [
             "base", "resp", "store", "rdb", "command", "persistence", "raft", "topology", "control",
-            "data", "types",
+            "data", "types", "search",
         ],
     ),
     "net": ("src/net", ["base"]),
