@@ -649,7 +649,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   const size_t reply_bytes = bytes_written(reply, size_before);
 
   const bool has_failed = reply.errors() != errors_before;
-  reporter_.report_call({command.index, has_failed, caller.retries_blocked_command, took});
+  reporter_.report_call({command.index, has_failed, caller.is_counted_elsewhere, took});
   if (has_failed) reporter_.report_error(reply.last_error_code());
   if (session != nullptr) {
     ++session->commands_executed;
@@ -663,7 +663,7 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
   }
   constexpr uint32_t kNotShown = command::skip_monitor | command::admin;
   if (was_monitored && connections_.clients().has_monitors() && !spec.has(kNotShown) &&
-      !caller.retries_blocked_command &&
+      !caller.is_counted_elsewhere &&
       (exec_.sequenced() != nullptr || !is_repeated_part(runtime_, caller, spec))) {
     reporter_.report_to_monitors(caller, redacted(arguments));
   }

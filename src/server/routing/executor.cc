@@ -131,7 +131,7 @@ void Executor::begin(RemoteRequestReader& request, PartitionIndex partition,
   caller.protocol = request.protocol();
   caller.consistency.write = write_level_;
   caller.no_touch = request.no_touch();
-  caller.retries_blocked_command = request.is_part();  // like a retry, it was counted before
+  caller.is_counted_elsewhere = request.is_part();
   caller.ignores_script_cache = request.script_options().ignores_cache;
   if (request.script_options().reports_reads) caller.script_reads = &script_reads_;
   if (request.user()) [[unlikely]]
@@ -496,7 +496,7 @@ void Executor::run_blocking(RemoteRequestReader& request, ForwardedCaller& calle
   NotingBlocker blocker(shared_.router().waits(), requester, caller.db, arguments_, answer,
                         awaited != 0);
   caller.blocker = &blocker;
-  caller.retries_blocked_command = awaited != 0;
+  caller.is_counted_elsewhere = awaited != 0;
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   const std::string_view key = awaited != 0 ? request.word() : std::string_view();

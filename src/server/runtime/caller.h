@@ -64,7 +64,8 @@ class Caller {
   ScriptReads* script_reads = nullptr;  // if set, it collects the keys that scripts read
   // Takes the wait of a command whose caller has no session. Null: such a command may not wait.
   command::Blocker* blocker = nullptr;
-  bool retries_blocked_command = false;  // for a client that is blocked on its own node
+  // The client's node counts the command: this is one of its parts, or a retry of a blocked one.
+  bool is_counted_elsewhere = false;
   Consistency consistency;
   // The user whose rules hold for what the caller runs. Null: he may do everything. Changed by
   // Rights.
