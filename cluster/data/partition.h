@@ -56,8 +56,8 @@ class Partition {
   }
 
   // Returns true if this node can tell that a quorum has everything in its replica, and that the
-  // replica has all changes that the primary's later messages have followed. docs/internals/protocol.md,
-  // "Changes".
+  // replica has all changes that the primary's later messages have followed.
+  // docs/internals/protocol.md, "Changes".
   [[nodiscard]] bool is_stable() const;
   // These are the conditions of is_stable() for a replica that is not the primary: those of the
   // map, of the change stream, and of the two logs.

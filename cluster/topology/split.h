@@ -1,7 +1,8 @@
 // The split: a growable cluster has one partition, which divides once into the cluster's capacity.
 //
 // This file reads the split's state from the map. split_policy.h says when a split is due and what
-// it waits for, and split_changes.h applies its map changes. Pure. docs/internals/rebalancing.md, "The split".
+// it waits for, and split_changes.h applies its map changes. Pure.
+// docs/internals/rebalancing.md, "The split".
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// An exhaustive model of role changes between two sites (docs/internals/journal.md, "Changing roles").
+// An exhaustive model of role changes between two sites
+// (docs/internals/journal.md, "Changing roles").
 //
 // A site's role and journal are durable and change atomically, as its map and its partition 0 do.
 // A crash loses what the acting node knows, but its proposals and requests may still arrive.

@@ -1,4 +1,5 @@
-// Rules of docs/internals/protocol.md, each taken out of whole nodes: what clients and copies show then.
+// Rules of docs/internals/protocol.md, each taken out of whole nodes: what clients and copies show
+// then.
 // tests/cluster/data finds the others.
 #include <catch2/catch.hpp>
 #include <string>

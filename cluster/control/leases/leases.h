@@ -1,4 +1,5 @@
-// Leases: for how long a node may act on the map that it has (docs/internals/protocol.md, "Replies" 5).
+// Leases: for how long a node may act on the map that it has (docs/internals/protocol.md, "Replies"
+// 5).
 //
 // The holder counts from when it sent the request, and the leader from when it answered. Both allow
 // for clock drift, so the holder's lease ends first. No grant outlasts the leader's own lease

@@ -1,5 +1,6 @@
 // A segment: consecutive commands of one connection that ran in place and share one request. Pure.
-// A bundle expands through the same interface. docs/internals/requests.md, "Segments" and "Bundles".
+// A bundle expands through the same interface. docs/internals/requests.md, "Segments" and
+// "Bundles".
 #pragma once
 
 #include <algorithm>

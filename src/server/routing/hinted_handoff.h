@@ -1,4 +1,5 @@
-// HintedHandoff: serves clients at ANY and ONE without the primary (docs/internals/repair.md, "Hints").
+// HintedHandoff: serves clients at ANY and ONE without the primary
+// (docs/internals/repair.md, "Hints").
 //
 // A blind write (command::BlindWrite) becomes a hint: always at ANY, and at ONE while the primary
 // is unreachable. It runs on the hint database, from which cluster/data delivers it. A delete waits

@@ -76,8 +76,9 @@ struct Send {
   std::vector<Request> requests;  // if empty, the plan waits for its timeout
 };
 
-// Like Send, for a read that may have to be sent again (docs/internals/transactions.md). The plan gets no
-// responses if it must send the read again because an earlier read of its connection has done so.
+// Like Send, for a read that may have to be sent again (docs/internals/transactions.md). The plan
+// gets no responses if it must send the read again because an earlier read of its connection has
+// done so.
 struct SendSplitRead {
   std::vector<Request> requests;
   bool is_batched = false;  // there is one request per primary

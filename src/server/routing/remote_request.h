@@ -65,7 +65,8 @@ enum class RemoteRequestKind : uint8_t {
   stamped_part = 24,
 };
 
-// Says where and when one part of a snapshot read has run. docs/internals/reads.md, "Snapshot reads".
+// Says where and when one part of a snapshot read has run.
+// docs/internals/reads.md, "Snapshot reads".
 struct ReadStamp {
   uint64_t source = 0;  // a primary's process or a replica's epoch; 0: the part has not run
   uint64_t moment = 0;  // that process's mark of changes, or that replica's change count

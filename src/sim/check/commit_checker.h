@@ -1,5 +1,5 @@
-// CommitChecker: the promises of two-phase commit (docs/internals/transactions.md), checked against the
-// records that primaries write and the positions that replicas have logged.
+// CommitChecker: the promises of two-phase commit (docs/internals/transactions.md), checked against
+// the records that primaries write and the positions that replicas have logged.
 //
 //  - A primary answers a step only with what a majority has logged. A vote without a prepare record
 //    is a confirmed answer.

@@ -1,4 +1,5 @@
-// HintsChecker: what the node that holds a hint promises (docs/internals/repair.md, "Hints" 3 and 4).
+// HintsChecker: what the node that holds a hint promises (docs/internals/repair.md, "Hints" 3 and
+// 4).
 //
 //  - It drops a hint that has become a change only when a majority of the replicas has that change.
 //  - Its floor is below every hint that it holds, and below every hint that a power cut could bring

@@ -258,7 +258,8 @@ void ReplicationChecker::check_majority(PartitionIndex index, const topology::Pa
   state.majority_checked = std::max(state.majority_checked, entry.epoch);
   if (!state.promised) return;
   if (is_on_majority(index, entry.replicas, *state.promised)) return;
-  // A move ends without the data if all replicas were given up (docs/internals/rebalancing.md, "Moves", rule 5).
+  // A move ends without the data if all replicas were given up
+  // (docs/internals/rebalancing.md, "Moves", rule 5).
   size_t holders = 0;
   size_t discarded = 0;
   for (const auto& [node, replica] : state.replicas) {

@@ -1,4 +1,5 @@
-// ReplicationChecker: the invariants of docs/internals/protocol.md, checked after the turn that breaks them.
+// ReplicationChecker: the invariants of docs/internals/protocol.md, checked after the turn that
+// breaks them.
 //
 //  - An acknowledged write is in the logs of a majority of its partition's replicas, also after
 //    the replicas have changed. A write at ALL is in all of them.

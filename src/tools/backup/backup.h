@@ -1,7 +1,8 @@
 // `quoris backup`: writes an archive (archive.h) of a running node or cluster.
 //
-// The keys come from an export (docs/internals/transactions.md, "Exports"): each partition is read once and
-// transactions are whole. After a failover the backup starts over, at another member if need be.
+// The keys come from an export (docs/internals/transactions.md, "Exports"): each partition is read
+// once and transactions are whole. After a failover the backup starts over, at another member if
+// need be.
 #pragma once
 
 #include <span>

@@ -1,4 +1,5 @@
-// Retries at a new primary: docs/internals/requests.md, "Exactly once". The third member is the coordinator.
+// Retries at a new primary: docs/internals/requests.md, "Exactly once". The third member is the
+// coordinator.
 #include <catch2/catch.hpp>
 #include <optional>
 #include <string>

@@ -1,5 +1,5 @@
-// A primary that restarts and keeps its partition has lost its result table: docs/internals/protocol.md,
-// "Takeover".
+// A primary that restarts and keeps its partition has lost its result table:
+// docs/internals/protocol.md, "Takeover".
 #include <catch2/catch.hpp>
 #include <string>
 #include <vector>

@@ -1,4 +1,5 @@
-// When a write to one partition is acknowledged: docs/internals/protocol.md, "Changes" and "Replies".
+// When a write to one partition is acknowledged: docs/internals/protocol.md, "Changes" and
+// "Replies".
 #include <catch2/catch.hpp>
 
 #include "base/units.h"

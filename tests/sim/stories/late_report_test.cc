@@ -1,4 +1,5 @@
-// A replica reports its position after the epoch's first writes: docs/internals/protocol.md, "Replies".
+// A replica reports its position after the epoch's first writes:
+// docs/internals/protocol.md, "Replies".
 #include <catch2/catch.hpp>
 
 #include "sim/check/service_checker.h"

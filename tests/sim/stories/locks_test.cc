@@ -1,5 +1,5 @@
-// The isolation of transactions: docs/internals/transactions.md, "A batch", "Locks at a primary" and "Split
-// reads".
+// The isolation of transactions: docs/internals/transactions.md, "A batch", "Locks at a primary"
+// and "Split reads".
 #include <catch2/catch.hpp>
 
 #include "tests/sim/stories/scripted_cluster.h"

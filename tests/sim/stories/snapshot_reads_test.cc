@@ -1,4 +1,5 @@
-// Reads of several partitions at a node without replicas: docs/internals/reads.md, "Snapshot reads".
+// Reads of several partitions at a node without replicas:
+// docs/internals/reads.md, "Snapshot reads".
 #include <catch2/catch.hpp>
 #include <functional>
 #include <string>

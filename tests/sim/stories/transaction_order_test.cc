@@ -1,4 +1,5 @@
-// The order of a connection around its transactions: docs/internals/requests.md, "Order of a connection", and
+// The order of a connection around its transactions:
+// docs/internals/requests.md, "Order of a connection", and
 // docs/internals/transactions.md, "Requests" and "Redirects".
 #include <catch2/catch.hpp>
 

@@ -3,7 +3,8 @@
 //   SourceLink -> StoredStream -> Replayer
 //
 // It finds out where earlier holders have stopped, reconnects, decides whether a full sync may
-// replace the data, and carries out a cluster's promotion. docs/internals/following.md, "Following a source".
+// replace the data, and carries out a cluster's promotion.
+// docs/internals/following.md, "Following a source".
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// SpoolMerger: the rounds in which the journal's owner merges all spools. docs/internals/journal.md.
+// SpoolMerger: the rounds in which the journal's owner merges all spools.
+// docs/internals/journal.md.
 //
 // Invariants: one round runs at a time, within one epoch of partition 0. It begins only when the
 // previous one is committed, because primaries trim behind the cursors that it sends.

@@ -1,4 +1,5 @@
-// What nodes tell each other about the order of blocked clients (docs/internals/notifications.md, "Turns").
+// What nodes tell each other about the order of blocked clients
+// (docs/internals/notifications.md, "Turns").
 // All of it needs Feature::wait_turns.
 #pragma once
 
