@@ -272,6 +272,28 @@ class OneNode(BrowserTest):
         self.submit(page, "keys", database="99")
         self.wait_for(page, "#key-list .caption", "DB index is out of range")
 
+    def test_indexes_are_listed_and_queried(self):
+        page = self.open("keys")
+        page.run("location.hash = '#ft'")
+        self.wait_for(page, "#indexes", "No indexes")
+        self.client.call("FT.CREATE", MARKUP, *"PREFIX 1 bike: SCHEMA note TEXT n NUMERIC".split())
+        for i in range(30):
+            self.client.call("HSET", f"bike:{i}", "note", MARKUP, "n", i, "photo", b"\xff")
+        self.client.call("HSET", "bike:odd", "n", "many")
+        page.run("showView()")
+        self.wait_for(page, "#index-rows", "ready; 1 not indexed")
+        self.assertRegex(page.text("#index-rows"), r"HASH bike:\*\s+note TEXT, n NUMERIC\s+30\s")
+        self.submit(page, "query", text="harm @n:[5 +inf]")
+        self.wait_for(page, "#index-query .caption", "Results 1–20 of 25")
+        self.turn(page, "#index-query", "last", "Results 21–25 of 25")
+        for text in ("bike:29", f"note: {MARKUP}", "photo: \\xff"):
+            self.assertIn(text, page.text("#hit-rows"))
+        self.assertEqual(page.run("document.images.length"), 0)
+        self.assertLessEqual(page.run("document.documentElement.scrollWidth - innerWidth"), 0)
+        self.submit(page, "query", text="@n:[5")
+        self.wait_for(page, "#index-query .caption", "Syntax error")
+        self.assertEqual(page.complaints(), [])
+
     def test_each_type_of_value_comes_in_pages(self):
         page = self.open("keys")
         self.client.call("SET", "string", "a" * 4096 + "item59")

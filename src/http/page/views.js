@@ -1,4 +1,4 @@
-// The three views, chosen by the fragment of the address: #overview, #keys and #cli.
+// The views, chosen by the fragment of the address: #overview, #keys, #ft and #cli.
 
 let hasListedKeys = false;
 
@@ -11,6 +11,7 @@ function showView() {
     $(link.dataset.view).hidden = link !== chosen;
   }
   if (chosen.hash === "#cli") $("cli-line").focus();
+  if (chosen.hash === "#ft") listIndexes();
   if (chosen.hash === "#keys" && !hasListedKeys) {
     hasListedKeys = true;
     listKeys();
