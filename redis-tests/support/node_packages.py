@@ -12,7 +12,7 @@ from support.harness import ROOT
 SCRIPTS = os.path.join(ROOT, "redis-tests/support/applications/node")
 INSTALLED = os.path.join(ROOT, "build/node")
 MANIFESTS = ("package.json", "package-lock.json")
-INSTALL_DEADLINE_S = 120
+INSTALL_DEADLINE_S = 300
 RUN_DEADLINE_S = 60
 
 

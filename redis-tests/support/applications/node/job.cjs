@@ -55,6 +55,14 @@ async function addAllTheWhile(add) {
   return count;
 }
 
+// Calls work(1), work(2) ... before the test strikes, meanwhile, and a few times after.
+async function repeatThroughFailover(work) {
+  await work(1);
+  let left = Infinity;
+  middle().then(() => (left = 5));
+  for (let round = 2; left > 0; --left, ++round) await work(round);
+}
+
 const upTo = (count) => [...Array(count).keys()];
 
 // A connection that is lost is made again: the libraries only tell.
@@ -73,5 +81,6 @@ function run(main) {
 }
 
 module.exports = {
-  addAllTheWhile, connection, ignoreErrors, middle, places, run, steadyPlace, until, upTo,
+  addAllTheWhile, connection, ignoreErrors, middle, places, repeatThroughFailover, run, steadyPlace,
+  until, upTo,
 };

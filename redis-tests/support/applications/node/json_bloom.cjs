@@ -3,7 +3,7 @@
 "use strict";
 const assert = require("node:assert/strict");
 const { createClient, RESP_TYPES } = require("redis-6");
-const { middle, run, steadyPlace } = require("./job.cjs");
+const { repeatThroughFailover, run, steadyPlace } = require("./job.cjs");
 
 async function documents(client, key) {
   const { json } = client;
@@ -77,8 +77,5 @@ run(async () => {
         [documents, filters].map((check) => check(client, `key:${(count += 1)}`)),
       ),
     );
-  await round();
-  let left = Infinity;
-  middle().then(() => (left = 5));
-  for (; left > 0; --left) await round();
+  await repeatThroughFailover(round);
 });
