@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <unordered_set>
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/field_codec.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/data/request_faults.h"
@@ -123,7 +125,7 @@ void Batch::advance() {
       (requests_.size() > 1 || !requests_.front().is_exempt_from_limit())) {
     return exceed_limit(TransactionFailure::too_large);
   }
-  if (request_locks()) return;
+  if (request_locks() || request_queries()) return;
   // Without a grant, the sequencer's own partition says whether memory is full.
   if (std::ranges::any_of(requests_, is_keyless, &Transaction::needs))
     refusals_.set_for_keyless(context_.transactions().on_locked(kSequencerPartition, {}));
@@ -241,6 +243,7 @@ void Batch::await(LockSet::Share& share, const SentStep& sent) {
   if (share.epoch == Epoch{0}) share.epoch = sent.epoch;
   share.awaited = sent.id;
   ++awaited_;
+  if (purpose_of(sent.id) == Purpose::query) return;
   const TransactionEvent vote =
       has_written_ ? TransactionEvent::prepare_requested : TransactionEvent::validation_requested;
   trace(phase_ == Phase::voting ? vote : TransactionEvent::lock_requested, raw(partition));
@@ -307,6 +310,7 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
     return;
   }
   if (answer.outcome != Outcome::done) return fail(partition);
+  if (purpose_of(answer.id) == Purpose::query) return on_query_answers(partition, answer.reply);
   trace(phase_ == Phase::voting ? TransactionEvent::voted : TransactionEvent::lock_granted,
         raw(partition));
   if (phase_ == Phase::voting) return;
@@ -319,6 +323,53 @@ void Batch::on_answer(const Answer& answer, Grant* grant) {
   watch_tokens_.insert(watch_tokens_.end(), grant->watch_tokens.begin(), grant->watch_tokens.end());
   // The first state is enough: the link changes nothing in a partition while that has locks.
   if (!grant->link_state.empty()) link_states_.try_emplace(partition, std::move(grant->link_state));
+}
+
+// --- queries ------------------------------------------------------------------------------------
+
+// A node need not check the locks of all its partitions, because their votes follow.
+bool Batch::request_queries() {
+  if (!locks_.queries().needs_request()) return false;
+  std::map<NodeNumber, std::vector<PartitionIndex>> by_node;
+  for (const LockSet::Share* const share : locks_.shares()) {
+    const topology::Partition* const entry = context_.entry(share->partition);
+    if (entry == nullptr || entry->epoch != share->epoch) {
+      fail(share->partition);
+      return true;
+    }
+    by_node[entry->primary.node].push_back(share->partition);
+  }
+  const std::vector<std::string> queries = locks_.queries().take_request(by_node.size());
+  queried_.clear();
+  for (auto& [node, partitions] : by_node) {
+    if (phase_ != Phase::locking) return true;
+    const PartitionIndex first = queried_.emplace_back(partitions.front());
+    QueryStep step{.partitions = std::move(partitions),
+                   .queries = queries,
+                   .bytes_max = context_.parts().transaction_bytes_max};
+    await(*locks_.find_share(first), sender_.send(Purpose::query, first, id_, std::move(step)));
+  }
+  start_timeout(locks_.queries().bytes());
+  return true;
+}
+
+void Batch::on_query_answers(PartitionIndex partition, std::string_view reply) {
+  std::optional<QueryAnswers> decoded = decode_fields<QueryAnswers>(reply);
+  if (!decoded) return fail(partition);
+  if (decoded->is_too_large) return exceed_limit(TransactionFailure::too_large);
+  const auto node = static_cast<size_t>(std::ranges::find(queried_, partition) - queried_.begin());
+  if (!locks_.queries().on_answers(node, std::move(decoded->answers))) fail(partition);
+}
+
+void Batch::renew_locks() {
+  if (phase_ != Phase::locking || locks_.queries().empty()) return;
+  const uint64_t now_us = context_.busy().working_us();
+  if (now_us < std::max(began_us_, renewed_us_) + context_.timeouts().abandoned_lock_us() / 3)
+    return;
+  renewed_us_ = now_us;
+  for (const LockSet::Share* const share : locks_.shares()) {
+    sender_.send(Purpose::query, share->partition, id_, QueryStep{});
+  }
 }
 
 // --- running ------------------------------------------------------------------------------------
@@ -352,7 +403,7 @@ void Batch::begin_run(Workspace& workspace) {
       {.link_states = link_states_,
        .watch_tokens = watch_tokens_,
        .earliest_ms = granted_ms_,
-       .keeps_time = runs_ >= kEagerRunsMax,
+       .keeps_time = runs_ >= kEagerRunsMax || !locks_.queries().empty(),
        .is_speculative = [&workspace] { return workspace.is_speculative(); }});
 }
 
@@ -463,6 +514,7 @@ void Batch::check_epochs() {
 }
 
 void Batch::tick() {
+  renew_locks();
   if (phase_ > Phase::voting || awaited_ == 0) return;
   uint64_t paused_us = 0;
   for (const LockSet::Share* const share : locks_.shares()) {

@@ -93,6 +93,11 @@ class Batch {
   void run_early();
   // Sends the missing lock requests. Returns false if there are none.
   bool request_locks();
+  // Sends the new queries to each node. Returns false if there are none.
+  bool request_queries();
+  void on_query_answers(PartitionIndex partition, std::string_view reply);
+  // Keeps the primaries from dropping their locks while other nodes work on queries.
+  void renew_locks();
   void fetch_lacking();
   void set_aside_unavailable();
   void begin_run(Workspace& workspace);
@@ -136,6 +141,8 @@ class Batch {
   uint64_t busy_before_us_;  // this node's total busy time when the batch began
   uint64_t sent_us_ = 0;     // when the awaited steps were sent
   uint64_t due_us_ = 0;
+  uint64_t renewed_us_ = 0;
+  std::vector<PartitionIndex> queried_;  // for each node, the partition that got its QueryStep
   uint64_t busy_runs_us_ = 0;  // the time of its own runs that BusyWatch::working_us() leaves out
 };
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cluster/data/hints/whole_writes.h"
+#include "cluster/data/transactions/query_set.h"
 #include "cluster/data/transactions/steps.h"
 #include "store/version.h"
 
@@ -117,8 +118,11 @@ class LockSet {
   // Returns the number of keys in a database. REQUIRES: it has a listing.
   [[nodiscard]] size_t count(DbIndex database) const;
 
-  // Returns the memory of the keys' names, including listed ones.
-  [[nodiscard]] size_t bytes() const { return bytes_; }
+  // The answers stay valid for as long as the locks are held.
+  [[nodiscard]] QuerySet& queries() { return queries_; }
+
+  // Returns the memory of the keys' names, including listed ones, and of the queries.
+  [[nodiscard]] size_t bytes() const { return bytes_ + queries_.bytes(); }
 
  private:
   Share& add_share(PartitionIndex partition);
@@ -134,6 +138,7 @@ class LockSet {
   std::vector<Listing> listings_;
   std::vector<Listed> listed_;
   std::map<std::pair<DbIndex, const Share*>, size_t> counts_;
+  QuerySet queries_;
   size_t bytes_ = 0;
 };
 

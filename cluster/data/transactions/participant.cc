@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/fault_point.h"
+#include "base/field_codec.h"
 #include "base/invariant.h"
 #include "base/planted.h"
 #include "cluster/data/format_keys.h"
@@ -129,6 +130,27 @@ void Participant::grant(const Call& call, const LockStep& step) {
   grant.link_state = context_.transactions().link_state(index_);
   const bool is_early = QUORIS_PLANTED("transactions: a grant does not wait for a quorum");
   answer(call, is_early ? Level::one : Level::quorum, encode_grant(grant));
+}
+
+// A long query makes this node busy, which extends the sequencer's timeout.
+void Participant::on(const Call& call, QueryStep& step) {
+  if (step.queries.empty()) return;
+  const auto is_led_here = [this](PartitionIndex one) {
+    return raw(one) < context_.partitions() && context_.is_primary(one);
+  };
+  if (!has_intact_locks(call.batch) || !std::ranges::all_of(step.partitions, is_led_here)) {
+    return refuse(call);
+  }
+  QueryAnswers result;
+  size_t bytes = 0;
+  for (const std::string& query : step.queries) {
+    result.answers.push_back(context_.transactions().answer_query(step.partitions, query));
+    bytes += result.answers.back().size();
+    if (bytes <= step.bytes_max) continue;
+    result = {.is_too_large = true};
+    break;
+  }
+  answer(call, Level::quorum, encode_fields(result));
 }
 
 // The requests that have waited run first, so that a stream of batches can't starve them.

@@ -54,6 +54,7 @@ class Participant {
   };
 
   void on(const Call& call, LockStep& step);
+  void on(const Call& call, QueryStep& step);
   void on(const Call& call, PrepareStep& step);
   void on(const Call& call, ValidateStep& step);
   void on(const Call& call, ApplyStep& step);

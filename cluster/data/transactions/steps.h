@@ -96,13 +96,32 @@ struct ApplyStep {
   static constexpr FieldList<> kFields{};
 };
 
-// The only step that gets no answer.
+// Gets no answer.
 struct AbortStep {
   static constexpr FieldList<> kFields{};
 };
 
-using StepAction =
-    std::variant<LockStep, PrepareStep, ValidateStep, ApplyStep, AbortStep, SelectiveLockStep>;
+// Asks a node to run queries on the partitions that it leads, which the batch has locked as a whole.
+// It is addressed to the first of them, and the answer is a QueryAnswers. A step without queries
+// only renews its partition's locks, and gets no answer.
+struct QueryStep {
+  std::vector<PartitionIndex> partitions = {};
+  std::vector<std::string> queries = {};  // opaque; see TransactionRunner::answer_query()
+  uint64_t bytes_max = 0;
+
+  static constexpr FieldList<&QueryStep::partitions, &QueryStep::queries, &QueryStep::bytes_max>
+      kFields{};
+};
+
+struct QueryAnswers {
+  std::vector<std::string> answers = {};
+  bool is_too_large = false;  // the answers were left out because of QueryStep::bytes_max
+
+  static constexpr FieldList<&QueryAnswers::answers, &QueryAnswers::is_too_large> kFields{};
+};
+
+using StepAction = std::variant<LockStep, PrepareStep, ValidateStep, ApplyStep, AbortStep,
+                                SelectiveLockStep, QueryStep>;
 
 // An Answer with this attempt number belongs to a BatchStep. Requests count theirs from 1.
 inline constexpr uint32_t kStepAttempt = 0;

@@ -262,13 +262,35 @@ size_t Workspace::on_count(DbIndex db) {
 
 void Workspace::on_flush(DbIndex /*db*/) {
   has_flushed_ = true;
+  on_all_keys();
+}
+
+void Workspace::on_all_keys() {
   if (!locks_.is_whole() || !ignored_refusals_.empty()) is_speculative_ = needs_->is_whole = true;
+}
+
+std::span<const std::string> Workspace::on_query(std::string query) {
+  on_all_keys();
+  // A query fixes the batch's time, which must not precede the grants.
+  if (!locks_.is_whole()) return {};
+  const std::span<const std::string> answers = locks_.queries().find_or_add(std::move(query));
+  is_speculative_ = is_speculative_ || answers.empty();
+  return answers;
+}
+
+std::span<const store::Mutation> Workspace::changes() const {
+  return context_.parts().outbox.open_batch();
 }
 
 void Workspace::end_request(std::span<const store::Mutation> mutations) {
   for (const store::Mutation& mutation : mutations) {
     if (is_partition_marker(layout_, mutation)) {
       QUORIS_ASSERT(locks_.find_share(layout_.partition_of(mutation.db)) != nullptr);
+      continue;
+    }
+    // The definitions of indexes are written in place, because this node is their primary.
+    if (mutation.db == layout_.records(kSequencerPartition)) {
+      on_all_keys();
       continue;
     }
     QUORIS_ASSERT(layout_.is_workspace(mutation.db) && mutation.kind != store::MutationKind::swap);
@@ -294,7 +316,7 @@ void Workspace::split(std::span<const store::Mutation> mutations) {
     share->encoder->emit(mutation);
   };
   for (const store::Mutation& mutation : mutations) {
-    if (is_partition_marker(layout_, mutation)) {
+    if (!layout_.is_workspace(mutation.db)) {
       add(layout_.partition_of(mutation.db), mutation);
     } else if (mutation.kind != store::MutationKind::flush) {
       add(context_.partition_of(mutation.key), mutation);

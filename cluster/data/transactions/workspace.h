@@ -70,6 +70,9 @@ class Workspace final : public store::KeyObserver {
   void on_listing(DbIndex db, std::string_view pattern) override;
   [[nodiscard]] size_t on_count(DbIndex db) override;
   void on_flush(DbIndex db) override;
+  void on_all_keys() override;
+  [[nodiscard]] std::span<const std::string> on_query(std::string query) override;
+  [[nodiscard]] std::span<const store::Mutation> changes() const override;
 
   store::KeyUse* set_use(store::KeyUse* use) override { return std::exchange(use_, use); }
 

@@ -103,6 +103,9 @@ class TransactionRunner {
   // Returns the valid tokens that WATCH has got for absent keys among `keys`.
   [[nodiscard]] virtual std::vector<uint64_t> watch_tokens(PartitionIndex partition,
                                                            const Footprint& keys) = 0;
+  // Returns this node's answer to a query of store::KeyObserver::on_query(). Changes no key.
+  [[nodiscard]] virtual std::string answer_query(std::span<const PartitionIndex> partitions,
+                                                 std::string_view query) = 0;
   // Wakes the clients that wait for the keys of a committed batch.
   virtual void on_applied(std::span<const store::Mutation> mutations) = 0;
 

@@ -37,6 +37,8 @@ class TransactionRunner final : public member::TransactionRunner {
   [[nodiscard]] std::string link_state(PartitionIndex partition) override;
   [[nodiscard]] std::vector<uint64_t> watch_tokens(PartitionIndex partition,
                                                    const member::Footprint& keys) override;
+  [[nodiscard]] std::string answer_query(std::span<const PartitionIndex> partitions,
+                                         std::string_view query) override;
   void on_applied(std::span<const store::Mutation> mutations) override;
 
   void begin_run(Run run) override;

@@ -35,6 +35,7 @@ namespace quoris::sim {
   X(health_flapping, "health: a member is degraded for flapping") \
   X(health_repeated, "health: a member is degraded again (skipped)") \
   X(hints_later_epoch, "hints: the write's epoch has ended (skipped)") \
+  X(indexes_clocks, "indexes: wrong clocks have moved an expiry") \
   X(liveness_relay, "liveness: a slow reply may have been relayed (skipped)") \
   X(liveness_thin_link, "liveness: a thin or lossy link stays below degraded-latency") \
   X(long_script_failure, "long-scripts: a write is uncertain after a failure") \

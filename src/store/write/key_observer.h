@@ -6,11 +6,13 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "base/ids.h"
 #include "store/keyspace/keyspace.h"
+#include "store/mutation.h"
 
 namespace quoris::store {
 
@@ -36,6 +38,14 @@ class KeyObserver {
   // Called before a command counts keys. Returns the number of keys that the keyspace lacks.
   [[nodiscard]] virtual size_t on_count(DbIndex db) = 0;
   virtual void on_flush(DbIndex db) = 0;
+  // Called before a command uses what all keys share, such as the definitions of indexes.
+  virtual void on_all_keys() = 0;
+  // Returns one answer from each node, about its keys as they were before changes(). Returns none
+  // if the nodes have yet to be asked. The command's reply is then discarded, and it runs again at
+  // the same time.
+  [[nodiscard]] virtual std::span<const std::string> on_query(std::string query) = 0;
+  // Returns the writes that are not committed yet, in order. The span is valid until the next one.
+  [[nodiscard]] virtual std::span<const Mutation> changes() const = 0;
 
   // Returns the previous KeyUse. Without one, every lookup needs the value.
   virtual KeyUse* set_use(KeyUse* use) = 0;
