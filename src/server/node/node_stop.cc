@@ -8,6 +8,7 @@
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/disk_space.h"
+#include "server/storage/graph_cache_file.h"
 
 namespace quoris::server {
 
@@ -142,7 +143,11 @@ void Node::seal() {
     runtime_.enter(StopPhase::sealed);
     storage_.outbox().end_turn();
     const auto finish = [this] {
-      storage_.durability().finish([this] { runtime_.edge().stop(0); });
+      storage_.durability().finish([this] {
+        GraphCacheFile& graphs = storage_.durability().graph_cache();
+        graphs.save();
+        graphs.when_saved([this] { runtime_.edge().stop(0); });
+      });
     };
     // The simulator delays the last fsync past the shortened deadline of Control::stop().
     constexpr uint64_t kSlowSyncUs = 700'000;

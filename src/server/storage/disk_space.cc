@@ -12,6 +12,7 @@
 #include "cluster/member/replication.h"
 #include "persistence/reserve.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/graph_cache_file.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -144,7 +145,8 @@ bool DiskSpace::make_room() {
       persistence::release_reserve(runtime_.env().disk, durability_.directory()->path());
   // The end of this turn, or the next batch, measures again.
   measure_at_ = measure_after_ = 0;
-  return durability_.retention().give_way() || has_released;
+  const bool had_cache = durability_.graph_cache().give_way();
+  return durability_.retention().give_way() || has_released || had_cache;
 }
 
 // --- levels -------------------------------------------------------------------------------------

@@ -11,6 +11,7 @@
 #include "command/errors.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/disk_space.h"
+#include "server/storage/graph_cache_file.h"
 #include "server/storage/storage.h"
 #include "store/write/renames.h"
 
@@ -60,6 +61,7 @@ Durability::Durability(Runtime& runtime, Storage& storage, persistence::DataDire
       storage_(storage),
       directory_(directory),
       space_(std::make_unique<DiskSpace>(runtime, storage, *this)),
+      graph_cache_(std::make_unique<GraphCacheFile>(runtime, storage)),
       retention_(runtime, *this),
       saving_(runtime, storage, *this) {}
 
@@ -86,6 +88,7 @@ void Durability::start() {
 void Durability::load_slice() {
   const uint64_t began = runtime_.env().clock.monotonic_ns();
   do {
+    if (!graph_cache_->read_step()) continue;
     const Result<bool> through = recovery_->step();
     if (!through) return fail_start(through.error());
     if (*through) return end_loading();
@@ -184,6 +187,7 @@ void Durability::end_loading() {
   storage_.store().need_format(directory_->format());
   // A directory of a later format may hold a journal too.
   storage_.store().need_format(std::min(directory_->format(), store::DataFormat::journal));
+  graph_cache_->end_loading();
   space_->tick();
   storage_.owner().data_is_ready();
   if (runtime_.replication() == nullptr || !log_) return;

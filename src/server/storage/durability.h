@@ -32,6 +32,7 @@
 namespace quoris::server {
 
 class DiskSpace;
+class GraphCacheFile;
 class Runtime;
 class Storage;
 
@@ -99,6 +100,8 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   [[nodiscard]] persistence::LogPosition renew_log();
 
   [[nodiscard]] DiskSpace& space() const { return *space_; }
+
+  [[nodiscard]] GraphCacheFile& graph_cache() const { return *graph_cache_; }
 
   // Fits the log's unsynced bytes and its segments to the memory budget and the disk space.
   void limit_log();
@@ -239,6 +242,7 @@ class Durability final : public store::BatchListener, private persistence::LogOw
   // What the start made of the life before stands in the log, up to here.
   persistence::LogPosition start_end_{0};
   std::unique_ptr<DiskSpace> space_;
+  std::unique_ptr<GraphCacheFile> graph_cache_;
   Retention retention_;
   Saving saving_;
   persistence::TimeMarker time_marker_;

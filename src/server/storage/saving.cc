@@ -15,6 +15,7 @@
 #include "server/runtime/runtime.h"
 #include "server/storage/disk_space.h"
 #include "server/storage/durability.h"
+#include "server/storage/graph_cache_file.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -369,6 +370,7 @@ void Saving::conclude(const Error* error) {
         std::min(changes_before_, runtime_.stats().keyspace.changes);
     runtime_.log().write(LogLevel::notice, "DB saved on disk: {} bytes{}", figures_.last_bytes,
                          was_refusing ? "; writes are accepted" : "");
+    durability_.graph_cache().save();
   } else {
     retry_at_ns_ = runtime_.env().clock.monotonic_ns() + kRetryAfterNs;
     runtime_.log().write(LogLevel::warning,

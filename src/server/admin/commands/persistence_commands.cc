@@ -9,6 +9,7 @@
 #include "server/admin/modules.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/journal/disk_backlog.h"
+#include "server/storage/graph_cache_file.h"
 #include "server/storage/local_journal.h"
 
 namespace quoris::server {
@@ -66,12 +67,15 @@ void handle_save(NodeContext& context) {
     reply.ok();
   });
   context.session().blocked().is_for_work = true;
-  saving.begin(Saving::Kind::snapshot, [&clients, id = context.session().id(),
+  GraphCacheFile& graphs = node.storage.durability().graph_cache();
+  saving.begin(Saving::Kind::snapshot, [&clients, &graphs, id = context.session().id(),
                                         weak = std::weak_ptr(failed)](const Error* error) {
-    const std::shared_ptr<bool> waits = weak.lock();
-    if (waits == nullptr) return;
-    *waits = error != nullptr;
-    clients.unblock(*clients.find(id), UnblockReason::ready);
+    graphs.when_saved([&clients, id, weak, has_failed = error != nullptr] {
+      const std::shared_ptr<bool> waits = weak.lock();
+      if (waits == nullptr) return;
+      *waits = has_failed;
+      clients.unblock(*clients.find(id), UnblockReason::ready);
+    });
   });
 }
 
