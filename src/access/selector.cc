@@ -19,6 +19,26 @@ using Keys = std::vector<command::FoundKey>;
 
 bool covers(const KeyPattern& pattern, uint8_t uses) { return (pattern.uses & uses) == uses; }
 
+// Returns true if the last character is a `*` that is neither escaped nor inside brackets.
+bool ends_in_wildcard(std::string_view pattern) {
+  bool is_in_class = false;
+  for (size_t i = 0; i < pattern.size(); ++i) {
+    const char one = pattern[i];
+    if (one == '\\') {
+      ++i;
+    } else if (is_in_class) {
+      is_in_class = one != ']';
+      if (is_in_class && pattern.substr(i + 1).starts_with('-')) i += 2;  // a range may end in `]`
+    } else if (one == '[') {
+      is_in_class = true;
+      if (pattern.substr(i + 1).starts_with('^')) ++i;
+    } else if (one == '*' && i + 1 == pattern.size()) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 std::span<const command::FoundKey> CheckedRequest::keys() {
@@ -157,6 +177,13 @@ bool Selector::allows_key(std::string_view key, uint16_t flags) const {
   return std::ranges::any_of(keys_, [&](const KeyPattern& pattern) {
     return covers(pattern, uses) && glob_match(pattern.pattern, key, false);
   });
+}
+
+bool Selector::allows_prefix(std::string_view prefix, KeyUse use) const {
+  return has_all_keys_ || std::ranges::any_of(keys_, [&](const KeyPattern& key) {
+           return covers(key, use) && ends_in_wildcard(key.pattern) &&
+                  (key.pattern == "*" || glob_match(key.pattern, prefix, false));
+         });
 }
 
 bool Selector::may_read_all() const {

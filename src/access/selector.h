@@ -70,6 +70,9 @@ class Selector {
   // The values of all keys may be read, whatever their names.
   [[nodiscard]] bool may_read_all() const;
 
+  // Returns true if one pattern allows this use of every key that begins with `prefix`.
+  [[nodiscard]] bool allows_prefix(std::string_view prefix, KeyUse use) const;
+
   [[nodiscard]] bool has_all_channels() const { return has_all_channels_; }
 
   // Patterns. REQUIRES: !has_all_channels().

@@ -222,6 +222,17 @@ bool User::may_read_all(const command::Command& command,
   });
 }
 
+bool User::may_use_prefixes(const command::Command& command,
+                            std::span<const std::string_view> arguments,
+                            std::span<const std::string> prefixes, KeyUse use) const {
+  CheckedRequest request(command, arguments);
+  return std::ranges::any_of(selectors_, [&](const Selector& selector) {
+    const auto allows = [&](std::string_view one) { return selector.allows_prefix(one, use); };
+    return (prefixes.empty() ? allows("") : std::ranges::all_of(prefixes, allows)) &&
+           selector.check(request).is_allowed();
+  });
+}
+
 // --- subscriptions -------------------------------------------------------------------------------
 
 bool User::may_stay_subscribed(std::string_view channel, bool is_pattern) const {

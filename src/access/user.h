@@ -63,6 +63,11 @@ class User {
   [[nodiscard]] bool may_read_all(const command::Command& command,
                                   std::span<const std::string_view> arguments) const;
 
+  // The request, and this use of every key with one of the prefixes. No prefix stands for all keys.
+  [[nodiscard]] bool may_use_prefixes(const command::Command& command,
+                                      std::span<const std::string_view> arguments,
+                                      std::span<const std::string> prefixes, KeyUse use) const;
+
   // --- what his connections bring with them ------------------------------------------------------
   // Requests per second that all of them may send together. 0: the rules say nothing of it.
   [[nodiscard]] uint32_t rate() const { return rate_; }

@@ -21,6 +21,10 @@
 #include "store/collections/idmp_config.h"
 #include "store/write/writer.h"
 
+namespace quoris::search {
+class Host;
+}
+
 namespace quoris::command {
 
 struct CommandSpec;
@@ -220,6 +224,11 @@ class DataContext {
   // REQUIRES: the dispatcher has made this context.
   void run_script(const ScriptCall& call) { parts_.scripts->run(*this, call); }
 
+  // Null unless a node runs a search command.
+  [[nodiscard]] search::Host* search() const { return search_; }
+
+  void set_search(search::Host* host) { search_ = host; }
+
   // A keyspace event of a key in the caller's database.
   void notify(store::EventClass event_class, std::string_view name, std::string_view key) {
     writer_->notify(event_class, name, key);
@@ -243,6 +252,7 @@ class DataContext {
   std::span<const std::string_view> arguments_;
   size_t known_index_ = 0;  // 0 is the command's name: no key is there
   uint64_t known_hash_ = 0;
+  search::Host* search_ = nullptr;
   Breath breath_;
 };
 

@@ -62,8 +62,11 @@ class Store {
 
   [[nodiscard]] bool has_created_on_demand() const { return !on_demand_.empty(); }
 
-  // Keyspace::memory() of all databases together, in constant time.
+  // Keyspace::memory() of all databases together, and the search indexes, in constant time.
   [[nodiscard]] size_t memory() const { return *memory_; }
+
+  // Makes the bytes of something that is derived from the keys part of memory().
+  void count_memory_of(Tally& derived) { derived.attach(memory_); }
 
   // The partitions among which the keys are divided now. A standalone node has 1.
   [[nodiscard]] PartitionCount partitions() const { return partitions_; }

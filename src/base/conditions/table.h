@@ -36,6 +36,8 @@ enum class Condition : uint8_t {
   keys_unavailable,
   all_keys_unavailable,
   replicas_not_in_sync,
+  indexes_loading,
+  index_failed,
 
   newcomer_waiting,
   heal_blocked,

@@ -38,6 +38,11 @@ class CommandBatches {
   // Looks the commands up, and prefetches their keys. REQUIRES: at most kBatch commands.
   void plan(std::span<Planned> batch);
 
+  // Counts work that the running command has left for later against its session's share.
+  void charge(uint64_t ns) {
+    if (running_ != nullptr) running_->progress.ran_ns += ns;
+  }
+
   // Answers other clients while a script holds the loop, except those whose earlier replies can't
   // leave before the turn ends. REQUIRES: a command runs.
   void serve_while_busy();
@@ -67,7 +72,7 @@ class CommandBatches {
   Exec& exec_;
   std::vector<Session*>& ready_;  // Clients::ready()
   size_t position_ = 0;           // in ready_: what stands before it has had its share of the turn
-  const Session* running_ = nullptr;  // the session whose command runs, within execute()
+  Session* running_ = nullptr;    // the session whose command runs, within execute()
   uint64_t share_ns_ = kShareNs;
   std::vector<Planned> batch_;
   std::vector<const Planned*> local_;  // the commands of the batch whose key is on this node

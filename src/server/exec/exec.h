@@ -1,6 +1,8 @@
 // Exec: the parts that run a command on this node.
 #pragma once
 
+#include <memory>
+
 #include "server/exec/absent_watches.h"
 #include "server/exec/command_batches.h"
 #include "server/exec/dispatcher.h"
@@ -21,27 +23,14 @@ namespace quoris::server {
 
 class Connections;
 class Runtime;
+class SearchCalls;
 struct Modules;
 
 class Exec {
  public:
   // `modules` is only handed on to the handlers of node commands (NodeContext).
-  Exec(Runtime& runtime, Storage& storage, Connections& connections, Modules& modules)
-      : storage_(storage),
-        modules_(modules),
-        dispatcher_(runtime, storage, connections, *this),
-        pubsub_(runtime, connections),
-        notifications_(pubsub_),
-        undo_(runtime, storage, *this),
-        transaction_memory_(runtime.commands()),
-        waiting_(runtime, storage, connections, *this),
-        absent_watches_(runtime, storage, connections),
-        tracking_(runtime, storage, connections, *this),
-        rights_(runtime, connections, *this),
-        scripts_(runtime, storage, connections, *this),
-        functions_(runtime, storage),
-        exports_(runtime, storage, functions_),
-        command_batches_(runtime, storage, connections, *this) {}
+  Exec(Runtime& runtime, Storage& storage, Connections& connections, Modules& modules);
+  ~Exec();
 
   Exec(const Exec&) = delete;
   Exec& operator=(const Exec&) = delete;
@@ -67,6 +56,8 @@ class Exec {
   [[nodiscard]] Functions& functions() { return functions_; }
 
   [[nodiscard]] Exports& exports() { return exports_; }
+
+  [[nodiscard]] SearchCalls& search() { return *search_; }
 
   [[nodiscard]] Notifications& notifications() { return notifications_; }
 
@@ -123,6 +114,7 @@ class Exec {
   Scripts scripts_;
   Functions functions_;
   Exports exports_;
+  std::unique_ptr<SearchCalls> search_;
   CommandBatches command_batches_;
 };
 

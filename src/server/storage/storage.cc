@@ -5,6 +5,7 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
 
 namespace quoris::server {
@@ -103,6 +104,7 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
     : runtime_(runtime),
       owner_(owner),
       store_(first_store(runtime, directory)),
+      indexing_(std::make_unique<Indexing>(runtime, *this)),
       key_expiry_(
           {.env = runtime.env(),
            .store = store_,

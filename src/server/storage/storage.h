@@ -19,6 +19,7 @@
 
 namespace quoris::server {
 
+class Indexing;
 class LocalJournal;
 
 // What storage tells and asks the parts above it. The assembly implements it.
@@ -59,6 +60,8 @@ class Storage {
   [[nodiscard]] Durability& durability() { return durability_; }
 
   [[nodiscard]] LocalJournal& journal() { return *journal_; }
+
+  [[nodiscard]] Indexing& indexing() { return *indexing_; }
 
   [[nodiscard]] KeyExpiry& key_expiry() { return key_expiry_; }
 
@@ -164,6 +167,7 @@ class Storage {
   MemoryBudget budget_ = memory_budget(runtime_.values());
   ResidentMemory resident_memory_{runtime_, *this};
   store::Store store_;
+  std::unique_ptr<Indexing> indexing_;
   Rng* rng_ = nullptr;
   store::Outbox outbox_;
   KeyExpiry key_expiry_;

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/large_bytes.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "store/keyspace/allocation.h"
 #include "store/keyspace/due_time.h"
@@ -44,14 +45,28 @@ Keyspace::Keyspace(HashSecret secret) : index_(secret) {}
 
 Keyspace::~Keyspace() { clear(); }
 
-Keyspace::Keyspace(Keyspace&& other) noexcept = default;
+Keyspace::Keyspace(Keyspace&& other) noexcept
+    : index_(std::move(other.index_)), doomed_(std::move(other.doomed_)) {
+  if (size() > 0) other.report_replacement();
+}
 
 Keyspace& Keyspace::operator=(Keyspace&& other) noexcept {
   if (this == &other) return *this;
   clear();
   index_ = std::move(other.index_);
   doomed_ = std::move(other.doomed_);
+  if (size() == 0) return *this;
+  if (!QUORIS_PLANTED("search: keys that arrive by a swap are not indexed")) report_replacement();
+  other.report_replacement();
   return *this;
+}
+
+[[gnu::noinline]] void Keyspace::report_change(const Entry& entry) {
+  watcher_->key_changed(entry.key());
+}
+
+void Keyspace::report_replacement() {
+  if (watcher_ != nullptr) watcher_->keyspace_replaced();
 }
 
 size_t Keyspace::size() const { return index_.table().size(); }
@@ -90,6 +105,7 @@ void Keyspace::release(Entry* entry, [[maybe_unused]] size_t size) {
 
 void Keyspace::destroy(Entry* entry) {
   index_.account_gone(*entry);
+  note_change(*entry);
   discard(entry);
 }
 
@@ -192,6 +208,7 @@ Entry& Keyspace::put(const HashedKey& key, const NewValue& value, Version versio
   }
   copy_bytes(entry->at(layout.value_offset), value.bytes);
   index_.account_new(*entry);
+  note_change(*entry);
   const bool has_inner_times = entry->has_field_times() || is_record_type(value.type);
   const uint32_t due = has_inner_times ? KeyIndex::due_of(*entry) : due_unit(expire_at_ms);
   if (present == nullptr) {
@@ -309,6 +326,7 @@ Entry& Keyspace::set_expiry(const HashedKey& key, Entry& entry, int64_t expire_a
     std::memcpy(changed->at(changed->expiry_offset()), &expire_at_ms, sizeof expire_at_ms);
   }
   index_.account_new(*changed);
+  note_change(*changed);
   if (!in_place) replace_allocation(key, &entry, changed);
   index_.lower_due(key.hash, *changed, due_unit(expire_at_ms));
   return *changed;
@@ -347,6 +365,7 @@ Entry& Keyspace::resize_string(const HashedKey& key, Entry& entry, size_t size, 
     std::memset(changed->at(layout.value_offset + text.size()), 0, size - text.size());
   }
   index_.account_new(*changed);
+  note_change(*changed);
   if (changed != &entry) replace_allocation(key, &entry, changed);
   return *changed;
 }
@@ -364,11 +383,14 @@ void Keyspace::remove(const HashedKey& key, Entry& present) {
 }
 
 void Keyspace::clear(const std::function<void()>& step) {
+  if (size() > 0) report_replacement();
+  KeyspaceWatcher* const watcher = std::exchange(watcher_, nullptr);
   size_t ignored = 0;
   while (size() > 0 || doomed() > 0) {
     if (free_doomed(kClearStep, ignored) == 0) clear_some(kClearStep);
     if (step) step();
   }
+  watcher_ = watcher;
 }
 
 size_t Keyspace::clear_some(size_t entries_max) {
@@ -380,11 +402,13 @@ size_t Keyspace::clear_some(size_t entries_max) {
 void Keyspace::detach(const HashedKey& key, Entry& entry) {
   index_.erase(key.hash, entry);
   index_.account_gone(entry);
+  if (!QUORIS_PLANTED("search: a renamed key keeps its document")) note_change(entry);
 }
 
 void Keyspace::attach(Entry* entry) {
   const HashedKey key = hashed(entry->key());
   index_.account_new(*entry);
+  if (!QUORIS_PLANTED("search: a restored key is not indexed")) note_change(*entry);
   Entry* const present = find(key);
   if (present == nullptr) return index_.insert(key.hash, *entry, KeyIndex::due_of(*entry));
   index_.replace(key.hash, *present, *entry);

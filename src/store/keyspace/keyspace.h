@@ -20,6 +20,7 @@
 #include "base/hash.h"
 #include "store/entry.h"
 #include "store/keyspace/key_index.h"
+#include "store/keyspace/keyspace_watcher.h"
 #include "store/large_value.h"
 
 namespace quoris::store {
@@ -74,6 +75,9 @@ class Keyspace {
   [[nodiscard]] size_t memory() const;
   // Makes memory() part of a sum. A keyspace that is moved out of this one is not part of it.
   void count_memory_in(const Tally::Sum& sum);
+
+  // Sets the watcher, or removes it with null. It stays here when the content is moved.
+  void set_watcher(KeyspaceWatcher* watcher) { watcher_ = watcher; }
 
   // The same in two keyspaces that hold the same writes. Kept up with each change.
   [[nodiscard]] uint64_t digest() const { return index_.digest(); }
@@ -136,6 +140,7 @@ class Keyspace {
   void set_version(Entry& entry, Version version) {
     index_.account_version(entry, version);
     entry.version_ = version;
+    note_change(entry);
   }
 
   // The caller has changed the entry's large value, which took so many bytes before.
@@ -264,6 +269,14 @@ class Keyspace {
 
   [[nodiscard]] static Entry* as_entry(void* item) { return static_cast<Entry*>(item); }
 
+  void note_change(const Entry& entry) {
+    if (watcher_ != nullptr) [[unlikely]]
+      report_change(entry);
+  }
+
+  void report_change(const Entry& entry);
+  void report_replacement();
+
   struct NewValue {
     Type type = Type::string;
     Encoding encoding = Encoding::raw;
@@ -282,6 +295,7 @@ class Keyspace {
   [[nodiscard]] static bool is_inside(const Entry& entry, std::string_view bytes);
 
   KeyIndex index_;
+  KeyspaceWatcher* watcher_ = nullptr;
   std::vector<std::unique_ptr<LargeValue>> doomed_;
 };
 

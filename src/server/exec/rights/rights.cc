@@ -222,6 +222,23 @@ std::string Rights::refusal(const Caller& caller, Way way, const command::Comman
   return direct_refusal(verdict.denial, command);
 }
 
+std::string Rights::prefix_refusal(const Caller& caller, const command::Command& command,
+                                   Arguments arguments, std::span<const std::string> prefixes,
+                                   access::KeyUse use) {
+  const User* const user = caller.bound_by;
+  if (user == nullptr || user->may_use_prefixes(command, arguments, prefixes, use)) return {};
+  exec_.dispatcher().reporter().report_effect([this] { ++count_of(runtime_.stats(), Denial::key); },
+                                              0);
+  const auto denied = std::ranges::find_if(prefixes, [&](const std::string& prefix) {
+    return !user->may_use_prefixes(command, arguments, {&prefix, 1}, use);
+  });
+  Way way = caller.in_exec() ? Way::in_exec : Way::direct;
+  if (exec_.scripts().is_running()) way = Way::in_script;
+  note(caller, name_of_way(way), name_of_denial(Denial::key),
+       denied == prefixes.end() ? "*" : *denied + "*", user->name());
+  return "NOPERM this user has no permissions to access all keys that the index covers";
+}
+
 void Rights::note(const Caller& caller, std::string_view context, std::string_view reason,
                   std::string_view object, std::string_view user) {
   Session* const session = caller.session();

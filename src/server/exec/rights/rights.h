@@ -76,6 +76,12 @@ class Rights {
   [[nodiscard]] std::string refusal(const Caller& caller, Way way, const command::Command& command,
                                     Arguments arguments);
 
+  // The same for a command that uses all keys with these prefixes, such as a search.
+  [[nodiscard]] std::string prefix_refusal(const Caller& caller, const command::Command& command,
+                                           Arguments arguments,
+                                           std::span<const std::string> prefixes,
+                                           access::KeyUse use);
+
   // The user may send this. Null: he may do everything. Nothing is noted.
   [[nodiscard]] bool may_run(const access::User* user, Arguments words) const;
 

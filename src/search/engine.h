@@ -1,0 +1,114 @@
+// Engine: keeps the indexes of one node equal to the catalog and to the keys of database 0.
+//
+// A write only marks its key. work() indexes marked keys and builds indexes, and a query does what
+// is left of that first. One index covers all replicas of the node.
+// REQUIRES for all methods that are not const: no change of the store is half done, and the
+// sequencer has not borrowed entries.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/breath.h"
+#include "search/vector/graph_cache.h"
+#include "search/work.h"
+
+namespace quoris::store {
+class Store;
+}
+
+namespace quoris::search {
+
+class Catalog;
+class EngineState;
+class Index;
+struct Schema;
+
+// A query in MULTI or a script can't pause, so it fails after this many steps.
+inline constexpr size_t kAtomicStepsMax = 2000 * kStepsPerMs;
+
+// What the engine tells and asks its node.
+class EngineOwner {
+ public:
+  virtual ~EngineOwner() = default;
+
+  // A change has left about `steps` for work(). The call comes in the middle of that change.
+  virtual void note_deferred(size_t steps) = 0;
+
+  // Returns the bytes by which indexes may still grow. It is negative above the limit.
+  [[nodiscard]] virtual int64_t spare_memory() = 0;
+};
+
+struct IndexStatus {
+  std::string name{};
+  const Index* index = nullptr;  // null if its build did not fit; valid until the engine changes
+  bool is_building = false;
+  double progress = 1;  // of the build, from 0 to 1
+  size_t documents = 0;
+  size_t failures = 0;
+  size_t pending_vectors = 0;
+};
+
+struct EngineStatus {
+  std::vector<IndexStatus> indexes{};  // by name
+  size_t memory = 0;
+  size_t marked_keys = 0;
+  size_t cursors = 0;
+  uint64_t builds = 0;  // that have begun since the start
+};
+
+class Engine {
+ public:
+  // `is_partitioned`: the store has a PartitionLayout. All arguments outlive the engine.
+  Engine(store::Store& store, bool is_partitioned, EngineOwner& owner, Breather* breather);
+  ~Engine();
+  Engine(const Engine&) = delete;
+  Engine& operator=(const Engine&) = delete;
+
+  // Returns the current definitions, never null. Queries share them, and may outlive a change.
+  [[nodiscard]] std::shared_ptr<const Catalog> catalog();
+  // For a node without partition 0. The catalog holds until the store gets another one.
+  void adopt(std::shared_ptr<const Catalog> catalog);
+
+  // Follows the catalog and indexes marked keys. Called at the end of each turn. It exceeds the
+  // budget if that is needed to keep pace with the writers.
+  void follow_writes(Work& work);
+  // Also builds indexes, links vectors and frees dropped indexes.
+  void work(Work& work);
+  [[nodiscard]] bool has_work() const;
+
+  // Indexes the key that was marked last, so that an eviction frees its document at once.
+  void follow_eviction();
+  // Frees a slice of what is no longer used. Returns false if there is nothing.
+  bool free_some();
+  // The part of Store::memory() that work() will free.
+  [[nodiscard]] size_t dead_memory() const;
+
+  // Returns the index with all writes applied, or null if it is building or has another definition.
+  [[nodiscard]] Index* ready_index(const Schema& schema);
+
+  // Called before the first work().
+  void load(GraphCache cache);
+  // Returns the graphs of all HNSW fields, or nothing while a loaded cache is still unused.
+  [[nodiscard]] std::optional<std::vector<NamedGraph>> graphs() const;
+
+  // Drops idle cursors, and retries the builds that did not fit. Called once a second.
+  void tick(int64_t monotonic_ms);
+
+  [[nodiscard]] EngineStatus status() const;
+  [[nodiscard]] bool is_marked(std::string_view key) const;
+
+  // For the files in engine/.
+  [[nodiscard]] EngineState& state() { return *state_; }
+
+ private:
+  std::unique_ptr<EngineState> state_;
+};
+
+}  // namespace quoris::search

@@ -1,0 +1,59 @@
+// Host: what the handler of a search command asks of the node, through DataContext::search().
+//
+// It is null where no node runs the command, as in a tool.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "search/work.h"
+
+namespace quoris::command {
+class DataContext;
+}
+
+namespace quoris::search {
+
+class Engine;
+struct Schema;
+
+enum class KeyAccess : uint8_t { read, write };
+
+// The state of a command between two of its slices.
+class PausedCommand {
+ public:
+  virtual ~PausedCommand() = default;
+};
+
+class Host {
+ public:
+  virtual ~Host() = default;
+
+  [[nodiscard]] virtual Engine& engine() = 0;
+
+  // Returns an error unless the user has this access to all keys that the index can cover.
+  [[nodiscard]] virtual std::string refusal(const Schema& schema, KeyAccess access) = 0;
+  // Makes the same check for reading, without an entry in ACL LOG.
+  [[nodiscard]] virtual bool may_read(const Schema& schema) = 0;
+
+  [[nodiscard]] virtual int64_t monotonic_ms() = 0;
+  // The bytes that all cursors together may take.
+  [[nodiscard]] virtual size_t cursor_memory_max() = 0;
+
+  // False in MULTI, in a script and at the primary of a partition.
+  [[nodiscard]] virtual bool may_pause() const = 0;
+  // The budget of this call if the command may pause. It may be spent already.
+  [[nodiscard]] virtual Work& slice() = 0;
+  // A handler that leaves a value here writes no reply, and is called again in a later turn.
+  [[nodiscard]] virtual std::unique_ptr<PausedCommand>& paused() = 0;
+};
+
+// Both return false after an error reply. The second estimates a new index from a sample of keys.
+[[nodiscard]] bool require_access(command::DataContext& context, const Schema& schema,
+                                  KeyAccess access);
+[[nodiscard]] bool require_index_memory(command::DataContext& context,
+                                        const std::shared_ptr<const Schema>& schema);
+
+}  // namespace quoris::search
