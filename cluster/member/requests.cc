@@ -4,6 +4,7 @@
 
 #include "base/fault_point.h"
 #include "cluster/data/replicator.h"
+#include "persistence/mutation_codec.h"
 
 namespace quoris::member {
 
@@ -192,6 +193,17 @@ void Requests::pause_sequencer(uint64_t duration_us) { replicator_.sequencer().p
 
 BatchId Requests::newest_applied(PartitionIndex partition) const {
   return replicator_.records().summary(partition).applied;
+}
+
+std::vector<store::Mutation> Requests::prepared_writes(PartitionIndex partition) {
+  const data::Records& records = replicator_.records();
+  if (!records.summary(partition).is_prepared) return {};
+  std::vector<store::Mutation> mutations;
+  // A corrupt record is never applied.
+  if (!persistence::decode_batches(records.prepared_mutations(partition).value_or(""), mutations)) {
+    return {};
+  }
+  return mutations;
 }
 
 bool Requests::is_locked(PartitionIndex partition, std::string_view key) const {

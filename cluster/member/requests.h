@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "cluster/member/contract/local_read.h"
@@ -21,6 +22,10 @@
 
 namespace quoris::data {
 class Replicator;
+}
+
+namespace quoris::store {
+struct Mutation;
 }
 
 namespace quoris::member {
@@ -152,6 +157,8 @@ class Requests {
   void note_committed(BatchId batch);
   // Returns the newest batch that the local replica has applied.
   [[nodiscard]] BatchId newest_applied(PartitionIndex partition) const;
+  // Returns the mutations in the local replica's prepare record. They point into the record.
+  [[nodiscard]] std::vector<store::Mutation> prepared_writes(PartitionIndex partition);
 
   // Returns true if submit() would send the command to the sequencer.
   [[nodiscard]] bool is_transaction(const Command& command) const;

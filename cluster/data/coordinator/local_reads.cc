@@ -69,6 +69,9 @@ void LocalReads::report_reply(PartitionIndex index, uint64_t count) const {
 }
 
 bool LocalReads::are_keys_committed(const LocalRead& read) {
+  if (read.keys.empty() && !QUORIS_PLANTED("search: a read without keys counts as committed")) {
+    return false;
+  }
   RecentChanges& changes = context_.recent_changes();
   changes.watch();
   advance_commits(read.partition);

@@ -1,4 +1,4 @@
-// Marks an internal read that uses no client's key. It may overtake hints, so it can always be
+// Marks a read of the spools or of a search index. It may overtake hints, so it can always be
 // batched, and it does not make its partitions count as used.
 #pragma once
 
@@ -6,7 +6,7 @@
 
 namespace quoris::member {
 
-// The read's write level. Clients' requests never have it, because ANY is sent as QUORUM.
+// The read's write level. Other requests never have it, because ANY is sent as QUORUM.
 inline constexpr Level kKeylessRead = Level::any;
 
 }  // namespace quoris::member

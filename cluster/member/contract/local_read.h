@@ -28,10 +28,10 @@ enum class ReadRole : uint8_t {
 struct LocalRead {
   uint64_t connection = 0;
   PartitionIndex partition{0};
-  bool is_strict = false;  // the connection has strict order
-  bool is_split = false;   // the read has keys in other partitions too
-  bool may_hold = false;   // its reply may wait
-  std::span<const std::string_view> keys = {};
+  bool is_strict = false;                       // the connection has strict order
+  bool is_split = false;                        // the read has keys in other partitions too
+  bool may_hold = false;                        // its reply may wait
+  std::span<const std::string_view> keys = {};  // empty: it may read any key of the partition
 };
 
 // A read that has run on a replica, and has seen changes that may not be committed.

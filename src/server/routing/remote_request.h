@@ -63,6 +63,8 @@ enum class RemoteRequestKind : uint8_t {
   // A `command` and a `stamped_read` after mark_as_part(). kind() reports them as `command`.
   part = 23,
   stamped_part = 24,
+  // One word, a SearchPartRequest. The reply is a SearchPartAnswer (search/protocol.h).
+  search_part = 25,
 };
 
 // Says where and when one part of a snapshot read has run.

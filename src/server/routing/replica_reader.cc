@@ -344,9 +344,13 @@ void ReplicaReader::read(Session& session, const command::Command& command, Argu
   if (session.out().size() >= Replies::kCheckBytes) {
     parts_.connections.replies().check_limit(session);
   }
+  count_read(asked_at(session.consistency, false),
+             parts_.exec.dispatcher().clock_ns() - barrier_began_ns_);
+}
+
+void ReplicaReader::count_read(AskedAt asked, uint64_t took_ns) {
   ++reads_;
-  parts_.driver.count(asked_at(session.consistency, false), member::Outcome::done,
-                      parts_.exec.dispatcher().clock_ns() - barrier_began_ns_);
+  parts_.driver.count(asked, member::Outcome::done, took_ns);
 }
 
 bool ReplicaReader::look_up_keys(DbIndex database) {
@@ -428,14 +432,20 @@ void ReplicaReader::run_and_hold(Session& session, const command::Command& comma
   ByteChain bytes;
   resp::ReplyWriter reply(bytes, session.protocol);
   run(session, command, arguments, key, reply);
-  held_.push_back({.read = parts_.replication.requests().hold_read(partition),
-                   .asked = asked_at(session.consistency, false),
-                   .began_ns = barrier_began_ns_});
+  Held& held = hold(partition, asked_at(session.consistency, false), barrier_began_ns_);
   Request retry =
       Request::of(session.consistency, partition, true, encode_command(session, arguments));
   if (command.has(command::fast)) retry.allow_replicas(keys_.front().name, keys_.size());
   drop_barriers(session);  // the read may become a request
-  parts_.driver.run(session, std::make_unique<HeldPlan>(held_.back(), bytes, std::move(retry)));
+  parts_.driver.run(session, std::make_unique<HeldPlan>(held, bytes, std::move(retry)));
+}
+
+ReplicaReader::Held& ReplicaReader::hold(PartitionIndex partition, AskedAt asked,
+                                         uint64_t began_ns) {
+  held_.push_back({.read = parts_.replication.requests().hold_read(partition),
+                   .asked = asked,
+                   .began_ns = began_ns});
+  return held_.back();
 }
 
 void ReplicaReader::release_held() {
@@ -447,9 +457,7 @@ void ReplicaReader::release_held() {
     }
     held->is_committed = decision == ReadDecision::ready;
     if (held->is_committed) {
-      ++reads_;
-      parts_.driver.count(held->asked, member::Outcome::done,
-                          parts_.runtime.env().clock.monotonic_ns() - held->began_ns);
+      count_read(held->asked, parts_.runtime.env().clock.monotonic_ns() - held->began_ns);
     }
     held->resume();
     held = held_.erase(held);

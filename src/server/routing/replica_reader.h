@@ -58,6 +58,15 @@ class ReplicaReader {
     Tracer& tracer;
   };
 
+  // A reply that waits for a commit. Its connection is paused, so each has at most one.
+  struct Held {
+    member::HeldRead read;
+    AskedAt asked;
+    uint64_t began_ns = 0;
+    bool is_committed = false;
+    std::function<void()> resume = {};
+  };
+
   explicit ReplicaReader(const Parts& parts) : parts_(parts) {}
 
   // Says whether the session's next command can run here. REQUIRES: the keys are in one slot, or
@@ -69,6 +78,11 @@ class ReplicaReader {
             resp::ReplyWriter& reply);
   // Pauses the session until its barrier is confirmed. REQUIRES: prepare() has returned `waits`.
   void await_barrier(Session& session);
+
+  // Holds the reply of a read that has just run. The caller must set `resume`, and may use the
+  // result until that call returns. If the changes commit, the read is counted.
+  [[nodiscard]] Held& hold(PartitionIndex partition, AskedAt asked, uint64_t began_ns);
+  void count_read(AskedAt asked, uint64_t took_ns);
 
   // Pauses the session and returns true if the command would have to wait. Doesn't run the command.
   bool look_ahead(Session& session, Arguments arguments);
@@ -117,15 +131,6 @@ class ReplicaReader {
     SessionId session{0};
     PartitionIndex partition{0};
     uint64_t round = 0;
-  };
-
-  // A reply that waits for a commit. Its connection is paused, so each has at most one.
-  struct Held {
-    member::HeldRead read;
-    AskedAt asked;
-    uint64_t began_ns = 0;
-    bool is_committed = false;
-    std::function<void()> resume = {};
   };
 
   class HeldPlan;

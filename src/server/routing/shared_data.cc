@@ -5,6 +5,7 @@
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
+#include "server/routing/search/search_service.h"
 #include "server/routing/spools/spool_service.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/disk_space.h"

@@ -30,6 +30,7 @@ namespace quoris::server {
 
 class Connections;
 class Exec;
+class SearchService;
 class SpoolService;
 class Storage;
 class Tracer;
@@ -101,6 +102,8 @@ class SharedData final : private member::Journal {
 
   [[nodiscard]] SpoolService& spools() { return *spools_; }
 
+  [[nodiscard]] SearchService& search_service() { return *search_; }
+
   // Starts the exchange of subscriptions and scripts. REQUIRES: the runtime has the replication.
   void share_tables();
 
@@ -138,6 +141,7 @@ class SharedData final : private member::Journal {
   SharedScripts scripts_;
   KeyMerge key_merge_;
   std::unique_ptr<SpoolService> spools_;
+  std::unique_ptr<SearchService> search_;
   Isolation isolation_{runtime_, connections_, replication_, router_};
   SplitProgress split_progress_{runtime_, storage_, connections_, *this};
 };
