@@ -1,0 +1,170 @@
+#include "search/index/document_reader.h"
+
+#include <algorithm>
+#include <span>
+
+#include "search/vector/elements.h"
+#include "store/collections/hash/hash_value.h"
+#include "types/json/limits.h"
+
+namespace quoris::search {
+namespace {
+
+static_assert(kBeforeAllExpiry == store::HashView::kNothingOver);
+
+// Adds values to one field's content. Each function returns false for a value of the wrong type.
+class ContentBuilder {
+ public:
+  using Json = types::json::Value;
+  using JsonKind = types::json::Kind;
+
+  ContentBuilder(const Field& field, FieldContent& content) : field_(field), content_(content) {}
+
+  bool add_hash_value(const store::StringView& value) {
+    content_.is_present = true;
+    const std::string_view text = value.text(content_.digits);
+    if (field_.type == FieldType::vector) {
+      if (text.size() != blob_bytes(field_.vector)) return false;
+      content_.vectors = text;
+      return true;
+    }
+    if (field_.type != FieldType::numeric) return add_string(text);
+    const std::optional<double> number = parse_field_number(text);
+    if (number) content_.numbers.push_back(*number);
+    return number.has_value();
+  }
+
+  // Only a path's single match may be a boolean, or an array of values.
+  bool add_matches(std::span<const Json> matches) {
+    content_.is_present = !matches.empty();
+    if (matches.size() == 1) {
+      const Json only = matches[0];
+      if (only.kind() == JsonKind::boolean && field_.type == FieldType::tag) {
+        return add_string(only.boolean() ? "true" : "false");
+      }
+      if (is_list_of_values(only)) return add_items(only);
+    }
+    // A path can match one value many times, so the matches could be far larger than any document.
+    size_t bytes = 0;
+    return std::ranges::all_of(matches, [&](Json match) {
+      bytes += match.packed_size();
+      return bytes <= types::json::kDocumentBytesMax && add_json(match);
+    });
+  }
+
+ private:
+  [[nodiscard]] bool is_list_of_values(Json value) const {
+    if (value.kind() != JsonKind::array) return false;
+    if (field_.type != FieldType::vector) return true;
+    const auto first = value.at(0);
+    return first && first->value.kind() == JsonKind::array;
+  }
+
+  bool add_items(Json array) {
+    types::json::Item item;
+    for (auto items = array.items(); items.next(item);) {
+      if (!add_json(item.value)) return false;
+    }
+    return true;
+  }
+
+  bool add_json(Json value) {
+    if (value.kind() == JsonKind::null) return true;
+    if (field_.type == FieldType::vector) return add_vector(value);
+    if (field_.type != FieldType::numeric) {
+      return value.kind() == JsonKind::string && add_string(value.string());
+    }
+    if (!value.is_number()) return false;
+    const double number = types::json::as_double(value.number());
+    content_.numbers.push_back(number == 0 ? 0 : number);
+    return true;
+  }
+
+  bool add_vector(Json array) {
+    if (array.kind() != JsonKind::array || array.size() != field_.vector.dimensions) return false;
+    types::json::Item item;
+    for (auto items = array.items(); items.next(item);) {
+      if (!item.value.is_number()) return false;
+      append_element(content_.vectors, field_.vector.type,
+                     types::json::as_double(item.value.number()));
+    }
+    return true;
+  }
+
+  bool add_string(std::string_view text) {
+    content_.texts.push_back(text);
+    if (field_.type != FieldType::geo) return true;
+    std::optional<command::geo::Place> place = parse_field_place(text);
+    if (!place) return false;
+    // The geohash of the map's eastern or northern edge would lie outside all squares.
+    constexpr double kInside = 1e-9;
+    place->longitude = std::min(place->longitude, command::geo::kLongitudeMax - kInside);
+    place->latitude = std::min(place->latitude, command::geo::kLatitudeMax - kInside);
+    content_.numbers.push_back(command::geo::score_of(*place));
+    return true;
+  }
+
+  const Field& field_;
+  FieldContent& content_;
+};
+
+int64_t due_time_of(int64_t expire_at_ms) {
+  return expire_at_ms == store::kNoExpiry ? kNeverDue : expire_at_ms;
+}
+
+}  // namespace
+
+DocumentReader::DocumentReader(const Schema& schema, Breath& breath)
+    : schema_(schema), breath_(breath) {
+  if (schema.key_type != KeyType::json) return;
+  paths_.reserve(schema.fields.size());
+  for (const Field& field : schema.fields) paths_.emplace_back(field.identifier);
+}
+
+std::optional<DueTimes> DocumentReader::due_times(const store::Entry& entry, int64_t over_ms,
+                                                  Work& work) const {
+  const bool is_json = schema_.key_type == KeyType::json;
+  if (entry.type() != (is_json ? store::Type::json : store::Type::hash)) return std::nullopt;
+  if (store::is_part_version(entry.version())) return std::nullopt;
+  DueTimes due{.key_ms = due_time_of(entry.expire_at_ms())};
+  if (is_json || !entry.has_field_times()) return due;
+
+  const store::HashView hash(entry, over_ms);
+  bool has_indexed_field = false;
+  for (const Field& field : schema_.fields) {
+    if (const auto found = hash.find_timed(field.identifier)) {
+      has_indexed_field = true;
+      due.field_ms = std::min(due.field_ms, due_time_of(found->expire_at_ms));
+    }
+  }
+  if (has_indexed_field) return due;
+  due.field_ms = kBeforeAllExpiry;
+  hash.for_each([&](const store::StringView&, const store::StringView&, int64_t at_ms) {
+    work.spend(2);
+    breath_.work();
+    due.field_ms = std::max(due.field_ms, due_time_of(at_ms));
+    return due.field_ms != kNeverDue;
+  });
+  return due.field_ms == kBeforeAllExpiry ? std::nullopt : std::optional(due);
+}
+
+std::optional<std::vector<FieldContent>> DocumentReader::read(const store::Entry& entry,
+                                                              int64_t over_ms, Work& work) const {
+  constexpr size_t kStepsPerField = 10;
+  std::vector<FieldContent> contents(schema_.fields.size());
+  for (size_t i = 0; i < contents.size(); ++i) {
+    const Field& field = schema_.fields[i];
+    ContentBuilder builder(field, contents[i]);
+    if (entry.type() == store::Type::json) {
+      const auto matches = paths_[i].find(entry, work, breath_);
+      if (!matches || !builder.add_matches(*matches)) return std::nullopt;
+      work.spend(contents[i].vectors.size() / 4);
+    } else if (const auto value = store::HashView(entry, over_ms).find(field.identifier)) {
+      if (!builder.add_hash_value(*value)) return std::nullopt;
+    }
+    work.spend(kStepsPerField + contents[i].texts.size() + contents[i].numbers.size());
+  }
+  return contents;
+}
+
+}  // namespace quoris::search

@@ -1,0 +1,48 @@
+// DocumentReader: takes the values of a schema's fields from an entry, and checks their types.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/breath.h"
+#include "search/index/document_table.h"
+#include "search/index/field_values.h"
+#include "search/schema/schema.h"
+#include "search/work.h"
+#include "store/entry.h"
+
+namespace quoris::search {
+
+// The values of one field. A JSON null is present, but has none.
+struct FieldContent {
+  bool is_present = false;
+  std::vector<std::string_view>
+      texts{};                    // TEXT, TAG and GEO; they point into the entry or `digits`
+  std::vector<double> numbers{};  // NUMERIC, and the geohashes of GEO
+  std::string vectors{};
+  char digits[21] = {};
+};
+
+class DocumentReader {
+ public:
+  DocumentReader(const Schema& schema, Breath& breath);
+
+  // Returns nothing if the entry is no document of this schema at `over_ms`.
+  [[nodiscard]] std::optional<DueTimes> due_times(const store::Entry& entry, int64_t over_ms,
+                                                  Work& work) const;
+
+  // Returns one content for each field, or nothing if a value has the wrong type.
+  // REQUIRES: due_times() accepts the entry.
+  [[nodiscard]] std::optional<std::vector<FieldContent>> read(const store::Entry& entry,
+                                                              int64_t over_ms, Work& work) const;
+
+ private:
+  const Schema& schema_;
+  Breath& breath_;
+  std::vector<FieldPath> paths_;  // empty for hashes
+};
+
+}  // namespace quoris::search
