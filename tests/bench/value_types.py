@@ -13,7 +13,7 @@ import statistics
 import subprocess
 import time
 
-from load import (CLIENT_CORE, SERVER_CORE, benchmark_command, cpu_ns, info, key_name, pin,
+from load import (CLIENT_CORE, SERVER_CORE, benchmark_command, cpu_ns, heading, info, key_name, pin,
                   pipelined, row)
 from support.cluster import Cluster  # load.py has set the path
 from support.harness import start_quoris
@@ -54,12 +54,6 @@ def document(shape, size):
     if shape == "names":
         items = {f"field:{number:06}": item for number, item in enumerate(items)}
     return minified({"count": 0, "items": items})
-
-
-def heading(*cells):
-    print()
-    row(*cells)
-    row(*["---"] * len(cells))
 
 
 def memory(client, megabytes):
