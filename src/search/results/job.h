@@ -1,0 +1,63 @@
+// Job: computes one part's answer to a request, in slices.
+//
+// The index may change between two slices. The answer is that of one moment: the last slice.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "base/breath.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "search/aggregate/query_memory.h"
+#include "search/query/scope.h"
+#include "search/results/partial.h"
+#include "search/results/request.h"
+#include "search/work.h"
+
+namespace quoris::store {
+class Entry;
+}
+
+namespace quoris::search {
+
+class Index;
+class PartTask;
+
+// Returns a document's entry, even if it has expired. It must not change the store.
+using EntryLookup = std::function<const store::Entry*(std::string_view key, Slot slot)>;
+
+struct JobOptions {
+  // The sum over all parts, if there are several and the request needs it.
+  std::optional<Statistics> statistics{};
+  bool only_statistics = false;
+  // No other part will be merged, so the documents before a deep page need not be copied.
+  bool is_only_part = false;
+  QueryMemory* memory = nullptr;
+  Breather* breather = nullptr;  // for one huge document
+};
+
+class Job {
+ public:
+  explicit Job(const Request& request, JobOptions options = {});
+  ~Job();
+  Job(Job&& other) noexcept;
+  Job& operator=(Job&& other) noexcept;
+
+  // Returns true when the answer is complete. No call follows that, or an error.
+  // REQUIRES: all calls pass the same index, which has the request's schema and agrees with the
+  // entries, and the same scope, except that its time may advance. The job may outlive the index.
+  [[nodiscard]] Result<bool> run(const Index& index, const Scope& scope, const EntryLookup& lookup,
+                                 Work& work);
+
+  // REQUIRES: run() has returned true.
+  [[nodiscard]] Partial take();
+
+ private:
+  std::unique_ptr<PartTask> task_;
+};
+
+}  // namespace quoris::search
