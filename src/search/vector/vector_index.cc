@@ -170,7 +170,8 @@ size_t VectorIndex::memory() const {
 size_t VectorIndex::dead_memory() const {
   const VectorRecords& records = state_->graph.records();
   const size_t dead = state_->graph.vacant() + state_->sweeper.doomed();
-  return dead * records.record_bytes();
+  // A vacant node is also listed twice: by its hash, and as vacant.
+  return dead * (records.record_bytes() + 2 * sizeof(PairSet::Pair));
 }
 
 bool VectorIndex::release(Work& work) { return state_->graph.release(work); }
