@@ -147,6 +147,10 @@ void Member::note_key_moves() {
                 bus::kVersionOfFifthRelease);
 }
 
+void Member::note_indexes() {
+  note_new_data(indexes_, topology::kIndexesSetting, "data format 12", bus::kVersionOfFifthRelease);
+}
+
 void Member::note_new_data(NewData& data, std::string_view setting, std::string_view what,
                            uint16_t bus_version) {
   if (!std::exchange(data.is_held, true)) control_->admission().need_version(bus_version, what);

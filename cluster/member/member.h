@@ -142,6 +142,7 @@ class Member final : public TurnHandler {
   void note_module_types();
   // The same for move_key mutations.
   void note_key_moves();
+  void note_indexes();
   // Returns true until this process's first lease, and then if `version` predates that lease's map.
   [[nodiscard]] bool is_from_before(LogIndex version) const;
   // Returns true if gossip shows that another member is alive and fit to be a primary.
@@ -267,6 +268,7 @@ class Member final : public TurnHandler {
   NewData renames_;
   NewData module_types_;
   NewData key_moves_;
+  NewData indexes_;
   topology::SlotsPorts slots_ports_;
   LogIndex confirmed_split_phase_{0};
 

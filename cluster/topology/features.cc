@@ -58,6 +58,7 @@ Release first_release_with(Feature feature) {
     case Feature::wait_turns:
     case Feature::disk_levels:
     case Feature::key_moves:
+    case Feature::search:
       return {.major_number = 0, .minor_number = 5};
   }
   return {};

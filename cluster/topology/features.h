@@ -39,6 +39,7 @@ enum class Feature : uint8_t {
   sentinel_ports,     // members announce their `sentinel-port`
   healing,            // the leader vacates dead members, and marks newcomers
   key_moves,          // store::DataFormat::key_moves
+  search,             // store::DataFormat::search, and the requests of queries
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but
@@ -54,6 +55,9 @@ inline constexpr std::string_view kOrderRulesSetting = "acl-strict-order";
 // Is set, for good, once a member has stored a move_key mutation. Releases before 0.5.0 cannot
 // connect from then on.
 inline constexpr std::string_view kKeyMovesSetting = "key-moves";
+
+// The same, once a member has stored the definition of an index.
+inline constexpr std::string_view kIndexesSetting = "search-indexes";
 
 // Mirrors the journal's state: "rendering", "following" or "off", and a number that is never used
 // again. Once it is set, releases before 0.4.0 cannot connect.

@@ -2,8 +2,8 @@
 
 #include <array>
 
+#include "command/modules.h"
 #include "command/syntax.h"
-#include "command/type_commands.h"
 
 namespace quoris::command {
 
@@ -22,7 +22,8 @@ constexpr auto kGroupTitles = std::to_array<GroupTitle>({
     {CommandGroup::sorted_set, "Sorted sets"},
     {CommandGroup::hash, "Hashes"},
     {CommandGroup::stream, "Streams"},
-    {CommandGroup::module, ""},  // one section for each type
+    {CommandGroup::module, ""},  // one section for each module
+    {CommandGroup::search, ""},
     {CommandGroup::bitmap, "Bitmaps"},
     {CommandGroup::hyperloglog, "HyperLogLog"},
     {CommandGroup::geo, "Geo"},
@@ -68,25 +69,25 @@ std::string without_marks(std::string_view replaced_by) {
   return text;
 }
 
-void append_row(const Command& command, CommandGroup group, const RecordType* type,
+void append_row(const Command& command, CommandGroup group, const BuiltinModule* owner,
                 std::string& page) {
   const CommandSpec& row = *command.spec;
   if (row.group != group || (row.handler == nullptr && row.node_handler == nullptr)) return;
-  if (module_type_of(command.categories) != type) return;
+  if (module_of(command.categories) != owner) return;
   page += "| `" + cell(syntax_line(command)) + "` | " + cell(row.summary);
   if (!row.replaced_by.empty())
     page += " Use " + cell(without_marks(row.replaced_by)) + " instead.";
   page += " | " + std::string(row.since) + " | " + std::string(routing_text(row.routing)) + " |\n";
 }
 
-// `type` is null except for the commands of a module type.
-void append_section(const CommandTable& table, const GroupTitle& section, const RecordType* type,
-                    std::string& page) {
+// `owner` is null except for the commands of a module.
+void append_section(const CommandTable& table, const GroupTitle& section,
+                    const BuiltinModule* owner, std::string& page) {
   std::string rows;
   for (const Command* command : table.commands()) {
-    append_row(*command, section.group, type, rows);
+    append_row(*command, section.group, owner, rows);
     for (const Command* subcommand : command->subcommands) {
-      append_row(*subcommand, section.group, type, rows);
+      append_row(*subcommand, section.group, owner, rows);
     }
   }
   if (rows.empty()) return;
@@ -109,12 +110,12 @@ std::string commands_markdown(const CommandTable& table) {
       "[keys in several](clients.md#several-keys); or split among the primaries of *all slots*\n"
       "that it concerns. Square brackets mark optional arguments, and angle brackets choices.\n";
   for (const GroupTitle& entry : kGroupTitles) {
-    if (entry.group != CommandGroup::module) {
+    if (!entry.title.empty()) {
       append_section(table, entry, nullptr, page);
       continue;
     }
-    for (const RecordType& type : record_types()) {
-      append_section(table, {entry.group, type.commands.title}, &type, page);
+    for (const BuiltinModule& each : builtin_modules()) {
+      append_section(table, {entry.group, each.title}, &each, page);
     }
   }
   return page;

@@ -6,8 +6,8 @@
 
 #include "base/text.h"
 #include "command/errors.h"
+#include "command/modules.h"
 #include "command/syntax.h"
-#include "command/type_commands.h"
 
 namespace quoris::command {
 
@@ -34,7 +34,7 @@ static_assert(key_variable_flags == 1U << (kKeyFlagNames.size() - 1));
 constexpr auto kGroupNames = std::to_array<std::string_view>(
     {"generic", "string", "list", "set", "sorted-set", "hash", "pubsub", "transactions",
      "connection", "server", "scripting", "hyperloglog", "cluster", "sentinel", "geo", "stream",
-     "bitmap", "module"});
+     "bitmap", "search", "module"});
 static_assert(static_cast<size_t>(CommandGroup::module) == kGroupNames.size() - 1);
 
 constexpr auto kArgumentTypeNames = std::to_array<std::string_view>(
@@ -196,8 +196,8 @@ void write_docs(resp::ReplyWriter& reply, const Command& command) {
   std::vector<std::string_view> doc_flags;
   if (!row.deprecated_since.empty()) doc_flags.emplace_back("deprecated");
   if (row.is_syscmd) doc_flags.emplace_back("syscmd");
-  const RecordType* const type = module_type_of(command.categories);
-  reply.map(3 + size_t{!row.complexity.empty()} + size_t{type != nullptr} +
+  const BuiltinModule* const owner = module_of(command.categories);
+  reply.map(3 + size_t{!row.complexity.empty()} + size_t{owner != nullptr} +
             size_t{!doc_flags.empty()} + size_t{!row.deprecated_since.empty()} +
             size_t{!row.replaced_by.empty()} + size_t{!row.history.empty()} +
             size_t{!row.arguments.empty()} + size_t{command.is_container()});
@@ -205,7 +205,7 @@ void write_docs(resp::ReplyWriter& reply, const Command& command) {
   write_field(reply, "since", row.since);
   write_field(reply, "group", group_name(row.group));
   if (!row.complexity.empty()) write_field(reply, "complexity", row.complexity);
-  if (type != nullptr) write_field(reply, "module", type->commands.module_name);
+  if (owner != nullptr) write_field(reply, "module", owner->name);
   if (!doc_flags.empty()) {
     reply.bulk("doc_flags");
     write_words(reply, doc_flags);
@@ -242,8 +242,8 @@ struct NameFilter {
       case Kind::none:
         return true;
       case Kind::module: {
-        const RecordType* const type = module_type_of(command.categories);
-        return type != nullptr && type->commands.module_name == value;
+        const BuiltinModule* const owner = module_of(command.categories);
+        return owner != nullptr && owner->name == value;
       }
       case Kind::category:
         return std::ranges::any_of(
@@ -358,21 +358,18 @@ std::vector<std::string_view> key_flag_names(uint32_t flags) {
 
 std::vector<std::string_view> category_names(uint32_t categories) {
   std::vector<std::string_view> names = names_of_bits(categories, kCategoryNames);
-  for (const RecordType& type : record_types()) {
-    if (type.is_module() && (categories & category_of(type.type)) != 0) {
-      names.push_back(type.commands.category);
-    }
+  for (const BuiltinModule& each : builtin_modules()) {
+    if ((categories & each.category) != 0) names.push_back(each.category_name);
   }
   return names;
 }
 
 void write_modules(resp::ReplyWriter& reply) {
-  reply.array(static_cast<size_t>(std::ranges::count_if(record_types(), &RecordType::is_module)));
-  for (const RecordType& type : record_types()) {
-    if (!type.is_module()) continue;
+  reply.array(builtin_modules().size());
+  for (const BuiltinModule& each : builtin_modules()) {
     reply.map(4);
-    write_field(reply, "name", type.commands.module_name);
-    write_field(reply, "ver", type.commands.module_version);
+    write_field(reply, "name", each.name);
+    write_field(reply, "ver", each.version);
     write_field(reply, "path", "");
     reply.bulk("args");
     reply.array(0);

@@ -65,7 +65,7 @@ enum CommandFlag : uint32_t {
 
 // ACL categories, in the order in which COMMAND INFO prints them. @read, @write, @admin,
 // @dangerous (of @admin), @pubsub, @blocking, @fast and @slow derive from the flags, the rest is
-// stated in CommandSpec::extra_categories; Command::categories has both. The bits above these
+// stated in CommandSpec::extra_categories; Command::categories has both. Bits 21 to 30
 // belong to value types (command/type_commands.h).
 enum AclCategory : uint32_t {
   cat_keyspace = 1U << 0,
@@ -89,6 +89,7 @@ enum AclCategory : uint32_t {
   cat_connection = 1U << 18,
   cat_transaction = 1U << 19,
   cat_scripting = 1U << 20,
+  cat_search = 1U << 31,
 };
 
 // As COMMAND DOCS prints the group.
@@ -110,6 +111,7 @@ enum class CommandGroup : uint8_t {
   geo,
   stream,
   bitmap,
+  search,
   module,  // of a type that Redis has as a module (command/type_commands.h)
 };
 

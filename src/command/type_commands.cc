@@ -16,11 +16,4 @@ std::span<const RecordType> record_types() {
   return all;
 }
 
-const RecordType* module_type_of(uint32_t categories) {
-  for (const RecordType& type : record_types()) {
-    if (type.is_module() && (categories & category_of(type.type)) != 0) return &type;
-  }
-  return nullptr;
-}
-
 }  // namespace quoris::command

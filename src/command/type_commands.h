@@ -52,7 +52,4 @@ struct RecordType {
 // Returns all record types in the order of their ordinals.
 [[nodiscard]] std::span<const RecordType> record_types();
 
-// Returns the module type whose category is among `categories`, or null.
-[[nodiscard]] const RecordType* module_type_of(uint32_t categories);
-
 }  // namespace quoris::command

@@ -8,6 +8,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "rdb/index_data.h"
 #include "rdb/value_reader.h"
 
 namespace quoris::rdb {
@@ -60,7 +61,10 @@ class FileReader {
   [[nodiscard]] Result<bool> next_header(FileKey& key);
   void skip(std::string_view bytes);
 
-  // Data of modules that belongs to no key.
+  // Definitions stand before the keys, so they are complete at the first key or at the end.
+  [[nodiscard]] const IndexData& index_data() const { return index_data_; }
+
+  // Other data of modules that belongs to no key.
   [[nodiscard]] uint64_t notes_of_modules() const { return module_data_; }
 
   // The names of the first of those modules.
@@ -77,6 +81,7 @@ class FileReader {
 
   Result<bool> read_header(FileKey& key);
   Found read_note(uint8_t code, FileKey& key);
+  Found read_module_data();
   void note_done();
   [[nodiscard]] bool is_of_valkey() const;
   [[nodiscard]] Error damage(std::string_view what) const;
@@ -90,6 +95,7 @@ class FileReader {
   uint64_t checksum_ = 0;   // of all that is done
   unsigned version_ = 0;
   DbIndex db_{0};
+  IndexData index_data_;
   uint64_t module_data_ = 0;
   std::vector<std::string> modules_;
   uint64_t stream_database_ = 0;

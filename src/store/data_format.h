@@ -18,8 +18,9 @@ enum class DataFormat : uint8_t {
   growable = 9,    // keyspaces follow the capacity, and log and snapshots may hold split mutations
   journal = 10,    // there may be a journal (journal/stored_journal.h)
   key_moves = 11,  // the log may hold move_key mutations
+  search = 12,     // there may be definitions of indexes (catalog_key.h)
 };
 
-inline constexpr DataFormat kNewestFormat = DataFormat::key_moves;
+inline constexpr DataFormat kNewestFormat = DataFormat::search;
 
 }  // namespace quoris::store

@@ -41,6 +41,10 @@ std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
       map.find_setting(topology::kKeyMovesSetting) != nullptr) {
     return refuse_older(peer, "doesn't support data format 11, which this cluster uses");
   }
+  if (peer.version < bus::kVersionOfFifthRelease &&
+      map.find_setting(topology::kIndexesSetting) != nullptr) {
+    return refuse_older(peer, "doesn't support data format 12, which this cluster uses");
+  }
   return std::nullopt;
 }
 

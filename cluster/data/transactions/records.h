@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/data/transactions/steps.h"
+#include "store/catalog_key.h"
 #include "store/partition_layout.h"
 #include "store/store.h"
 #include "store/write/outbox.h"
@@ -21,9 +22,10 @@ namespace quoris::data {
 inline constexpr std::string_view kPartitionRecordKey = "batch";
 inline constexpr std::string_view kCommitRecordsKey = "commits";
 
-// The other keys of the keyspace belong to the journal and the spools. A flush has no key.
+// Except for the catalog, the other keys belong to the journal and the spools. A flush has no key.
 [[nodiscard]] inline bool is_journal_record(std::string_view key) {
-  return !key.empty() && key != kPartitionRecordKey && key != kCommitRecordsKey;
+  return !key.empty() && key != kPartitionRecordKey && key != kCommitRecordsKey &&
+         key != store::kCatalogKey;
 }
 
 struct PrepareRecord {

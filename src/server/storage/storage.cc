@@ -120,6 +120,9 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
   outbox_.breath() = Breath(&runtime.edge());
   data_settings_.is_partition = runtime.cluster() != nullptr;
   data_settings_.cluster_databases = [&runtime] { return runtime.cluster_databases(); };
+  data_settings_.allows_indexes = [&runtime] {
+    return runtime.cluster() == nullptr || runtime.cluster()->supports(topology::Feature::search);
+  };
 }
 
 Storage::~Storage() = default;

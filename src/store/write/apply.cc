@@ -1,6 +1,7 @@
 #include <cstring>
 
 #include "base/large_bytes.h"
+#include "store/catalog_key.h"
 #include "store/write/announce.h"
 #include "store/write/apply_parts.h"
 
@@ -21,6 +22,10 @@ constexpr size_t kFirstPieceBytesMin = size_t{64} << 10;
 bool apply_put(Store& store, Keyspace& db, const HashedKey& key, Entry* present,
                const Mutation& mutation) {
   if (mutation.value.size() > kLengthMax || mutation.encoding > Encoding::integer) return false;
+  if (key.bytes == kCatalogKey && (mutation.db == catalog_keyspace(store, false) ||
+                                   mutation.db == catalog_keyspace(store, true))) [[unlikely]] {
+    store.need_format(DataFormat::search);
+  }
   db.put_string(
       key, {.encoding = mutation.encoding, .integer = mutation.integer, .bytes = mutation.value},
       mutation.version, mutation.expire_at_ms, access_of_applied(store, mutation.version, present),

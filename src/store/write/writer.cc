@@ -138,6 +138,23 @@ Entry& Writer::put_string(const HashedKey& key, const NewString& value, int64_t 
   return entry;
 }
 
+void Writer::put_hidden(DbIndex db, std::string_view name, std::string_view bytes) {
+  Writer hidden = in(db);
+  const HashedKey key = hidden.keyspace_.hashed(name);
+  Entry* const present = hidden.keyspace_.find(key);
+  const Mutation mutation{.kind = MutationKind::put_string,
+                          .encoding = Encoding::raw,
+                          .base_version = present == nullptr ? kNoVersion : present->version(),
+                          .version = stamp(),
+                          .key = name,
+                          .value = bytes};
+  hidden.keyspace_.put_string(key, {.encoding = Encoding::raw, .integer = 0, .bytes = bytes},
+                              mutation.version, kNoExpiry, access_of_new(nullptr),
+                              hidden.replaced(key, present));
+  ++stats_.changes;
+  hidden.emit(mutation, true);
+}
+
 Entry& Writer::append(const HashedKey& key, Entry& entry, std::string_view bytes) {
   const size_t old_size = entry.string().size();
   QUORIS_ASSERT(bytes.size() <= kLengthMax - old_size);

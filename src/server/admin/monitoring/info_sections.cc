@@ -7,7 +7,7 @@
 #include "base/append_format.h"
 #include "base/text.h"
 #include "base/units.h"
-#include "command/type_commands.h"
+#include "command/modules.h"
 #include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/cluster/cluster_sections.h"
 #include "server/admin/failover/failover.h"
@@ -426,10 +426,9 @@ void write_cpu(Modules& node, InfoWriter& out) {
 }
 
 void write_modules(Modules& /*node*/, InfoWriter& out) {
-  for (const command::RecordType& type : command::record_types()) {
-    if (!type.is_module()) continue;
-    out.line("module:name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]",
-             type.commands.module_name, type.commands.module_version);
+  for (const command::BuiltinModule& each : command::builtin_modules()) {
+    out.line("module:name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]", each.name,
+             each.version);
   }
 }
 

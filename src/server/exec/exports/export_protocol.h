@@ -52,7 +52,8 @@ struct ExportAnswer {
   bool is_last_page = false;
   std::string error = {};               // as in a RESP error, with its code; empty if there is none
   std::vector<DbIndex> databases = {};  // after `begin`: those with keys
-  std::string keys = {};                // after `read`: for rdb::FileWriter::add_encoded()
+  // After `read`: for rdb::FileWriter::add_encoded(). After `begin` of partition 0: the catalog.
+  std::string keys = {};
 
   static constexpr FieldList<&ExportAnswer::is_last_page, &ExportAnswer::error,
                              &ExportAnswer::databases, &ExportAnswer::keys>
