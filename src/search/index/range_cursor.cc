@@ -1,6 +1,7 @@
 #include "search/index/range_cursor.h"
 
 #include <algorithm>
+#include <cmath>
 
 namespace quoris::search {
 namespace {
@@ -13,6 +14,24 @@ constexpr size_t kRangeScansPerStep = 3;
 constexpr size_t kRangeStepsPerLookup = 3;
 constexpr size_t kRangeStepsPerDistance = 10;
 
+// Returns one box around the circle, or two if it crosses the date line. The squares that GEOSEARCH
+// uses would miss places there and beyond a pole.
+std::vector<command::geo::Edges> boxes_around_circle(const command::geo::Shape& circle) {
+  using command::geo::radians;
+  constexpr double kMetresPerDegreeMin = 111'000;
+  const auto [longitude, latitude] = circle.centre;
+  const double height = std::clamp((circle.radius + 1) / kMetresPerDegreeMin, 0.0, 180.0);
+  const double south = std::max(latitude - height, -command::geo::kLatitudeMax);
+  const double north = std::min(latitude + height, command::geo::kLatitudeMax);
+  if (std::abs(latitude) + height > 89) return {{-180, south, 180, north}};
+  const double width =
+      command::geo::degrees(std::asin(std::sin(radians(height)) / std::cos(radians(latitude))));
+  const double west = std::remainder(longitude - width, 360);
+  const double east = std::remainder(longitude + width, 360);
+  if (west <= east) return {{west, south, east, north}};
+  return {{west, south, 180, north}, {-180, south, east, north}};
+}
+
 }  // namespace
 
 RangeCursor::RangeCursor(const NumberIndex& index, const NumberRange& range) : index_(&index) {
@@ -21,8 +40,11 @@ RangeCursor::RangeCursor(const NumberIndex& index, const NumberRange& range) : i
 
 RangeCursor::RangeCursor(const NumberIndex& index, const command::geo::Shape& circle)
     : index_(&index), circle_(circle) {
-  for (const command::geo::ScoreRange& square : command::geo::squares_around(circle)) {
-    add({.min = square.first, .max = square.end, .excludes_max = true});
+  for (const command::geo::Edges& box : boxes_around_circle(circle)) {
+    const command::geo::Place middle{(box.west + box.east) / 2, (box.south + box.north) / 2};
+    for (const command::geo::ScoreRange& square : command::geo::squares_over(box, middle)) {
+      add({.min = square.first, .max = square.end, .excludes_max = true});
+    }
   }
 }
 
