@@ -52,6 +52,15 @@ class TermDictionary {
   // REQUIRES: the term exists.
   [[nodiscard]] const IndexedTerm& at(uint64_t id) const { return *by_id_.at(id); }
 
+  // Ids are never reused, so these two find the terms that were added since some moment.
+  [[nodiscard]] uint64_t next_id() const { return next_id_; }
+
+  // Returns the first term whose id is at least `from_id`, or null.
+  [[nodiscard]] const IndexedTerm* next_term(uint64_t from_id) const {
+    const uint64_t id = by_id_.next(from_id);
+    return id == kEndOfDocs ? nullptr : &at(id);
+  }
+
   // Finds or adds a term. REQUIRES: add_posting() follows.
   [[nodiscard]] IndexedTerm& intern(TermSpace space, std::string_view text);
   void add_posting(IndexedTerm& term, DocId doc, std::string_view payload);
