@@ -14,6 +14,7 @@
 #include "cluster/data/transactions/pending_notices.h"
 #include "cluster/data/watcher.h"
 #include "cluster/member/contract/timing.h"
+#include "store/catalog_key.h"
 #include "store/spool/spool_format.h"
 
 namespace quoris::data {
@@ -213,7 +214,7 @@ void Participant::apply() {
   const auto mutations = encoded ? replica_store.read(index_, *encoded) : std::nullopt;
   // The mutations point into the record, so they must not change it.
   const auto is_record = [&](const auto& one) {
-    return replica_store.layout().is_records(one.db) && !store::is_cut(replica_store.layout(), one);
+    return replica_store.layout().is_records(one.db) && !store::is_cut(replica_store.layout(), one) && (one.key != store::kCatalogKey || QUORIS_PLANTED("indexes: a definition in a transaction counts as corrupt"));
   };
   if (!mutations || std::ranges::any_of(*mutations, is_record)) {
     return report_loss(

@@ -40,6 +40,7 @@ class CommandKeyUse final : public store::KeyUse {
       : command_(command), arguments_(arguments) {}
 
   [[nodiscard]] bool needs_value(std::string_view key) override {
+    if (uses_indexes(command_)) return false;  // it looks up only the keys that it deletes
     if (!unread_) unread_ = unread_keys(command_, arguments_);
     return !std::ranges::binary_search(*unread_, key);
   }
@@ -66,8 +67,14 @@ bool reads_value(const command::Command& command, const command::FoundKey& key) 
   return !reads_only_metadata(command);
 }
 
+bool uses_indexes(const command::Command& command) {
+  return command.spec->group == command::CommandGroup::search &&
+         command.spec->routing != command::Routing::node_local;
+}
+
 void run_observed(const command::Command& command, command::DataContext& context) {
   store::KeyObserver& observer = *context.store().observer();
+  if (uses_indexes(command)) observer.on_all_keys();
   CommandKeyUse use(command, context.arguments());
   store::KeyUse* const outer = observer.set_use(&use);
   command.spec->handler(context);

@@ -26,6 +26,7 @@ void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const 
   if (command->spec->channels == command::ChannelUse::publish) return;
   const auto keys = command::find_keys(*command, words_);
   if (!keys || keys->empty() || needs_rules(*command)) footprint.is_open_ended = true;
+  if (uses_indexes(*command)) footprint.is_whole = true;
   if (!keys) return;
   footprint.script += script_id(*command, words_);
   footprint.is_splittable =
@@ -40,7 +41,7 @@ void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const 
 void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   using Kind = RemoteRequestKind;
   footprint.keys.clear();
-  footprint.is_open_ended = footprint.is_splittable = false;
+  footprint.is_open_ended = footprint.is_splittable = footprint.is_whole = false;
   footprint.script = 0;
   RemoteRequestReader request(content);
   const bool is_link_transaction = request.kind() == Kind::link_transaction;
@@ -52,7 +53,7 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   if (request.kind() != Kind::command) footprint.is_splittable = false;
 
   // The link must know beforehand in which partitions a request takes its place in the order.
-  footprint.is_whole =
+  footprint.is_whole = footprint.is_whole ||
       (is_link_transaction && footprint.is_open_ended) || request.kind() == Kind::cut;
 }
 

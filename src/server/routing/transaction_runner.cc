@@ -11,6 +11,7 @@
 #include "base/planted.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
+#include "search/transaction/node_answer.h"
 #include "server/exec/exec.h"
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
@@ -19,6 +20,7 @@
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/disk_space.h"
+#include "server/storage/indexing.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -128,6 +130,11 @@ std::vector<uint64_t> TransactionRunner::watch_tokens(PartitionIndex partition,
     if (token != store::kNoVersion) tokens.push_back(raw(token));
   }
   return tokens;
+}
+
+std::string TransactionRunner::answer_query(std::span<const PartitionIndex> partitions,
+                                            std::string_view query) {
+  return search::answer_node_query(storage_.indexing().engine(), storage_.store(), partitions, query);
 }
 
 void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {

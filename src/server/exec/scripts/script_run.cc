@@ -15,6 +15,7 @@
 #include "server/exec/disk_refusal.h"
 #include "server/exec/exec.h"
 #include "server/exec/flush_log.h"
+#include "server/exec/key_use.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/scripts/key_search.h"
 #include "server/exec/tracking/script_reads.h"
@@ -218,6 +219,7 @@ bool ScriptRun::has_keys_elsewhere(const command::Command& command, Arguments ar
   if (replication == nullptr || runtime_.partitions() == 1) return false;
   // It would swap only the script's own partition.
   if (command.has(command::swaps_databases)) return true;
+  if (uses_indexes(command)) return !QUORIS_PLANTED("indexes: a script queries its own partition");
   const auto keys = command::find_keys(command, arguments);
   const PartitionIndex own = replication->partition_of(session_.db);
   return keys && std::ranges::any_of(*keys, [&](const command::FoundKey& key) {

@@ -1,0 +1,67 @@
+// AtomicQuery: runs a query on some indexes without a pause, within kAtomicStepsMax in total.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/fields.h"
+#include "search/index/index.h"
+#include "search/results/job.h"
+
+namespace quoris::search {
+
+struct NodeQuery {
+  enum class Wanted : uint8_t { statistics, partials, keys };
+
+  Wanted wanted = Wanted::partials;
+  std::string schema{};
+  std::vector<std::string> words{};
+  std::optional<std::string> statistics{};  // of all parts
+  std::vector<std::string> written_keys{};  // sorted; the node leaves them out
+  int64_t now_ms = 0;                       // 0: nothing has expired
+
+  static constexpr FieldList<&NodeQuery::wanted, &NodeQuery::schema, &NodeQuery::words,
+                             &NodeQuery::statistics, &NodeQuery::written_keys, &NodeQuery::now_ms>
+      kFields{};
+};
+
+struct NodeAnswer {
+  std::vector<std::string> items{};  // encoded partials, or keys
+  std::string error{};
+
+  static constexpr FieldList<&NodeAnswer::items, &NodeAnswer::error> kFields{};
+};
+
+class AtomicQuery final : private Breather {
+ public:
+  // `query` and `breath` outlive this object. The request needs no plan if keys are wanted.
+  AtomicQuery(const NodeQuery& query, Request request, EntryLookup lookup, Breath& breath,
+              QueryMemory* memory);
+
+  // Adds a key, if the schema covers it, to a temporary index.
+  [[nodiscard]] Status add(const store::Entry& entry);
+
+  // Both append to the items of a NodeAnswer.
+  [[nodiscard]] Status run(const Index& index, const Scope& scope, std::vector<std::string>& items);
+  [[nodiscard]] Status run_on_added(std::vector<std::string>& items);
+
+ private:
+  void breathe() override { breath_.breathe(); }
+
+  [[nodiscard]] Status charge(size_t steps);
+  void list_keys(const Index& index, const Scope& scope, std::vector<std::string>& keys);
+
+  const NodeQuery& query_;
+  Request request_;
+  EntryLookup lookup_;
+  Breath& breath_;
+  QueryMemory* memory_;
+  MemoryLease lease_;  // for added_
+  std::unique_ptr<Index> added_;
+  size_t steps_ = 0;
+};
+
+}  // namespace quoris::search

@@ -1,0 +1,30 @@
+// The parts of a query that runs in a transaction across partitions.
+//
+// Until the nodes have answered, the results are incomplete. The transaction is then undone and run
+// again, so no client sees them. REQUIRES: the context's store has a KeyObserver.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "search/results/partial.h"
+#include "search/results/request.h"
+
+namespace quoris::command {
+class DataContext;
+}
+
+namespace quoris::search {
+
+// `request` was parsed from the context's arguments. Returns at least one part.
+[[nodiscard]] Result<std::vector<Partial>> transaction_parts(
+    command::DataContext& context, const std::shared_ptr<const Schema>& schema,
+    const Request& request);
+
+// Returns the keys of all documents of the index.
+[[nodiscard]] Result<std::vector<std::string>> transaction_documents(
+    command::DataContext& context, const std::shared_ptr<const Schema>& schema);
+
+}  // namespace quoris::search
