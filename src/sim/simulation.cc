@@ -19,6 +19,7 @@
 #include "sim/check/health_checker.h"
 #include "sim/check/hints_checker.h"
 #include "sim/check/idle_checker.h"
+#include "sim/check/index_checker.h"
 #include "sim/check/journal_checker.h"
 #include "sim/check/lease_checker.h"
 #include "sim/check/losses.h"
@@ -181,6 +182,7 @@ class Run {
   ReleaseChecker releases_{world_, upgrade_};
   IdleChecker idle_{world_};
   SplitChecker split_{world_};
+  IndexChecker indexes_{world_};
   std::optional<JournalChecker> journal_;
   std::optional<SplitDriver> split_driver_;
   ClusterOperator operator_;
@@ -290,6 +292,7 @@ void Run::add_clients() {
   for (const std::string& name : options_.scenarios) {
     scenarios_.push_back(find_scenario(name)->make(context));
   }
+  if (std::ranges::count(options_.scenarios, "indexes") > 0) checkers_.push_back(&indexes_);
   if (options_.has_follower) checkers_.push_back(&journal_.emplace(world_));
   if (options_.shared && !scenario_owns_machines(options_)) {
     scenarios_.push_back(make_leftover_check(context));

@@ -214,7 +214,10 @@ void Participant::apply() {
   const auto mutations = encoded ? replica_store.read(index_, *encoded) : std::nullopt;
   // The mutations point into the record, so they must not change it.
   const auto is_record = [&](const auto& one) {
-    return replica_store.layout().is_records(one.db) && !store::is_cut(replica_store.layout(), one) && (one.key != store::kCatalogKey || QUORIS_PLANTED("indexes: a definition in a transaction counts as corrupt"));
+    return replica_store.layout().is_records(one.db) &&
+           !store::is_cut(replica_store.layout(), one) &&
+           (one.key != store::kCatalogKey ||
+            QUORIS_PLANTED("indexes: a definition in a transaction counts as corrupt"));
   };
   if (!mutations || std::ranges::any_of(*mutations, is_record)) {
     return report_loss(

@@ -53,8 +53,8 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   if (request.kind() != Kind::command) footprint.is_splittable = false;
 
   // The link must know beforehand in which partitions a request takes its place in the order.
-  footprint.is_whole = footprint.is_whole ||
-      (is_link_transaction && footprint.is_open_ended) || request.kind() == Kind::cut;
+  footprint.is_whole = footprint.is_whole || (is_link_transaction && footprint.is_open_ended) ||
+                       request.kind() == Kind::cut;
 }
 
 void FootprintFinder::add_request(RemoteRequestReader& request, Footprint& footprint) {

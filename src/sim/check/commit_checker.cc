@@ -10,6 +10,7 @@
 #include "server/routing/shared_data.h"
 #include "sim/cluster_looks.h"
 #include "sim/world.h"
+#include "store/catalog_key.h"
 
 namespace quoris::sim {
 
@@ -24,7 +25,9 @@ CommitChecker::CommitChecker(World& world, Losses& losses, ReplicationChecker& r
 void CommitChecker::on_batch(Machine& machine, std::span<const store::Mutation> batch) {
   const store::PartitionLayout layout = layout_of(machine);
   for (const store::Mutation& mutation : batch) {
-    if (!layout.is_records(mutation.db) || data::is_journal_record(mutation.key)) continue;
+    if (!layout.is_records(mutation.db) || data::is_journal_record(mutation.key) ||
+        mutation.key == store::kCatalogKey)
+      continue;
     const PartitionIndex index = layout.partition_of(mutation.db);
     const data::Partition& partition = replicator_of(machine)->partition(index);
     if (!partition.is_led_here() || !is_watching()) continue;

@@ -19,6 +19,7 @@ extern const ScenarioRow kFlushesScenario;
 extern const ScenarioRow kFullNodeScenario;
 extern const ScenarioRow kHangUpsScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
+extern const ScenarioRow kIndexesScenario;
 extern const ScenarioRow kJournalOrderScenario;
 extern const ScenarioRow kKeyChainScenario;
 extern const ScenarioRow kLargeRenamesScenario;
@@ -106,6 +107,7 @@ constexpr std::array kScenarioRows = {
     &kFullNodeScenario,              //
     &kHangUpsScenario,               //
     &kIdempotentProducersScenario,   //
+    &kIndexesScenario,               //
     &kJournalOrderScenario,          //
     &kKeyChainScenario,              //
     &kLargeRenamesScenario,          //
