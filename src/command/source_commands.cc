@@ -4,6 +4,7 @@
 
 #include "command/args.h"
 #include "command/type_commands.h"
+#include "store/catalog_records.h"
 
 namespace quoris::command {
 
@@ -42,6 +43,10 @@ std::optional<Translation> translate_source_command(std::span<const std::string_
   for (const RecordType& type : record_types()) {
     if (type.commands.translate == nullptr) continue;
     if (auto translation = type.commands.translate(words, keeps_producers)) return translation;
+  }
+  if (words.size() > 4 && words[0] == "EVAL" && words[1] == store::kIndexCommandScript &&
+      words[3].starts_with("FT.")) {
+    return Translation{.commands = {std::vector(words.begin() + 3, words.end())}};
   }
   // Redis propagates this read because it updates a cached count.
   if (is(words[0], "PFCOUNT")) return Translation{};

@@ -166,6 +166,7 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
       const std::string_view name = read_string(reader_, unused);
       const std::string_view value = read_string(reader_, unused);
       if (name == "repl-stream-db") stream_database_ = parse_uint64(value).value_or(0);
+      if (name == kCatalogField) index_data_.catalog = value;
       if (name == "redis-ver") {
         major_version_ = parse_uint64(value.substr(0, value.find('.'))).value_or(0);
       }
@@ -174,14 +175,8 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
     case function:
       key.library = read_string(reader_, key.bytes);
       return reader_.is_good() && !key.library.empty() ? Found::library : Found::damage;
-    case module_data: {
-      const uint64_t id = read_length(reader_);
-      const std::string_view record = reader_.rest();
-      if (!skip_module_data(reader_)) return Found::damage;
-      if (is_empty_module_record(record)) break;
-      if (++module_data_ <= kModuleNamesMax) modules_.push_back(decode_module_id(id).name);
-      break;
-    }
+    case module_data:
+      return read_module_data();
     case function_of_7_0_rc:
       return Found::damage;
     case end_of_file: {
@@ -196,6 +191,20 @@ FileReader::Found FileReader::read_note(uint8_t code, FileKey& key) {
       return Found::key;
   }
   return reader_.is_good() ? Found::note : Found::damage;
+}
+
+FileReader::Found FileReader::read_module_data() {
+  ModuleId id = decode_module_id(read_length(reader_));
+  const std::string_view record = reader_.rest();
+  if (!skip_module_data(reader_) || !reader_.is_good()) return Found::damage;
+  if (is_empty_module_record(record)) return Found::note;
+  if (id.name == kSearchModuleType && index_data_.module_items.empty()) {
+    index_data_.module_items = record.substr(0, record.size() - reader_.rest().size());
+    index_data_.module_version = id.version;
+  } else if (++module_data_ <= kModuleNamesMax) {
+    modules_.push_back(std::move(id.name));
+  }
+  return Found::note;
 }
 
 Error FileReader::damage(std::string_view what) const {

@@ -1,6 +1,7 @@
 // Commands on a whole database: its size, walks through it, flushing, swapping.
 #include "command/keys/keyspace_commands.h"
 
+#include <array>
 #include <functional>
 #include <limits>
 #include <utility>
@@ -10,6 +11,8 @@
 #include "command/data_context.h"
 #include "command/keys/databases.h"
 #include "command/scan_options.h"
+#include "store/catalog_key.h"
+#include "store/catalog_records.h"
 #include "store/link_marker_key.h"
 #include "store/render/partition_flush.h"
 #include "store/render/scopes.h"
@@ -114,6 +117,28 @@ void flush_partition(DataContext& context, bool lazily, const std::function<void
   }
 }
 
+// Indexes go with database 0. In a cluster, the flush of partition 0 or of the workspace drops them.
+// `renders_drops`: followers get no flush command, which would drop theirs.
+void drop_indexes(DataContext& context, Flushed flushed, bool renders_drops) {
+  const bool is_partition = context.settings().is_partition;
+  const std::string_view catalog = store::stored_catalog(context.store(), is_partition).bytes;
+  if (catalog.empty()) return;
+  const DbIndex first = Databases(context).keyspace(DbIndex{0});
+  if (flushed == Flushed::own_database && context.writer().db() != first) return;
+  if (first != DbIndex{0} && context.store().observer() == nullptr) return;
+  if (store::CommandText* const text = context.writer().text(); renders_drops) {
+    const store::ExpiryScope without_multi(text);
+    const auto records = store::decode_catalog_records(catalog);
+    if (records && text->begin_effect(first)) {
+      for (const store::CatalogRecord& record : *records) {
+        store::render_index_command(*text,
+                                    std::array<std::string, 2>{"FT._DROPINDEXIFX", record.name});
+      }
+    }
+  }
+  store::write_catalog(context.writer(), is_partition, {});
+}
+
 void flush(DataContext& context, Flushed flushed) {
   const auto lazily = parse_flush_option(context);
   if (!lazily) return context.reply().error(lazily.error());
@@ -131,6 +156,7 @@ void flush(DataContext& context, Flushed flushed) {
   if (store::CommandText* const text = substitution.finish(); text != nullptr && !is_rendered) {
     text->command({flushed == Flushed::all ? "FLUSHALL" : "FLUSHDB", *lazily ? "ASYNC" : "SYNC"});
   }
+  drop_indexes(context, flushed, is_rendered);
   context.reply().ok();
 }
 

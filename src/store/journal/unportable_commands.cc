@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "store/catalog_records.h"
 #include "store/journal/command_scanner.h"
 
 namespace quoris::store {
@@ -39,7 +40,10 @@ UnportableCommands UnportableCommands::decode(std::string_view bytes,
 
 void UnportableCommands::add_commands(std::string_view text, uint64_t offset) {
   for (CommandScanner scanner; scanner.next(text) == CommandScanner::Found::command;) {
-    if (is_unportable_command(scanner.name())) move_mark(commands, scanner.name(), offset);
+    if (!is_unportable_command(scanner.name())) continue;
+    const bool is_definition =
+        scanner.name() == "EVAL" && scanner.argument() == kIndexCommandScript;
+    move_mark(commands, is_definition ? "FT.CREATE" : scanner.name(), offset);
   }
 }
 

@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "persistence/spill_file.h"
+#include "search/schema/dump.h"
+#include "search/schema/render.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 #include "types/loader/value_commands.h"
@@ -61,6 +63,18 @@ void restore_whole_key(const loader::DumpKey& key, SnapshotLoader::Taker& taker)
   loader::write_restore(key.name, key.expire_at_ms, std::move(value), parcels,
                         std::span(access).first(has_idle || key.frequency >= 0 ? 2 : 0));
   parcels.flush();
+}
+
+void restore_indexes(const rdb::IndexData& data, SnapshotLoader::Taker& taker) {
+  const search::Catalog catalog =
+      search::read_dumped_catalog(data, [&taker](const std::string& kind, std::string_view name) {
+        taker.on_unsupported(kind, name);
+      });
+  for (const std::vector<std::string>& words : search::catalog_commands(catalog)) {
+    Parcel parcel;
+    parcel.add(std::vector<std::string_view>(words.begin(), words.end()));
+    taker.take_parcel(std::move(parcel));
+  }
 }
 
 }  // namespace
@@ -145,7 +159,10 @@ Status SnapshotLoader::advance() {
   const Result<Found> found = reader_.next();
   if (!found) return found.error();
   if (*found == Found::nothing) return ok();
-  if (!std::exchange(has_begun_, true)) taker_.begin_snapshot(file().major_version());
+  if (!std::exchange(has_begun_, true)) {
+    taker_.begin_snapshot(file().major_version());
+    restore_indexes(file().index_data(), taker_);
+  }
   has_ended_ = *found == Found::end;
   if (!has_ended_) take_key(reader_.key());
   if (!replay_) stored_.reset();

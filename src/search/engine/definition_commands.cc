@@ -1,0 +1,268 @@
+#include "search/engine/definition_commands.h"
+
+#include <utility>
+
+#include "base/text.h"
+#include "command/args.h"
+#include "search/engine.h"
+#include "search/host.h"
+#include "search/index/index.h"
+#include "search/limits.h"
+#include "search/schema/catalog.h"
+#include "search/schema/errors.h"
+#include "search/schema/parser.h"
+#include "search/schema/render.h"
+#include "search/transaction/parts.h"
+#include "store/catalog_key.h"
+#include "store/catalog_records.h"
+#include "store/render/command_text.h"
+
+namespace quoris::search {
+namespace {
+
+// The sequencer must not use the engine, because each of its runs is undone.
+Engine* usable_engine(command::DataContext& context) {
+  if (context.search() == nullptr || context.store().observer() != nullptr) return nullptr;
+  return &context.search()->engine();
+}
+
+Catalog catalog_in_store(command::DataContext& context) {
+  Engine* const engine = usable_engine(context);
+  return Catalog::load(context.store(), context.settings().is_partition,
+                       engine == nullptr ? nullptr : engine->catalog().get());
+}
+
+// Returns the keyspace of database 0 where the command runs.
+DbIndex indexed_keyspace(command::DataContext& context) {
+  if (!context.settings().is_partition) return DbIndex{0};
+  const store::PartitionLayout layout(context.store().capacity());
+  return layout.sibling(context.writer().db(), DbIndex{0});
+}
+
+bool may_define(command::DataContext& context, const Schema& schema) {
+  return context.search() == nullptr || require_access(context, schema, KeyAccess::write);
+}
+
+void reply_already_done(command::DataContext& context, IfDone if_done, std::string_view error) {
+  if (if_done == IfDone::succeed) return context.reply().ok();
+  context.reply().error(error);
+}
+
+// Stores the catalog, renders `commands` for the journal, and replies.
+void commit_catalog(command::DataContext& context, const Catalog& catalog,
+                    const DefinitionCommands& commands) {
+  const DbIndex db = indexed_keyspace(context);
+  if (db != DbIndex{0} && context.store().observer() == nullptr) {
+    return context.reply().error(schema_errors::kNeedsAllPartitions);
+  }
+  const std::string bytes = catalog.encode();
+  if (bytes.size() > kCatalogBytesMax) {
+    return context.reply().error(
+        schema_errors::over_limit("bytes in all definitions", kCatalogBytesMax).message);
+  }
+  store::write_catalog(context.writer(), context.settings().is_partition, bytes);
+  store::CommandText* const text = context.writer().text();
+  if (text != nullptr && text->begin_effect(db)) {
+    for (const auto& words : commands) store::render_index_command(*text, words);
+  }
+  context.reply().ok();
+}
+
+// A key with a value of the wrong type is no document, so each key is indexed on trial.
+std::vector<std::string> scan_for_documents(command::DataContext& context,
+                                            const std::shared_ptr<const Schema>& schema) {
+  std::vector<std::string> keys;
+  Index trial(schema);
+  Work work = Work::unlimited();
+  context.keyspace().for_each([&](const store::Entry& entry) {
+    context.step();
+    if (!schema->covers(entry.key())) return true;
+    trial.put(entry, work, context.writer().over_ms());
+    if (trial.documents().size() > 0) keys.emplace_back(entry.key());
+    trial.remove(entry.key(), work);
+    trial.maintain(work);
+    return true;
+  });
+  return keys;
+}
+
+Result<std::vector<std::string>> documents_to_delete(command::DataContext& context,
+                                                     const std::shared_ptr<const Schema>& schema) {
+  if (context.store().observer() != nullptr) return transaction_documents(context, schema);
+  if (raw(context.store().partitions()) > 1) {
+    return schema_errors::of(schema_errors::kNeedsAllPartitions);
+  }
+  Engine* const engine = usable_engine(context);
+  const Index* const index = engine == nullptr ? nullptr : engine->ready_index(*schema);
+  if (index == nullptr) return scan_for_documents(context, schema);
+  const DocumentTable& documents = index->documents();
+  std::vector<std::string> keys;
+  keys.reserve(documents.size());
+  for (DocId doc = documents.next(1); doc != kEndOfDocs; doc = documents.next(doc + 1)) {
+    context.step();
+    keys.emplace_back(documents.find(doc)->key());
+  }
+  return keys;
+}
+
+// Returns false after an error reply.
+bool delete_documents(command::DataContext& context, const std::shared_ptr<const Schema>& schema) {
+  return context.in_database(indexed_keyspace(context), [&] {
+    const auto keys = documents_to_delete(context, schema);
+    if (!keys) {
+      context.reply().error(keys.error().message);
+      return false;
+    }
+    for (const std::string& key : *keys) {
+      context.step();
+      if (context.writer().remove(context.keyspace().hashed(key))) {
+        context.notify(store::EventClass::generic, "del", key);
+      }
+    }
+    return true;
+  });
+}
+
+// `option` is the word that reverses `deletes`.
+void drop_definition(command::DataContext& context, IfDone if_done, bool deletes,
+                     std::string_view option) {
+  Catalog catalog = catalog_in_store(context);
+  const auto schema = catalog.find(context.argument(1));
+  if (!schema) return reply_already_done(context, if_done, schema_errors::kUnknownIndexToDrop);
+  if (context.count() > 3) return context.reply().error(schema_errors::kUnknownArgument);
+  // Older versions of redis-py send an empty word in place of the option.
+  const std::string_view word = context.count() == 3 ? context.argument(2) : std::string_view();
+  if (command::is(word, option)) {
+    deletes = !deletes;
+  } else if (command::is(word, "_FORCEKEEPDOCS")) {
+    deletes = false;
+  } else if (!word.empty()) {
+    return context.reply().error(schema_errors::unknown_argument(word).message);
+  }
+  if (!may_define(context, *schema) || (deletes && !delete_documents(context, schema))) return;
+  catalog.remove(schema->name);
+  commit_catalog(context, catalog, {{std::string("FT._DROPINDEXIFX"), schema->name}});
+}
+
+void point_alias(command::DataContext& context, Catalog& catalog) {
+  const std::string alias(context.argument(1));
+  const auto target = catalog.indexes().find(context.argument(2));
+  if (target == catalog.indexes().end()) {
+    return context.reply().error(schema_errors::kUnknownAliasTarget);
+  }
+  if (!may_define(context, *target->second)) return;
+  const auto old = catalog.aliases().find(alias);
+  if (old != catalog.aliases().end() && !may_define(context, *catalog.find(old->second))) return;
+  catalog.set_alias(alias, target->first);
+  commit_catalog(context, catalog, {{"FT.ALIASUPDATE", alias, target->first}});
+}
+
+}  // namespace
+
+void handle_ft_create(command::DataContext& context, IfDone if_done) {
+  if (context.writer().db() != indexed_keyspace(context)) {
+    return context.reply().error(schema_errors::kOtherDatabase);
+  }
+  Catalog catalog = catalog_in_store(context);
+  if (catalog.indexes().contains(context.argument(1))) {
+    return reply_already_done(context, if_done, schema_errors::kIndexExists);
+  }
+  Result<Schema> parsed = parse_create(context.arguments());
+  if (!parsed) return context.reply().error(parsed.error().message);
+  if (context.settings().allows_indexes && !context.settings().allows_indexes()) {
+    return context.reply().error(schema_errors::kOlderMembers);
+  }
+  const auto schema = std::make_shared<const Schema>(std::move(*parsed));
+  // A name hides an equal alias, which redirects the queries of that alias.
+  const auto hidden = catalog.find(schema->name);
+  if (!may_define(context, *schema) || (hidden && !may_define(context, *hidden))) return;
+  if (context.search() != nullptr && !context.is_replayed() &&
+      !require_index_memory(context, schema)) {
+    return;
+  }
+  catalog.put(schema);
+  commit_catalog(context, catalog, schema_commands(*schema));
+}
+
+void handle_ft_alter(command::DataContext& context, IfDone if_done) {
+  Catalog catalog = catalog_in_store(context);
+  const auto old = catalog.find(context.argument(1));
+  if (!old) return context.reply().error(schema_errors::kUnknownIndex);
+  if (!may_define(context, *old)) return;
+  Result<Schema> parsed = parse_alter(*old, context.arguments(), if_done == IfDone::succeed);
+  if (!parsed) return context.reply().error(parsed.error().message);
+  const DefinitionCommands commands = schema_commands(*parsed, old->fields.size());
+  if (commands.empty()) return context.reply().ok();
+  catalog.put(std::make_shared<const Schema>(std::move(*parsed)));
+  commit_catalog(context, catalog, commands);
+}
+
+void handle_ft_dropindex(command::DataContext& context, IfDone if_done) {
+  drop_definition(context, if_done, false, "DD");
+}
+
+void handle_ft_drop(command::DataContext& context, IfDone if_done) {
+  drop_definition(context, if_done, true, "KEEPDOCS");
+}
+
+void handle_ft_aliasadd(command::DataContext& context, IfDone if_done) {
+  Catalog catalog = catalog_in_store(context);
+  if (catalog.aliases().contains(context.argument(1))) {
+    return reply_already_done(context, if_done, schema_errors::kAliasExists);
+  }
+  point_alias(context, catalog);
+}
+
+void handle_ft_aliasupdate(command::DataContext& context) {
+  Catalog catalog = catalog_in_store(context);
+  point_alias(context, catalog);
+}
+
+void handle_ft_aliasdel(command::DataContext& context, IfDone if_done) {
+  Catalog catalog = catalog_in_store(context);
+  const std::string alias(context.argument(1));
+  const auto found = catalog.aliases().find(alias);
+  if (found == catalog.aliases().end()) {
+    return reply_already_done(context, if_done, schema_errors::kUnknownAlias);
+  }
+  if (!may_define(context, *catalog.find(found->second))) return;
+  catalog.remove_alias(alias);
+  commit_catalog(context, catalog, {{std::string("FT._ALIASDELIFX"), alias}});
+}
+
+void handle_ft_list(command::DataContext& context) {
+  const Catalog catalog = catalog_in_store(context);
+  std::vector<std::string_view> names;
+  for (const auto& [name, schema] : catalog.indexes()) {
+    if (context.search() == nullptr || context.search()->may_read(*schema))
+      names.emplace_back(name);
+  }
+  context.reply().set(names.size());
+  for (const std::string_view name : names) context.reply().bulk(name);
+}
+
+void handle_ft_config(command::DataContext& context) {
+  resp::ReplyWriter& reply = context.reply();
+  if (!command::is(context.argument(1), "GET")) {
+    const std::string name = "FT.CONFIG " + to_upper(schema_errors::shown(context.argument(1)));
+    return reply.error(schema_errors::unsupported(name).message);
+  }
+  std::vector<std::pair<std::string_view, size_t>> options = {
+      {"DEFAULT_DIALECT", 1},
+      {"MAXAGGREGATERESULTS", kResultsMax},
+      {"MAXPREFIXEXPANSIONS", kQueryNodesMax},
+      {"MAXSEARCHRESULTS", kResultsMax},
+      {"TIMEOUT", 10'000}};
+  std::erase_if(options, [&context](const auto& option) {
+    return !glob_match(context.argument(2), option.first, true);
+  });
+  const bool is_map = reply.protocol() == resp::Protocol::resp3;
+  is_map ? reply.map(options.size()) : reply.array(options.size());
+  for (const auto& [name, value] : options) {
+    if (!is_map) reply.array(2);
+    reply.bulk(name);
+    reply.bulk_integer(static_cast<int64_t>(value));
+  }
+}
+
+}  // namespace quoris::search
