@@ -366,6 +366,7 @@ void Batch::renew_locks() {
   const uint64_t now_us = context_.busy().working_us();
   if (now_us < std::max(began_us_, renewed_us_) + context_.timeouts().abandoned_lock_us() / 3)
     return;
+  if (QUORIS_PLANTED("indexes: a long query loses its locks")) return;
   renewed_us_ = now_us;
   for (const LockSet::Share* const share : locks_.shares()) {
     sender_.send(Purpose::query, share->partition, id_, QueryStep{});

@@ -170,6 +170,8 @@ void SimFollower::on_command(std::vector<std::string> words) {
 
 void SimFollower::run(const std::vector<std::string>& words) {
   const std::string& name = words[0];
+  // Like a Redis without search, this follower ignores the definitions of indexes.
+  if (name == "EVAL" && words.size() > 3 && words[3].starts_with("FT.")) return;
   if (name == "SELECT") {
     db_ = static_cast<DbIndex>(parse_uint64(words.back()).value_or(0));
   } else if (name != "PING" && name != "FUNCTION" && name != "REPLCONF" && name != "PUBLISH") {

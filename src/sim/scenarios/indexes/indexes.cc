@@ -78,6 +78,9 @@ class IndexesScenario final : public TransactionScenario {
   };
 
   [[nodiscard]] bool is_predicted_error(const Reply& reply) const override {
+    if (reply.value.text.find("on every node of the cluster") != std::string::npos) {
+      return context().options.upgrade_from != nullptr;
+    }
     return is_unknown_index(reply.value) ||
            reply.value.text.find("not enough memory") != std::string::npos;
   }
@@ -141,7 +144,7 @@ class IndexesScenario final : public TransactionScenario {
         if (reply.is_ok()) {
           part.value = reply.value.items[i];
           part.outcome = part.code().empty() ? Outcome::ok : Outcome::refused;
-          if (!part.is_ok() && !is_unknown_index(part.value)) {
+          if (!part.is_ok() && !is_predicted_error(part)) {
             complain(fmt::format("{} fails inside a transaction: {} ({})", atom.commands[i][0],
                                  part.value.text, describe(reply)));
           }
