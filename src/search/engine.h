@@ -28,6 +28,7 @@ namespace quoris::search {
 class Catalog;
 class EngineState;
 class Index;
+struct QueryMemory;
 struct Schema;
 
 // A query in MULTI or a script can't pause, so it fails after this many steps.
@@ -43,6 +44,9 @@ class EngineOwner {
 
   // Returns the bytes by which indexes may still grow. It is negative above the limit.
   [[nodiscard]] virtual int64_t spare_memory() = 0;
+
+  // Returns the limit for all queries and cursors together, which take `used` bytes now.
+  [[nodiscard]] virtual size_t query_memory_max(size_t used) = 0;
 };
 
 struct IndexStatus {
@@ -71,6 +75,9 @@ class Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
+  // Follows the stored catalog, and notices replaced keyspaces. The methods below call it.
+  void refresh();
+
   // Returns the current definitions, never null. Queries share them, and may outlive a change.
   [[nodiscard]] std::shared_ptr<const Catalog> catalog();
   // For a node without partition 0. The catalog holds until the store gets another one.
@@ -83,12 +90,14 @@ class Engine {
   void work(Work& work);
   [[nodiscard]] bool has_work() const;
 
-  // Indexes the key that was marked last, so that an eviction frees its document at once.
-  void follow_eviction();
-  // Frees a slice of what is no longer used. Returns false if there is nothing.
-  bool free_some();
-  // The part of Store::memory() that work() will free.
+  // Removes the documents of the key that was just evicted, and returns their bytes.
+  size_t follow_eviction();
+  // The bytes that work() will free. Store::memory() counts all others.
   [[nodiscard]] size_t dead_memory() const;
+
+  // Also updates the limit.
+  [[nodiscard]] QueryMemory& query_memory();
+  [[nodiscard]] size_t used_query_memory() const;
 
   // Returns the index with all writes applied, or null if it is building or has another definition.
   [[nodiscard]] Index* ready_index(const Schema& schema);
@@ -102,6 +111,7 @@ class Engine {
   void tick(int64_t monotonic_ms);
 
   [[nodiscard]] EngineStatus status() const;
+  // Returns true if the key's documents may differ from its entry. It is slow.
   [[nodiscard]] bool is_marked(std::string_view key) const;
 
   // For the files in engine/.

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "search/work.h"
 
@@ -39,8 +40,8 @@ class Host {
   [[nodiscard]] virtual bool may_read(const Schema& schema) = 0;
 
   [[nodiscard]] virtual int64_t monotonic_ms() = 0;
-  // The bytes that all cursors together may take.
-  [[nodiscard]] virtual size_t cursor_memory_max() = 0;
+  // The owner of the caller's cursors.
+  [[nodiscard]] virtual std::string_view user() const = 0;
 
   // False in MULTI, in a script and at the primary of a partition.
   [[nodiscard]] virtual bool may_pause() const = 0;

@@ -26,6 +26,7 @@
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
 #include "server/exec/reply_behind_messages.h"
+#include "server/exec/search/search_calls.h"
 #include "server/exec/unknown_command.h"
 #include "server/exec/watching.h"
 #include "server/runtime/runtime.h"
@@ -697,7 +698,11 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .memory = &memory},
                                arguments);
   context.know_hash(key.argument, key.hash);
-  run_handler(command, context);
+  if (spec.group == command::CommandGroup::search) [[unlikely]] {
+    exec_.search().run(caller, command, context);
+  } else {
+    run_handler(command, context);
+  }
   // A reader's reply is no safer than what it tells of.
   const Durability& durability = storage_.durability();
   if (QUORIS_PLANTED("server: a reader does not wait for what it saw")) return;

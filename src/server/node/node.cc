@@ -14,6 +14,7 @@
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/rows/rows.h"
 #include "server/exec/command_memory.h"
+#include "server/exec/search/search_calls.h"
 #include "server/interop/followers/final_sync.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
@@ -23,6 +24,7 @@
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
+#include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
 
 namespace quoris::server {
@@ -78,6 +80,8 @@ Node::Node(const Parts& parts)
   modules_.recorder = recorder_.get();
   storage_.outbox().open_text().set_size_check(
       [this](size_t bytes) { return has_room_for_text(runtime_, storage_, bytes); });
+  storage_.indexing().set_cost_listener(
+      [this](uint64_t ns) { exec_.command_batches().charge(ns); });
   modules_.followers = followers_.get();
   runtime_.identify(parts.directory != nullptr ? &parts.directory->identity().node_id : nullptr);
   if (parts.cluster != nullptr) {
@@ -100,6 +104,7 @@ Node::Node(const Parts& parts)
 
 // Jobs and the link to a source have sessions, and sessions refer to all other modules.
 Node::~Node() {
+  storage_.indexing().set_cost_listener({});
   final_sync_.reset();
   jobs_.reset();
   followers_.reset();
@@ -182,6 +187,8 @@ void Node::run_turn() {
     replicaof_->run_turn();
   if (runtime_.gate().has(GateReason::stale)) [[unlikely]]
     replicaof_->update_gate();
+  if (exec_.search().paused() > 0 && may_run) [[unlikely]]
+    exec_.search().resume();
   if (may_run) exec_.command_batches().run();
   if (clients.is_dismissing() && clients.finish_dismissal()) [[unlikely]]
     say_good_bye();
@@ -201,13 +208,15 @@ void Node::run_turn() {
   clients.reap();
   connections_.replies().flush();
   clients.reap();
+  storage_.indexing().end_turn();
   note_turn();
   in_turn_ = false;
 }
 
 bool Node::wants_turn() const {
   const bool has_requests = !modules_.exec.command_batches().is_idle() ||
-                            replicaof_->wants_turn() ||
+                            replicaof_->wants_turn() || modules_.exec.search().paused() > 0 ||
+                            modules_.storage.indexing().wants_turn() ||
                             (shared_data() != nullptr && shared_data_->has_work());
   return (has_requests && runtime_.gate().allows(GateAction::run_requests)) ||
          !modules_.connections.replies().is_idle() || modules_.connections.clients().has_closed();
@@ -320,6 +329,7 @@ void Node::tick() {
     }
     function_journal_->update();
     storage_.journal().on_second();
+    storage_.indexing().on_second();
     storage_.durability().tick();
     exec_.rights().rates().prune(now_ns);
     exec_.absent_watches().age();

@@ -5,6 +5,7 @@
 #include "server/interop/replicaof/replicaof.h"
 #include "server/node/node.h"
 #include "server/routing/shared_data.h"
+#include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
 
 namespace quoris::server {
@@ -34,7 +35,10 @@ void Node::data_is_ready() {
   runtime_.edge().on_serving();
 }
 
-void Node::tell_ready() { runtime_.log().write(LogLevel::notice, "Ready to accept connections"); }
+void Node::tell_ready() {
+  storage_.indexing().await_builds();
+  runtime_.log().write(LogLevel::notice, "Ready to accept connections");
+}
 
 void Node::share_data() {
   shared_data_->begin();

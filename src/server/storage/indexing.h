@@ -33,15 +33,19 @@ class Indexing final : private search::EngineOwner {
 
   [[nodiscard]] bool is_turn_spent() const;
 
+  [[nodiscard]] bool wants_turn() const;
   void end_turn();
   void on_second();
 
-  // Returns true until the indexes that the node found at its start are built.
-  [[nodiscard]] bool is_starting();
+  // Makes is_starting() true until no index is building. Called once the data is loaded.
+  void await_builds();
+
+  [[nodiscard]] bool is_starting() const { return is_starting_; }
 
  private:
   void note_deferred(size_t steps) override;
   [[nodiscard]] int64_t spare_memory() override;
+  [[nodiscard]] size_t query_memory_max(size_t used) override;
 
   void schedule_work();
   void work(const TimeShare& share);
@@ -52,7 +56,8 @@ class Indexing final : private search::EngineOwner {
   std::function<void(uint64_t)> charge_;
   size_t query_steps_ = 0;  // in this turn
   bool is_scheduled_ = false;
-  bool has_started_ = false;
+  bool has_news_ = false;  // the engine may have new work
+  bool is_starting_ = false;
 };
 
 }  // namespace quoris::server

@@ -4,6 +4,7 @@
 
 #include "cluster/member/replication.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/indexing.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -148,10 +149,11 @@ void MemoryLimit::evict(const store::Victim& victim) {
   const store::Keyspace& keyspace = storage_.store().db(victim.db);
   const size_t before = keyspace.memory();
   storage_.writer(victim.db, storage_.owner().listeners()).evict(*victim.entry);
+  const size_t indexed = storage_.indexing().engine().follow_eviction();
   member::RemoteEviction* const others = remote_eviction();
   if (others == nullptr) return;
   others->note_evicted(runtime_.layout().partition_of(victim.db),
-                       before - std::min(before, keyspace.memory()));
+                       before - std::min(before, keyspace.memory()) + indexed);
 }
 
 // --- for other nodes -----------------------------------------------------------------------------

@@ -208,8 +208,12 @@ uint64_t Storage::counted_memory() const {
   const uint64_t hidden = hidden_memory();
   if (heap == 0) return store_.memory() - hidden;
   // Evicting writes more to the log: it would go on until no key is left.
+  // Neither queries nor the indexes that are being freed may cost keys.
+  const search::Engine& engine = indexing_->engine();
+  const uint64_t transient =
+      durability_.memory() + engine.dead_memory() + engine.used_query_memory();
   const uint64_t without_log =
-      std::max<uint64_t>(heap - std::min<uint64_t>(heap, durability_.memory()), store_.memory());
+      std::max<uint64_t>(heap - std::min<uint64_t>(heap, transient), store_.memory());
   // With an export or a journal, a single node counts like a member, so that they cost no keys.
   const bool is_alone = runtime_.replication() == nullptr;
   if (is_alone && store_.change_observer() == nullptr && hidden == 0) return without_log;

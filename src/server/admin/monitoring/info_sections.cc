@@ -15,6 +15,7 @@
 #include "server/admin/monitoring/follower_info.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/memory_figures.h"
+#include "server/admin/monitoring/search_info.h"
 #include "server/admin/monitoring/table_report.h"
 #include "server/admin/monitoring/transaction_info.h"
 #include "server/admin/sentinel/client_role.h"
@@ -510,6 +511,7 @@ constexpr auto kSections = std::to_array<InfoSection>({
      .title = "Conditions",
      .by_default = false,
      .write = &write_conditions_section},
+    {.name = "search", .title = "Search", .by_default = false, .write = &write_search_section},
     {.name = "tables", .title = "Tables", .by_default = false, .write = &write_tables_section},
     {.name = "keyspace", .title = "Keyspace", .write_for_port = &write_keyspace},
 });
@@ -518,7 +520,7 @@ bool is_asked_for(const InfoSection& section, std::span<const std::string_view> 
   if (names.empty()) return section.by_default;
   return std::ranges::any_of(names, [&](std::string_view name) {
     // INFO all has the same sections as in Redis.
-    if (section.name == "tables" || section.name == "conditions")
+    if (section.name == "tables" || section.name == "conditions" || section.name == "search")
       return equals_ignoring_case(name, section.name);
     if (equals_ignoring_case(name, "all") || equals_ignoring_case(name, "everything")) return true;
     if (equals_ignoring_case(name, "default")) return section.by_default;

@@ -5,6 +5,7 @@
 #include "server/admin/monitoring/following_report.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
+#include "server/admin/monitoring/search_info.h"
 #include "server/admin/monitoring/table_report.h"
 #include "server/admin/monitoring/transaction_info.h"
 #include "server/admin/verdict/verdict_report.h"
@@ -36,7 +37,7 @@ std::string metrics_text(Modules& node) {
   MetricWriter out(text);
   for (const std::span<const Metric> metrics :
        {node_metrics(), cluster_metrics(), transaction_metrics(), table_metrics(),
-        following_metrics(), verdict_metrics()}) {
+        following_metrics(), search_metrics(), verdict_metrics()}) {
     for (const Metric& metric : metrics) {
       if (metric.of_cluster && !scrape.is_member) continue;
       write_metric(metric, scrape, out);

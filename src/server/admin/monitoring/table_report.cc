@@ -14,6 +14,7 @@
 #include "server/interop/journal/journal_client.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/tracing/tracer.h"
+#include "server/storage/indexing.h"
 
 namespace quoris::server {
 namespace {
@@ -58,6 +59,9 @@ TableSizes table_sizes(Modules& node) {
   tables.add("export_bytes", node.exec.exports().memory());
   tables.add("subscriptions", node.exec.pubsub().size());
   tables.add("held_message_bytes", node.exec.pubsub().held_memory());
+  const search::EngineStatus indexing = node.storage.indexing().engine().status();
+  tables.add("search_cursors", indexing.cursors);
+  tables.add("search_marked_keys", indexing.marked_keys);
   report_logs_and_caches(node, tables);
   node.connections.replies().report_tables(tables);
   node.disk_backlog->report_tables(tables);

@@ -16,6 +16,7 @@
 #include "server/exec/min_replicas.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
+#include "server/storage/indexing.h"
 
 namespace quoris::server {
 namespace {
@@ -100,6 +101,14 @@ void find_limits(Modules& node, RaisedConditions& found) {
   if (node.connections.clients().count_on_all_ports() * 100 >
       static_cast<uint64_t>(values.maxclients) * kConnectionsHighPercent) {
     found.raise(Condition::connections_high);
+  }
+}
+
+void find_index_faults(Indexing& indexing, RaisedConditions& found) {
+  if (indexing.is_starting()) found.raise(Condition::indexes_loading);
+  const search::EngineStatus status = indexing.engine().status();
+  if (std::ranges::any_of(status.indexes, [](const auto& one) { return one.index == nullptr; })) {
+    found.raise(Condition::index_failed);
   }
 }
 
@@ -192,6 +201,7 @@ RaisedConditions node_conditions(Modules& node) {
     if (cluster != nullptr && !node.runtime.is_newcomer()) find_standing(node, *cluster, found);
     find_held_writes(node, found);
     find_limits(node, found);
+    find_index_faults(node.storage.indexing(), found);
     find_certificates(node, found);
     if (node.replicaof.is_active() && !node.storage.is_loading()) find_source_faults(node, found);
   });

@@ -22,6 +22,9 @@ class Runtime;
 class Session;
 class Storage;
 
+// Returns the name under which a caller keeps cursors. Users who may do everything share one.
+[[nodiscard]] std::string_view cursor_owner(const Caller& caller);
+
 class SearchCalls {
  public:
   SearchCalls(Runtime& runtime, Storage& storage, Connections& connections, Exec& exec)

@@ -1,0 +1,120 @@
+#include "search/engine.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/planted.h"
+#include "search/engine/state.h"
+#include "store/catalog_key.h"
+
+namespace quoris::search {
+namespace {
+
+// The most that one turn spends on the links of vectors that writers add to a backlog.
+constexpr size_t kPacingStepsMax = 15 * kStepsPerMs;
+
+void use_catalog(EngineState& state, std::shared_ptr<const Catalog> catalog) {
+  state.catalog = std::move(catalog);
+  state.indexes.follow(*state.catalog);
+  state.marks.set_watching(!state.catalog->indexes().empty());
+  state.owner.note_deferred(0);
+}
+
+}  // namespace
+
+Engine::Engine(store::Store& store, bool is_partitioned, EngineOwner& owner, Breather* breather)
+    : state_(new EngineState{
+          .store = store, .is_partitioned = is_partitioned, .owner = owner, .breather = breather}) {
+}
+
+Engine::~Engine() = default;
+
+void Engine::refresh() {
+  EngineState& own = *state_;
+  own.marks.start_rebuilds();
+  const store::Version version = store::stored_catalog(own.store, own.is_partitioned).version;
+  if (std::exchange(own.stored_version, version) == version) return;
+  // A node that has lost partition 0 still indexes its other partitions.
+  if (version == store::kNoVersion && raw(own.store.partitions()) > 1) return;
+  if (store::is_part_version(version)) return;
+  use_catalog(own, std::make_shared<const Catalog>(
+                       Catalog::load(own.store, own.is_partitioned, own.catalog.get())));
+}
+
+std::shared_ptr<const Catalog> Engine::catalog() {
+  refresh();
+  return state_->catalog;
+}
+
+void Engine::adopt(std::shared_ptr<const Catalog> catalog) {
+  refresh();
+  use_catalog(*state_, std::move(catalog));
+}
+
+void Engine::follow_writes(Work& work) {
+  refresh();
+  if (state_->marks.size() == 0) return;
+  state_->marks.apply(work);
+  Work pacing(kPacingStepsMax);
+  for (const auto& [name, index] : state_->indexes.live()) index->keep_pace(pacing);
+}
+
+void Engine::work(Work& work) {
+  follow_writes(work);
+  state_->indexes.work(work);
+}
+
+bool Engine::has_work() const {
+  return state_->marks.size() > 0 || state_->marks.has_replacements() || state_->indexes.has_work();
+}
+
+size_t Engine::follow_eviction() {
+  if (QUORIS_PLANTED("search: an evicted document is credited late")) return 0;
+  const size_t before = state_->store.memory();
+  state_->marks.apply_last_removal();
+  return before - std::min(before, state_->store.memory());
+}
+
+size_t Engine::dead_memory() const { return state_->indexes.dead_memory(); }
+
+QueryMemory& Engine::query_memory() {
+  QueryMemory& memory = state_->query_memory;
+  memory.limit = state_->owner.query_memory_max(memory.used);
+  return memory;
+}
+
+size_t Engine::used_query_memory() const { return state_->query_memory.used; }
+
+Index* Engine::ready_index(const Schema& schema) {
+  refresh();
+  Work all = Work::unlimited();
+  state_->marks.apply(all);
+  LiveIndex* const index = state_->indexes.find(schema);
+  return index != nullptr && index->build().is_done() ? &index->index() : nullptr;
+}
+
+void Engine::load(GraphCache cache) { state_->indexes.load(std::move(cache)); }
+
+std::optional<std::vector<NamedGraph>> Engine::graphs() const { return state_->indexes.graphs(); }
+
+void Engine::tick(int64_t monotonic_ms) {
+  refresh();
+  state_->cursors.expire(monotonic_ms);
+  state_->indexes.on_second();
+}
+
+EngineStatus Engine::status() const {
+  EngineStatus all = state_->indexes.status();
+  all.marked_keys = state_->marks.size();
+  all.cursors = state_->cursors.size();
+  return all;
+}
+
+bool Engine::is_marked(std::string_view key) const {
+  return state_->marks.contains(key) ||
+         std::ranges::any_of(state_->indexes.live(), [key](const auto& one) {
+           return one.second->trimmed_keys().contains(key);
+         });
+}
+
+}  // namespace quoris::search

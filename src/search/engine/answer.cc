@@ -1,0 +1,39 @@
+#include "search/engine/answer.h"
+
+#include <string>
+#include <utility>
+
+#include "base/text.h"
+#include "search/engine/errors.h"
+#include "search/engine/state.h"
+
+namespace quoris::search {
+
+Result<std::shared_ptr<const Schema>> resolve_index(const Catalog& catalog,
+                                                    std::span<const std::string_view> words) {
+  if (auto schema = catalog.find(words[1])) return schema;
+  if (equals_ignoring_case(words[0], "FT.INFO") || equals_ignoring_case(words[0], "FT.TAGVALS")) {
+    return Error{Errc::not_found, std::string(engine_errors::kUnknownIndex)};
+  }
+  constexpr size_t kShownNameMax = 256;
+  std::string message(words[1].substr(0, kShownNameMax));
+  message += engine_errors::kNoSuchIndexSuffix;
+  return Error{Errc::not_found, std::move(message)};
+}
+
+Answer::Answer(Engine& engine, const Request& request, std::vector<Partial> partials,
+               resp::Protocol protocol)
+    : engine_(&engine),
+      has_cursor_(request.cursor.has_value()),
+      merge_(request, std::move(partials),
+             {.protocol = protocol,
+              .secret = engine.state().store.db(DbIndex{0}).secret(),
+              .memory = &engine.query_memory()}) {}
+
+void Answer::write(const CursorCaller& caller, uint64_t random, resp::ReplyWriter& reply) {
+  if (!has_cursor_) return merge_.write(reply);
+  const Status opened = engine_->state().cursors.open(merge_.take_rows(), caller, random, reply);
+  if (!opened) reply.error(opened.error().message);
+}
+
+}  // namespace quoris::search

@@ -1,0 +1,42 @@
+// Build: makes an index agree with the keys of whole partitions, in slices.
+//
+// A sweep removes the documents whose keys are gone, and a scan puts each key. Both skip what
+// agrees already. So the same code fills a new index, and follows SWAPDB or a dropped replica.
+// Keys that change meanwhile are marked as usual.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "search/engine/indexed_keys.h"
+#include "search/index/index.h"
+
+namespace quoris::search {
+
+class Build {
+ public:
+  // Starts the partition over if it was added before.
+  void add(size_t partition, const Index& index, const IndexedKeys& keys);
+  void run(Index& index, const IndexedKeys& keys, Work& work);
+
+  [[nodiscard]] bool is_done() const {
+    return cursors_.empty() && sweeping_.empty() && unswept_.empty();
+  }
+
+  [[nodiscard]] bool is_done_in(const Scope& scope, const IndexedKeys& keys) const;
+  // From 0 to 1.
+  [[nodiscard]] double progress(const IndexedKeys& keys) const;
+
+ private:
+  void sweep_next(Index& index, const IndexedKeys& keys, Work& work);
+
+  std::map<size_t, uint64_t> cursors_;  // of the partitions to scan
+  std::set<size_t> sweeping_;           // the partitions of the current pass over all documents
+  std::set<size_t> unswept_;            // and those of the next pass
+  DocId next_swept_ = kNoDoc;
+  DocId last_swept_ = kNoDoc;
+};
+
+}  // namespace quoris::search

@@ -1,0 +1,87 @@
+// IndexSet: the indexes of a node, one for each definition, and those that are being freed.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "search/engine.h"
+#include "search/engine/live_index.h"
+
+namespace quoris::search {
+
+class IndexSet {
+ public:
+  using Live = std::map<std::string, std::unique_ptr<LiveIndex>, std::less<>>;
+
+  IndexSet(store::Store& store, EngineOwner& owner, Breather* breather)
+      : store_(store), owner_(owner), breather_(breather) {}
+
+  // Keeps each index whose definition is unchanged, and builds the others anew.
+  void follow(const Catalog& catalog);
+
+  [[nodiscard]] const Live& live() const { return live_; }
+
+  // Returns null if the index has another definition, or has failed.
+  [[nodiscard]] LiveIndex* find(const Schema& schema) const;
+  [[nodiscard]] bool has_failed(const Schema& schema) const;
+
+  // Calls `visit` for each index that covers the key, perhaps several times.
+  template <class Visit>
+  void for_each_covering(std::string_view key, const Visit& visit) const {
+    for (const size_t length : prefix_lengths_) {
+      if (length > key.size()) return;
+      const auto found = by_prefix_.find(key.substr(0, length));
+      if (found == by_prefix_.end()) continue;
+      for (LiveIndex* index : found->second) visit(*index);
+    }
+  }
+
+  // Continues a build. Returns false if it does not fit into memory, and the index was dropped.
+  bool run_build(LiveIndex& index, Work& work);
+  // Frees dropped indexes, continues builds, and links vectors.
+  void work(Work& work);
+  [[nodiscard]] bool has_work() const;
+  void on_second();
+
+  void load(GraphCache cache) { cache_ = std::move(cache); }
+
+  [[nodiscard]] std::optional<std::vector<NamedGraph>> graphs() const;
+
+  [[nodiscard]] size_t dead_memory() const { return *dead_memory_; }
+
+  [[nodiscard]] EngineStatus status() const;
+
+ private:
+  struct Failure {
+    std::shared_ptr<const Schema> schema{};
+    double bytes_per_key = 0;  // of all keys, covered or not
+  };
+
+  void start(const std::shared_ptr<const Schema>& schema);
+  Live::iterator drop(Live::iterator index);
+  void list_prefixes();
+  void drop_unused_graphs();
+
+  store::Store& store_;
+  EngineOwner& owner_;
+  Breather* breather_;
+  Tally::Sum dead_memory_ = Tally::make_sum();
+  Live live_;
+  std::map<std::string, Failure, std::less<>> failed_;
+  std::vector<std::unique_ptr<LiveIndex>> dropped_;
+  std::map<std::string, std::vector<LiveIndex*>, std::less<>> by_prefix_;
+  std::vector<size_t> prefix_lengths_;  // ascending
+  std::string last_served_;
+  GraphCache cache_;
+  size_t cache_age_s_ = 0;
+  uint64_t builds_ = 0;
+};
+
+}  // namespace quoris::search

@@ -1,0 +1,59 @@
+// IndexedKeys: database 0 of a store, which has one keyspace per partition.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "base/key_slot.h"
+#include "search/query/scope.h"
+#include "search/schema/schema.h"
+#include "search/work.h"
+#include "store/store.h"
+
+namespace quoris::search {
+
+class IndexedKeys {
+ public:
+  explicit IndexedKeys(store::Store& store) : store_(store) {}
+
+  [[nodiscard]] size_t partitions() const { return raw(store_.partitions()); }
+
+  [[nodiscard]] size_t partition_of(Slot slot) const {
+    return raw(key_slot::partition_of(slot, raw(store_.partitions())));
+  }
+
+  // Accepts partitions(), for the end of the last one.
+  [[nodiscard]] size_t first_slot(size_t partition) const {
+    return partition * key_slot::kSlots / partitions();
+  }
+
+  // A scope consists of whole partitions.
+  [[nodiscard]] bool is_in(const Scope& scope, size_t partition) const {
+    return scope.slots.empty() || scope.slots[first_slot(partition)];
+  }
+
+  [[nodiscard]] store::Keyspace& keyspace(size_t partition) const {
+    return *store_.find(static_cast<DbIndex>(partition));
+  }
+
+  [[nodiscard]] size_t size() const;
+
+  // Both also find an expired key.
+  [[nodiscard]] store::Entry* find(std::string_view key, Slot slot) const;
+  [[nodiscard]] store::Entry* find(std::string_view key) const;
+
+  // Looks at the next few keys, visits those with the schema's prefixes, and returns the next
+  // cursor, or 0 at the end.
+  uint64_t scan(size_t partition, uint64_t cursor, const Schema& schema, Work& work,
+                const std::function<void(const store::Entry&)>& visit) const;
+
+  // Returns the part of a keyspace that lies before a cursor, from 0 to 1.
+  [[nodiscard]] static double fraction_before(uint64_t cursor);
+
+ private:
+  store::Store& store_;
+};
+
+}  // namespace quoris::search

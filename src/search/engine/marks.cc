@@ -1,0 +1,137 @@
+#include "search/engine/marks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fault_point.h"
+#include "base/planted.h"
+
+namespace quoris::search {
+namespace {
+
+// Beyond this, a key's whole partition is compared with the indexes instead.
+constexpr size_t kMarkedBytesMax = size_t{16} << 20;
+
+// More keys at once are a burst, such as that of a script or a resync, and are indexed in slices.
+constexpr size_t kOrdinaryMarksMax = 4096;
+constexpr size_t kOrdinaryMarkStepsMax = 64 * kStepsPerMs;
+
+}  // namespace
+
+class Marks::Watcher final : public store::KeyspaceWatcher {
+ public:
+  Watcher(Marks& marks, size_t partition)
+      : marks_(marks), keyspace_(marks.keys_.keyspace(partition)), partition_(partition) {
+    keyspace_.set_watcher(this);
+  }
+
+  ~Watcher() override { keyspace_.set_watcher(nullptr); }
+
+  Watcher(const Watcher&) = delete;
+  Watcher& operator=(const Watcher&) = delete;
+
+  void key_changed(std::string_view key) override { marks_.mark(partition_, key); }
+
+  void keyspace_replaced() override {
+    marks_.replaced_.insert(partition_);
+    marks_.owner_.note_deferred(0);
+  }
+
+ private:
+  Marks& marks_;
+  store::Keyspace& keyspace_;
+  size_t partition_;
+};
+
+Marks::Marks(store::Store& store, IndexSet& indexes, EngineOwner& owner)
+    : store_(store), keys_(store), indexes_(indexes), owner_(owner) {}
+
+Marks::~Marks() = default;
+
+void Marks::set_watching(bool is_on) {
+  if (!is_on) {
+    watchers_.clear();
+    marked_.clear();
+    bytes_ = backlog_ = 0;
+    return;
+  }
+  const size_t count = QUORIS_PLANTED("search: the partitions of a split are not watched")
+                           ? keys_.partitions()
+                           : raw(store_.capacity());
+  while (watchers_.size() < count) {
+    watchers_.push_back(std::make_unique<Watcher>(*this, watchers_.size()));
+  }
+}
+
+void Marks::mark(size_t partition, std::string_view key) {
+  if (!marked_.empty() && marked_.back() == key) return;
+  size_t steps = 0;
+  indexes_.for_each_covering(key, [&](const LiveIndex& index) {
+    steps = std::max(steps, steps_per_key_ + (index.is_backlogged() ? kStepsPerMs : 1));
+  });
+  if (steps == 0) return;
+  if (bytes_ < QUORIS_LIMIT("search: few marked keys", kMarkedBytesMax, size_t{256})) {
+    marked_.emplace_back(key);
+    bytes_ += sizeof(std::string) + key.size();
+  } else {
+    replaced_.insert(partition);
+  }
+  owner_.note_deferred(steps);
+}
+
+void Marks::start_rebuilds() {
+  const bool has_split = std::exchange(partitions_, keys_.partitions()) != keys_.partitions();
+  if (!has_split && replaced_.empty()) return;
+  for (const auto& [name, index] : indexes_.live()) {
+    if (!has_split) {
+      for (const size_t partition : replaced_) {
+        if (partition < partitions_) index->rebuild(partition);
+      }
+    } else if (!replaced_.empty() || !index->build().is_done()) {
+      // The keys that the build has not seen may be in any partition now.
+      if (!QUORIS_PLANTED("search: a build misses a split")) index->rebuild_all();
+    }
+  }
+  replaced_.clear();
+}
+
+bool Marks::apply(Work& work) {
+  if (backlog_ > 0 || marked_.size() <= kOrdinaryMarksMax) {
+    Work of_writers(kOrdinaryMarkStepsMax);
+    apply_until(backlog_, of_writers);
+  }
+  apply_until(0, work);
+  backlog_ = marked_.size();
+  return marked_.empty();
+}
+
+void Marks::apply_until(size_t left, Work& work) {
+  while (marked_.size() > left && !work.is_spent()) {
+    const size_t before = work.spent();
+    apply_one(marked_.front(), work);
+    marked_.pop_front();
+    steps_per_key_ = (7 * steps_per_key_ + work.spent() - before) / 8;
+  }
+}
+
+void Marks::apply_last_removal() {
+  if (marked_.empty() || keys_.find(marked_.back()) != nullptr) return;
+  Work work = Work::unlimited();
+  apply_one(marked_.back(), work);
+  marked_.pop_back();
+}
+
+void Marks::apply_one(const std::string& key, Work& work) {
+  constexpr size_t kStepsPerMark = 20;
+  work.spend(kStepsPerMark);
+  store_.breath().work(kStepsPerMark);
+  const store::Entry* const entry = keys_.find(key);
+  indexes_.for_each_covering(key, [&](LiveIndex& index) { index.update(key, entry, work); });
+  bytes_ -= sizeof(std::string) + key.size();
+}
+
+bool Marks::contains(std::string_view key) const {
+  return has_replacements() || std::ranges::find(marked_, key) != marked_.end();
+}
+
+}  // namespace quoris::search

@@ -1,0 +1,64 @@
+// Marks: the keys and partitions that have changed since the indexes last saw them.
+//
+// A key is marked by its prefix alone, because a write may change its type. It is read only later,
+// when its change is complete or was undone.
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "search/engine/index_set.h"
+
+namespace quoris::search {
+
+class Marks {
+ public:
+  Marks(store::Store& store, IndexSet& indexes, EngineOwner& owner);
+  ~Marks();
+  Marks(const Marks&) = delete;
+  Marks& operator=(const Marks&) = delete;
+
+  // Without an index nothing is watched, so that writes cost nothing.
+  void set_watching(bool is_on);
+
+  // Hands the replaced partitions to the indexes' builds.
+  void start_rebuilds();
+
+  // Indexes marked keys, and returns true if none is left. The keys of an ordinary turn don't count
+  // against `work`, because otherwise steady writes could starve a query.
+  bool apply(Work& work);
+  // Applies the newest mark if its key is gone.
+  void apply_last_removal();
+
+  [[nodiscard]] size_t size() const { return marked_.size(); }
+
+  [[nodiscard]] bool has_replacements() const { return !replaced_.empty(); }
+
+  [[nodiscard]] bool contains(std::string_view key) const;
+
+ private:
+  class Watcher;
+
+  void mark(size_t partition, std::string_view key);
+  void apply_until(size_t left, Work& work);
+  void apply_one(const std::string& key, Work& work);
+
+  store::Store& store_;
+  IndexedKeys keys_;
+  IndexSet& indexes_;
+  EngineOwner& owner_;
+  std::vector<std::unique_ptr<Watcher>> watchers_;
+  size_t partitions_ = 0;  // when start_rebuilds() last ran
+  std::set<size_t> replaced_;
+  std::deque<std::string> marked_;
+  size_t bytes_ = 0;
+  size_t backlog_ = 0;                       // what the last apply() has left
+  size_t steps_per_key_ = kStepsPerMs / 50;  // a moving average
+};
+
+}  // namespace quoris::search

@@ -1,0 +1,62 @@
+#include "search/host.h"
+
+#include <algorithm>
+
+#include "command/data_context.h"
+#include "search/engine/errors.h"
+#include "search/engine/state.h"
+
+namespace quoris::search {
+namespace {
+
+// Returns a low estimate, because a build that turns out too large still fails safely. A sample
+// overstates the terms, which later documents share, so the size of the keys caps the result.
+uint64_t estimate_index_bytes(const IndexedKeys& keys,
+                              const std::shared_ptr<const Schema>& schema) {
+  constexpr size_t kSampledEntryBytesMax = size_t{256} << 10;
+  Index sample(schema);
+  const size_t empty_bytes = sample.memory();
+  Work work(2 * kStepsPerMs);
+  size_t entry_bytes = 0;
+  const auto put = [&](const store::Entry& entry) {
+    if (entry.memory() > kSampledEntryBytesMax) return;
+    if (sample.put(entry, work)) entry_bytes += entry.memory();
+  };
+  double scanned = 0;
+  for (size_t i = 0; i < keys.partitions() && !work.is_spent(); ++i) {
+    uint64_t cursor = 0;
+    do {
+      cursor = keys.scan(i, cursor, *schema, work, put);
+    } while (cursor != 0 && !work.is_spent());
+    scanned += static_cast<double>(keys.keyspace(i).size()) *
+               (cursor == 0 ? 1 : IndexedKeys::fraction_before(cursor));
+  }
+  const auto bytes =
+      static_cast<double>(std::min((sample.memory() - empty_bytes) / 2, entry_bytes));
+  return static_cast<uint64_t>(bytes * static_cast<double>(keys.size()) / std::max(scanned, 1.0));
+}
+
+}  // namespace
+
+bool require_access(command::DataContext& context, const Schema& schema, KeyAccess access) {
+  if (context.search() == nullptr) return true;
+  const std::string refusal = context.search()->refusal(schema, access);
+  if (!refusal.empty()) context.reply().error(refusal);
+  return refusal.empty();
+}
+
+bool require_index_memory(command::DataContext& context,
+                          const std::shared_ptr<const Schema>& schema) {
+  if (context.search() == nullptr || context.is_replayed()) return true;
+  Engine& engine = context.search()->engine();
+  // An index that was dropped earlier in this turn no longer counts.
+  if (context.store().observer() == nullptr) engine.refresh();
+  const uint64_t bytes = estimate_index_bytes(IndexedKeys(context.store()), schema);
+  const bool fits = bytes <= MemoryNeed::kUncheckedMax ||
+                    (static_cast<int64_t>(bytes) <= engine.state().owner.spare_memory() &&
+                     make_room(context.memory(), {.kept = bytes}));
+  if (!fits) context.reply().error(engine_errors::kDoesNotFit);
+  return fits;
+}
+
+}  // namespace quoris::search

@@ -1,0 +1,143 @@
+#include "server/exec/search/search_calls.h"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/planted.h"
+#include "base/units.h"
+#include "command/errors.h"
+#include "search/engine/errors.h"
+#include "search/schema/schema.h"
+#include "server/connection/connections.h"
+#include "server/exec/exec.h"
+#include "server/exec/key_use.h"
+#include "server/storage/indexing.h"
+
+namespace quoris::server {
+
+class SearchCalls::Call final : public search::Host {
+ public:
+  Call(SearchCalls& calls, Caller& caller, const command::Command& command,
+       command::DataContext& context)
+      : calls_(calls), caller_(caller), command_(command), context_(context) {
+    context_.set_search(this);
+  }
+
+  ~Call() override {
+    context_.set_search(nullptr);
+    if (slice_) calls_.storage_.indexing().end_slice(*slice_);
+  }
+
+  Call(const Call&) = delete;
+  Call& operator=(const Call&) = delete;
+
+  search::Engine& engine() override { return calls_.storage_.indexing().engine(); }
+
+  std::string refusal(const search::Schema& schema, search::KeyAccess use) override {
+    if (QUORIS_PLANTED("search: a query ignores key patterns")) return {};
+    return calls_.exec_.rights().prefix_refusal(
+        caller_, command_, context_.arguments(), schema.prefixes,
+        use == search::KeyAccess::read ? access::reads_key : access::writes_key);
+  }
+
+  bool may_read(const search::Schema& schema) override {
+    return caller_.bound_by == nullptr ||
+           caller_.bound_by->may_use_prefixes(command_, context_.arguments(), schema.prefixes,
+                                              access::reads_key);
+  }
+
+  [[nodiscard]] std::string_view user() const override { return cursor_owner(caller_); }
+
+  int64_t monotonic_ms() override {
+    return static_cast<int64_t>(calls_.exec_.dispatcher().clock_ns() / kNsPerMs);
+  }
+
+  [[nodiscard]] bool may_pause() const override {
+    return caller_.session() != nullptr && !caller_.in_exec() && !caller_.is_in_partition;
+  }
+
+  search::Work& slice() override {
+    if (!slice_) slice_ = calls_.storage_.indexing().begin_slice();
+    return *slice_;
+  }
+
+  std::unique_ptr<search::PausedCommand>& paused() override { return state_; }
+
+ private:
+  SearchCalls& calls_;
+  Caller& caller_;
+  const command::Command& command_;
+  command::DataContext& context_;
+  std::optional<search::Work> slice_;
+  std::unique_ptr<search::PausedCommand> state_;
+};
+
+std::string_view cursor_owner(const Caller& caller) {
+  return caller.bound_by == nullptr ? std::string_view() : caller.bound_by->name();
+}
+
+void SearchCalls::run(Caller& caller, const command::Command& command,
+                      command::DataContext& context) {
+  Call call(*this, caller, command, context);
+  const uint64_t began_ns = exec_.dispatcher().clock_ns();
+  const auto elapsed_ns = [&] { return runtime_.env().clock.monotonic_ns() - began_ns; };
+  if (!call.may_pause() || !context.runs_again()) {
+    run_handler(command, context);
+    if (call.paused() == nullptr) return;
+    return pause(*caller.session(), {.request = {command, context.arguments()},
+                                     .state = std::move(call.paused()),
+                                     .spent_ns = elapsed_ns()});
+  }
+  // A full sync may have begun since the last slice.
+  for (const GateAction action : {GateAction::run_command, GateAction::client_read}) {
+    if (runtime_.gate().refuses(action))
+      return context.reply().error(runtime_.gate().error(action));
+  }
+  Paused& query = paused_.at(caller.session()->id());
+  call.paused() = std::move(query.state);
+  run_handler(command, context);
+  if (call.paused() == nullptr) return;
+  query.state = std::move(call.paused());
+  const uint64_t took_ns = elapsed_ns();
+  query.spent_ns += took_ns;
+  runtime_.stats().commands[command.index].nanoseconds += took_ns;
+  context.wait({.keys = {}});
+}
+
+void SearchCalls::pause(Session& session, Paused paused) {
+  const auto on_end = [](resp::ReplyWriter& reply, UnblockReason reason) {
+    if (reason == UnblockReason::ready) return;
+    reply.error(reason == UnblockReason::client_timeout ? search::engine_errors::kTimeout
+                                                        : command::errors::kUnblocked);
+  };
+  connections_.clients().block(session, 0, on_end, paused.request.memory());
+  session.blocked().is_for_work = true;
+  session.blocked().release = [this, id = session.id()] { paused_.erase(id); };
+  paused_.emplace(session.id(), std::move(paused));
+}
+
+void SearchCalls::resume() {
+  Clients& clients = connections_.clients();
+  for (size_t left = paused_.size(); left > 0 && !paused_.empty(); --left) {
+    auto next = paused_.upper_bound(last_resumed_);
+    if (next == paused_.end()) next = paused_.begin();
+    last_resumed_ = next->first;
+    Session& session = *clients.find(next->first);
+    const Paused& query = next->second;
+    std::vector<std::string_view> words;
+    query.request.arguments(words);
+    // The client is gone, or its user was deleted.
+    if (session.drops_output() || session.blocked().is_last) {
+      clients.unblock(session, UnblockReason::client_unblock);
+    } else if (exec_.dispatcher().run_again(session, {.command = *query.request.command,
+                                                      .arguments = words,
+                                                      .sent = words,
+                                                      .spent_ns = query.spent_ns})) {
+      clients.unblock(session, UnblockReason::ready);
+    }
+    if (storage_.indexing().is_turn_spent()) return;
+  }
+}
+
+}  // namespace quoris::server
