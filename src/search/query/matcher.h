@@ -23,7 +23,7 @@ namespace quoris::search {
 class Index;
 
 // With `none`, all scores are 0 and cost nothing.
-enum class Scorer : uint8_t { none, bm25, dismax, docscore };
+enum class Scorer : uint8_t { none, bm25 };
 
 // Parses SCORER's argument.
 [[nodiscard]] Result<Scorer> parse_scorer(std::string_view name);

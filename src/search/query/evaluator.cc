@@ -1,0 +1,235 @@
+#include "search/query/evaluator.h"
+
+#include <algorithm>
+
+namespace quoris::search::matching {
+namespace {
+
+constexpr size_t kStepsPerFrame = 10;
+
+}  // namespace
+
+void Evaluator::Frame::add_points(size_t at, Points more) {
+  if (!points) points = std::make_unique_for_overwrite<WindowPoints>();
+  (*points)[at] = scored.has(at) ? (*points)[at] + more : more;
+  scored.add(at);
+}
+
+Result<bool> Evaluator::run(const Slice& slice, std::vector<Hit>& hits) {
+  do {
+    while (depth_ > 0) {
+      if (slice.work.is_spent()) return false;
+      if (advance(slice, *frames_[depth_ - 1])) pop(slice.work);
+      if (error_) return *error_;
+    }
+    if (emitted_ < kWindowSize && !emit(slice, hits)) return false;
+  } while (begin_window(slice));
+  return true;
+}
+
+size_t Evaluator::memory() const {
+  size_t bytes = proximity_.memory();
+  for (const auto& frame : frames_)
+    bytes += sizeof(Frame) + (frame->points ? sizeof(WindowPoints) : 0);
+  return bytes;
+}
+
+bool Evaluator::begin_window(const Slice& slice) {
+  const NodeIndex root = sources_.tree().root();
+  begin_ = slice.documents().next(std::max(end_, sources_[root].next));
+  if (begin_ >= sources_.end()) return false;
+  end_ = std::min(begin_ + kWindowSize, sources_.end());
+  emitted_ = 0;
+  push(root, WindowBits::first(end_ - begin_));
+  return true;
+}
+
+Evaluator::Frame& Evaluator::push(NodeIndex node, const WindowBits& wanted) {
+  if (depth_ == frames_.size()) frames_.push_back(std::make_unique<Frame>());
+  Frame& frame = *frames_[depth_++];
+  frame.node = node;
+  frame.step = 0;
+  frame.offset = 0;
+  frame.wanted = wanted;
+  if (ranking_ != nullptr) frame.scored = {};
+  const NodeKind kind = node_of(frame).kind;
+  // These begin with all wanted documents, and the others with none.
+  const bool narrows = kind == NodeKind::everything || kind == NodeKind::all_of ||
+                       kind == NodeKind::negation || kind == NodeKind::optional;
+  frame.found = narrows ? wanted : WindowBits();
+  frame.next = narrows ? kNoDoc : sources_.end();
+  return frame;
+}
+
+// Hands the finished frame's result to its parent.
+void Evaluator::pop(Work& work) {
+  work.spend(kStepsPerFrame);
+  const Frame& frame = *frames_[--depth_];
+  Source& source = sources_[frame.node];
+  source.next = std::max(source.next, frame.next);
+  if (source.matches) *source.matches = frame.found;
+  if (depth_ == 0) return;
+  Frame& parent = *frames_[depth_ - 1];
+  const NodeKind kind = node_of(parent).kind;
+  if (kind == NodeKind::all_of) {
+    parent.found = frame.found;
+    parent.next = std::max(parent.next, source.next);
+  } else if (kind == NodeKind::any_of) {
+    parent.found.add(frame.found);
+    parent.next = std::min(parent.next, source.next);
+  } else if (kind == NodeKind::negation) {
+    parent.found.remove(frame.found);
+  }
+  if (!is_scored(node_of(frame))) return;
+  for (size_t at = frame.found.next(0); at < kWindowSize; at = frame.found.next(at + 1)) {
+    if (frame.scored.has(at)) parent.add_points(at, (*frame.points)[at]);
+    work.spend(1);
+  }
+}
+
+bool Evaluator::advance(const Slice& slice, Frame& frame) {
+  const Node& node = node_of(frame);
+  switch (node.kind) {
+    case NodeKind::everything:
+      break;
+    case NodeKind::terms:
+    case NodeKind::pattern:
+      return match_terms(slice, frame);
+    case NodeKind::range:
+    case NodeKind::circle:
+    case NodeKind::vector_range:
+    case NodeKind::keys:
+      return match_values(slice, frame);
+    case NodeKind::all_of:
+      return match_all(slice, frame);
+    case NodeKind::any_of:
+      return match_any(slice, frame);
+    case NodeKind::negation:
+    case NodeKind::optional:
+      if (frame.step++ > 0 || (node.kind == NodeKind::optional && !is_scored(node))) break;
+      push(node.children[0], frame.wanted);
+      return false;
+  }
+  return true;
+}
+
+bool Evaluator::match_terms(const Slice& slice, Frame& frame) {
+  std::vector<TermSource>& terms = sources_[frame.node].terms;
+  for (; frame.step < terms.size(); ++frame.step) {
+    TermSource& term = terms[frame.step];
+    if (slice.work.is_spent() || (term.next < end_ && !match_term(slice, frame, term)))
+      return false;
+    frame.next = std::min(frame.next, term.next);
+    frame.offset = 0;
+    slice.work.spend(1);
+  }
+  return true;
+}
+
+// The wanted documents and the postings skip each other's gaps.
+bool Evaluator::match_term(const Slice& slice, Frame& frame, TermSource& term) {
+  const Node& node = node_of(frame);
+  const bool scores = is_scored(node);
+  for (size_t at = frame.wanted.next(frame.offset); at < kWindowSize;
+       at = frame.wanted.next(at + 1)) {
+    if (slice.work.is_spent()) {
+      frame.offset = at;
+      return false;
+    }
+    const DocId doc = term.cursor.seek(begin_ + at, slice.work);
+    if (doc >= end_) {
+      term.next = std::min(doc, sources_.end());
+      break;
+    }
+    at = doc - begin_;
+    if (!frame.wanted.has(at) || !occurs_in(term.cursor, node.fields, slice.work)) continue;
+    frame.found.add(at);
+    if (scores) frame.add_points(at, ranking_->points(slice, node, term, doc));
+  }
+  return true;
+}
+
+bool Evaluator::match_values(const Slice& slice, Frame& frame) {
+  // A seek in a range scans the documents that it skips, so few documents are tested one by one.
+  const RangeCursor* range = sources_[frame.node].range.get();
+  const bool tests_each = range != nullptr && 3 * frame.wanted.count() < end_ - begin_;
+  frame.next = kNoDoc;
+  for (size_t at = frame.wanted.next(frame.offset); at < kWindowSize;
+       at = frame.wanted.next(at + 1)) {
+    if (slice.work.is_spent()) {
+      frame.offset = at;
+      return false;
+    }
+    if (tests_each) {
+      if (range->contains(begin_ + at, slice.work)) frame.found.add(at);
+      continue;
+    }
+    const DocId doc = sources_.seek(frame.node, begin_ + at, slice.work);
+    if (doc >= end_) {
+      frame.next = std::min(doc, sources_.end());
+      break;
+    }
+    at = doc - begin_;
+    if (frame.wanted.has(at)) frame.found.add(at);
+  }
+  return true;
+}
+
+bool Evaluator::match_any(const Slice& slice, Frame& frame) {
+  const std::vector<NodeIndex>& children = node_of(frame).children;
+  if (frame.step == children.size()) return true;
+  const NodeIndex index = children[frame.step++];
+  const Node& child = sources_.tree().nodes[index];
+  slice.work.spend(1);
+  if (sources_[index].next >= end_ && !child.is_compared) {
+    frame.next = std::min(frame.next, sources_[index].next);
+    return false;
+  }
+  Frame& inner = push(index, frame.wanted);
+  if (!is_scored(child) && !child.is_compared) inner.wanted.remove(frame.found);
+  return false;
+}
+
+bool Evaluator::match_all(const Slice& slice, Frame& frame) {
+  const std::vector<NodeIndex>& children = sources_[frame.node].children;
+  if (frame.step < children.size() && !frame.found.empty()) {
+    push(children[frame.step++], frame.found);
+    return false;
+  }
+  const Node& node = node_of(frame);
+  const size_t at = node.compares_positions() ? frame.found.next(frame.offset) : kWindowSize;
+  if (at == kWindowSize) return true;
+  const Result<bool> is_close = proximity_.test(node, begin_ + at, at, slice.work);
+  if (!is_close) {
+    error_ = is_close.error();
+  } else if (!*is_close) {
+    frame.found.remove(at);
+  }
+  frame.offset = at + 1;
+  return false;
+}
+
+bool Evaluator::emit(const Slice& slice, std::vector<Hit>& hits) {
+  const Frame& root = *frames_[0];
+  const bool sees_everything = slice.sees_everything();
+  while ((emitted_ = root.found.next(emitted_)) < kWindowSize) {
+    if (slice.work.is_spent()) return false;
+    slice.work.spend(1);
+    const DocId doc = begin_ + emitted_;
+    if (slice.documents().find(doc) == nullptr) {
+      emitted_ = slice.documents().next(doc) - begin_;
+      continue;
+    }
+    if (sees_everything || slice.visible(doc) != nullptr) {
+      Hit& hit = hits.emplace_back();
+      hit.doc = doc;
+      if (ranking_ != nullptr && root.scored.has(emitted_)) {
+        hit.score = ranking_->score(slice.index.schema(), (*root.points)[emitted_]);
+      }
+    }
+    ++emitted_;
+  }
+  return true;
+}
+
+}  // namespace quoris::search::matching
