@@ -104,7 +104,7 @@ class QueryCommand final : public PausedCommand {
     if (context.settings().is_partition && request_.cursor) request_.cursor->count = SIZE_MAX;
 
     if (runs_at_sequencer(context)) {
-      auto partials = transaction_parts(context, schema, request_);
+      auto partials = transaction_parts(context, words, request_);
       if (!partials) return fail(context, partials.error().message);
       start_answer(context, std::move(*partials));
       return false;

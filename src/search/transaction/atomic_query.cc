@@ -3,24 +3,23 @@
 #include <utility>
 
 #include "search/engine.h"
-#include "search/transaction/errors.h"
+#include "search/engine/errors.h"
+#include "search/engine/part.h"
 
 namespace quoris::search {
 
-AtomicQuery::AtomicQuery(const NodeQuery& query, Request request, EntryLookup lookup,
-                         Breath& breath, QueryMemory* memory)
-    : query_(query),
+AtomicQuery::AtomicQuery(Engine& engine, const NodeQuery& query, Request request, Breath& breath)
+    : engine_(engine),
+      query_(query),
       request_(std::move(request)),
-      lookup_(std::move(lookup)),
       breath_(breath),
-      memory_(memory),
-      lease_(memory) {}
+      lease_(&engine.query_memory()) {}
 
 Status AtomicQuery::charge(size_t steps) {
   breath_.work(steps / (kStepsPerMs / Breath::kUnits));
   steps_ += steps;
   if (steps_ <= kAtomicStepsMax) return Done{};
-  return Error{Errc::limit_exceeded, std::string(errors::kTooLongForTransaction)};
+  return Error{Errc::limit_exceeded, std::string(engine_errors::kTooLongToBeAtomic)};
 }
 
 Status AtomicQuery::add(const store::Entry& entry) {
@@ -36,28 +35,54 @@ Status AtomicQuery::add(const store::Entry& entry) {
   return charge(kStepsToVisit + work.spent());
 }
 
-Status AtomicQuery::run_on_added(std::vector<std::string>& items) {
-  if (added_ == nullptr) return Done{};
-  return run(*added_, {.now_ms = query_.now_ms}, items);
+Result<JobOptions> AtomicQuery::job_options() {
+  JobOptions options{.only_statistics = query_.wanted == NodeQuery::Wanted::statistics,
+                     .memory = &engine_.query_memory(),
+                     .breather = this};
+  if (!query_.statistics) return options;
+  Result<Statistics> statistics = decode_statistics(*query_.statistics);
+  if (!statistics) return statistics.error();
+  options.statistics = std::move(*statistics);
+  return options;
 }
 
-Status AtomicQuery::run(const Index& index, const Scope& scope, std::vector<std::string>& items) {
+Result<bool> AtomicQuery::run_on_engine(const Scope& scope, std::vector<std::string>& items) {
   if (query_.wanted == NodeQuery::Wanted::keys) {
-    list_keys(index, scope, items);
+    const Index* const index = engine_.ready_index(*request_.schema);
+    if (index != nullptr) list_keys(*index, scope, items);
+    return index != nullptr;
+  }
+  Result<JobOptions> options = job_options();
+  if (!options) return options.error();
+  Part part(engine_, request_, scope, std::move(*options));
+  while (true) {
+    Work slice(kStepsPerMs);
+    const Result<PartState> state = part.run(query_.now_ms, slice);
+    if (!state) return state.error();
+    if (*state == PartState::gone) return false;
+    const Status charged = charge(slice.spent() + 1);
+    if (*state == PartState::done) break;
+    if (charged) continue;
+    if (*state != PartState::building) return charged.error();
+    return Error{Errc::limit_exceeded, std::string(engine_errors::kBuilding)};
+  }
+  items.push_back(encode_partial(part.take()));
+  return true;
+}
+
+Status AtomicQuery::run_on_added(const EntryLookup& lookup, std::vector<std::string>& items) {
+  if (added_ == nullptr) return Done{};
+  const Scope scope{.now_ms = query_.now_ms};
+  if (query_.wanted == NodeQuery::Wanted::keys) {
+    list_keys(*added_, scope, items);
     return Done{};
   }
-  JobOptions options{.only_statistics = query_.wanted == NodeQuery::Wanted::statistics,
-                     .memory = memory_,
-                     .breather = this};
-  if (query_.statistics) {
-    Result<Statistics> statistics = decode_statistics(*query_.statistics);
-    if (!statistics) return statistics.error();
-    options.statistics = std::move(*statistics);
-  }
-  Job job(request_, std::move(options));
+  Result<JobOptions> options = job_options();
+  if (!options) return options.error();
+  Job job(request_, std::move(*options));
   for (bool is_done = false; !is_done;) {
     Work slice(kStepsPerMs);
-    const Result<bool> result = job.run(index, scope, lookup_, slice);
+    const Result<bool> result = job.run(*added_, scope, lookup, slice);
     if (!result) return result.error();
     if (Status charged = charge(slice.spent()); !charged) return charged;
     is_done = *result;

@@ -13,6 +13,8 @@
 
 namespace quoris::search {
 
+class Engine;
+
 struct NodeQuery {
   enum class Wanted : uint8_t { statistics, partials, keys };
 
@@ -37,28 +39,27 @@ struct NodeAnswer {
 
 class AtomicQuery final : private Breather {
  public:
-  // `query` and `breath` outlive this object. The request needs no plan if keys are wanted.
-  AtomicQuery(const NodeQuery& query, Request request, EntryLookup lookup, Breath& breath,
-              QueryMemory* memory);
+  // The references outlive this object. The request needs no plan if keys are wanted.
+  AtomicQuery(Engine& engine, const NodeQuery& query, Request request, Breath& breath);
 
   // Adds a key, if the schema covers it, to a temporary index.
   [[nodiscard]] Status add(const store::Entry& entry);
 
-  // Both append to the items of a NodeAnswer.
-  [[nodiscard]] Status run(const Index& index, const Scope& scope, std::vector<std::string>& items);
-  [[nodiscard]] Status run_on_added(std::vector<std::string>& items);
+  // Both append to the items of a NodeAnswer. The first returns false if the engine lacks the index.
+  [[nodiscard]] Result<bool> run_on_engine(const Scope& scope, std::vector<std::string>& items);
+  [[nodiscard]] Status run_on_added(const EntryLookup& lookup, std::vector<std::string>& items);
 
  private:
   void breathe() override { breath_.breathe(); }
 
   [[nodiscard]] Status charge(size_t steps);
+  [[nodiscard]] Result<JobOptions> job_options();
   void list_keys(const Index& index, const Scope& scope, std::vector<std::string>& keys);
 
+  Engine& engine_;
   const NodeQuery& query_;
   Request request_;
-  EntryLookup lookup_;
   Breath& breath_;
-  QueryMemory* memory_;
   MemoryLease lease_;  // for added_
   std::unique_ptr<Index> added_;
   size_t steps_ = 0;

@@ -8,7 +8,6 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "command/data_context.h"
-#include "search/engine.h"
 #include "search/host.h"
 #include "search/schema/catalog.h"
 #include "search/transaction/atomic_query.h"
@@ -21,16 +20,15 @@ namespace {
 
 class TransactionQuery {
  public:
-  TransactionQuery(command::DataContext& context, const Request& request)
+  TransactionQuery(command::DataContext& context, std::span<const std::string_view> words,
+                   const Request& request)
       : context_(context),
         observer_(*context.store().observer()),
         db_(store::PartitionLayout(context.store().capacity()).workspace(DbIndex{0})),
         query_{.schema = encode_schema(*request.schema),
-               .words = {context.arguments().begin(), context.arguments().end()},
+               .words = {words.begin(), words.end()},
                .now_ms = std::max<int64_t>(context.writer().over_ms(), 0)},
-        atomic_(
-            query_, request, [this](std::string_view key, Slot /*slot*/) { return find(key); },
-            context.breath(), nullptr) {
+        atomic_(context.search()->engine(), query_, request, context.breath()) {
     find_written_keys(*request.schema);
   }
 
@@ -53,7 +51,8 @@ class TransactionQuery {
       if (entry == nullptr) continue;
       if (const Status added = atomic_.add(*entry); !added) return added.error();
     }
-    if (const Status ran = atomic_.run_on_added(all); !ran) return ran.error();
+    const auto lookup = [this](std::string_view key, Slot /*slot*/) { return find(key); };
+    if (const Status ran = atomic_.run_on_added(lookup, all); !ran) return ran.error();
     return all;
   }
 
@@ -104,9 +103,9 @@ class TransactionQuery {
 }  // namespace
 
 Result<std::vector<Partial>> transaction_parts(command::DataContext& context,
-                                               const std::shared_ptr<const Schema>& /*schema*/,
+                                               std::span<const std::string_view> words,
                                                const Request& request) {
-  TransactionQuery query(context, request);
+  TransactionQuery query(context, words, request);
   if (request.needs_statistics) {
     Result<std::vector<Partial>> counted = query.partials(NodeQuery::Wanted::statistics);
     if (!counted) return counted;
@@ -122,7 +121,8 @@ Result<std::vector<Partial>> transaction_parts(command::DataContext& context,
 
 Result<std::vector<std::string>> transaction_documents(
     command::DataContext& context, const std::shared_ptr<const Schema>& schema) {
-  return TransactionQuery(context, {.schema = schema}).items(NodeQuery::Wanted::keys);
+  return TransactionQuery(context, context.arguments(), {.schema = schema})
+      .items(NodeQuery::Wanted::keys);
 }
 
 }  // namespace quoris::search

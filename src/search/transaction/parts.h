@@ -18,10 +18,9 @@ class DataContext;
 
 namespace quoris::search {
 
-// `request` was parsed from the context's arguments. Returns at least one part.
+// `request` was parsed from `words`. Returns at least one part.
 [[nodiscard]] Result<std::vector<Partial>> transaction_parts(
-    command::DataContext& context, const std::shared_ptr<const Schema>& schema,
-    const Request& request);
+    command::DataContext& context, std::span<const std::string_view> words, const Request& request);
 
 // Returns the keys of all documents of the index.
 [[nodiscard]] Result<std::vector<std::string>> transaction_documents(
