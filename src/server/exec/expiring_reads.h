@@ -15,6 +15,9 @@
 
 namespace quoris::server {
 
+// A key that expires within this time is left to the primary, whose clock may be slightly ahead.
+inline constexpr int64_t kExpiryMarginMs = 100;
+
 // Returns true if the key, or one of its fields, is expired at `now_ms`.
 [[nodiscard]] bool has_expired_data(const store::Entry& entry, int64_t now_ms);
 

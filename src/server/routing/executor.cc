@@ -20,6 +20,7 @@
 #include "server/exec/watching.h"
 #include "server/routing/inline_scripts.h"
 #include "server/routing/scatter_plans.h"
+#include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
@@ -237,6 +238,8 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   RemoteRequestReader request(content);
   if (reports_newer_batch(request, partitions, reply)) return;
   if (shared_.spools().serve(request, partitions, reply)) return;
+  if (request.kind() == RemoteRequestKind::search_part)
+    return shared_.search_service().serve(origin_, partitions, request.word(), reply);
   ForwardedCaller caller(request.address(), request.name());
   begin(request, partitions.front(), caller);
   databases_.clear();
@@ -377,6 +380,8 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     return;
   }
   if (shared_.spools().serve(request, {&partition, 1}, reply)) return;
+  if (request.kind() == RemoteRequestKind::search_part)
+    return shared_.search_service().serve(origin_, {&partition, 1}, request.word(), reply);
   if (request.kind() == RemoteRequestKind::has_position) {
     const member::Position position{.synced = Epoch{request.number()}, .count = request.number()};
     if (runtime_.replication()->has_passed(partition, position)) reply = kInSyncReply;

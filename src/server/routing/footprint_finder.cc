@@ -59,7 +59,7 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
 
 void FootprintFinder::add_request(RemoteRequestReader& request, Footprint& footprint) {
   using Kind = RemoteRequestKind;
-  if (request.kind() == Kind::spool_read) return;
+  if (request.kind() == Kind::spool_read || request.kind() == Kind::search_part) return;
   DbIndex database = request.database();
   if (request.kind() == Kind::versions) {
     request.words(words_);

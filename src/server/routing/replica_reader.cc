@@ -16,6 +16,7 @@
 #include "server/routing/command_order.h"
 #include "server/routing/driver.h"
 #include "server/routing/remote_request.h"
+#include "server/routing/search/search_commands.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -26,9 +27,6 @@ using member::ReadDecision;
 using member::ReadRole;
 
 namespace {
-
-// A key that expires within this time is left to the primary, whose clock may be slightly ahead.
-constexpr int64_t kExpiryMarginMs = 100;
 
 // With this many waiting connections, a pipeline waits until all of its first reads can run. It
 // would otherwise be paused again halfway, and need another write for its replies.
@@ -92,6 +90,7 @@ bool ReplicaReader::is_suitable(const command::Command& command) {
             !command.has(command::noscript) && spec.handler != nullptr &&
             command::takes_keys(command) && !reads_unnamed_keys(command) &&
             !depends_on_node(command);
+    if (is_routed_search(command)) known = !command.may_change_data();
   }
   return *known;
 }
@@ -125,6 +124,13 @@ bool ReplicaReader::find_keys(const command::Command& command, Arguments argumen
     return role != ReadRole::none;
   };
   if (has_one_key(command)) return add(static_cast<uint32_t>(command.first_key));
+  if (is_routed_search(command)) {
+    // A key without a name stands for the whole partition.
+    const ReadRole role = parts_.replication.requests().read_role(PartitionIndex{0});
+    is_led_here_ = role == ReadRole::primary;
+    keys_.emplace_back();
+    return parts_.runtime.partitions() == 1 && role != ReadRole::none;
+  }
   const auto found = command::find_keys(command, arguments);
   return found && !found->empty() &&
          std::ranges::all_of(*found, add, &command::FoundKey::position) &&
@@ -197,8 +203,10 @@ ReplicaRead ReplicaReader::check(Session& session, const command::Command& comma
   member::LocalRead read{
       .connection = raw(session.id()), .is_strict = session.strict_order, .is_split = is_split_};
   // A held read may have to run again, so it would stall the commands behind it.
-  read.may_hold =
-      !is_split_ && session.input_end() == number + 1 && !parts_.storage.outbox().is_open();
+  // A search does that on any route.
+  const bool is_search = is_routed_search(command);
+  read.may_hold = !is_split_ && (is_search || session.input_end() == number + 1) &&
+                  !parts_.storage.outbox().is_open();
   names_.clear();
   if (!is_split_ && keys_.size() > 1) {
     for (const Key& one : keys_) names_.push_back(one.name);
@@ -206,7 +214,7 @@ ReplicaRead ReplicaReader::check(Session& session, const command::Command& comma
   std::optional<PartitionIndex> pending;
   for (const Key& one : keys_) {
     read.partition = one.partition;
-    read.keys = names_.empty() ? Arguments(&one.name, 1) : names_;
+    read.keys = names_.empty() && !is_search ? Arguments(&one.name, 1) : names_;
     const ReadDecision decision = parts_.replication.requests().check_read(
         read, entry == nullptr ? nullptr : &entry->barrier);
     if (decision == ReadDecision::declined) return ReplicaRead::declined;
@@ -433,9 +441,11 @@ void ReplicaReader::run_and_hold(Session& session, const command::Command& comma
   resp::ReplyWriter reply(bytes, session.protocol);
   run(session, command, arguments, key, reply);
   Held& held = hold(partition, asked_at(session.consistency, false), barrier_began_ns_);
-  Request retry =
-      Request::of(session.consistency, partition, true, encode_command(session, arguments));
-  if (command.has(command::fast)) retry.allow_replicas(keys_.front().name, keys_.size());
+  Request retry = Request::of(
+      session.consistency, partition, true,
+      encode_command(session, arguments, needs_rules(command) ? session.bound_by : nullptr));
+  if (command.has(command::fast) && !is_routed_search(command))
+    retry.allow_replicas(keys_.front().name, keys_.size());
   drop_barriers(session);  // the read may become a request
   parts_.driver.run(session, std::make_unique<HeldPlan>(held, bytes, std::move(retry)));
 }

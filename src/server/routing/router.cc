@@ -20,6 +20,8 @@
 #include "server/routing/message_plan.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
+#include "server/routing/search/search_commands.h"
+#include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/slot_checks.h"
 #include "server/routing/sort_patterns.h"
@@ -89,6 +91,27 @@ KeyPlacement locate_keys(const command::Command& command, Router::Arguments argu
   return {.spread = stays ? KeySpread::one_slot : KeySpread::patterns, .slot = slot};
 }
 
+// The definitions are in partition 0, and no client is redirected there. Dropping an index may
+// delete documents in all partitions.
+KeyPlacement place_search(const member::Replication& replication, const command::Command& command) {
+  const member::Requests& requests = replication.requests();
+  return {.spread = KeySpread::unsharded,
+          .has_replica = requests.read_role(PartitionIndex{0}) != member::ReadRole::none,
+          .is_primary = requests.is_primary(PartitionIndex{0}),
+          .is_cut_off = replication.is_cut_off(),
+          .is_sequenced = replication.partitions() > 1 && drops_index(command)};
+}
+
+// Returns true for a query, or an EXEC of queries alone. Lanes don't order their batched reads.
+bool begins_queries(Session& session, const command::Command* command) {
+  if (command == nullptr) return false;
+  if (!session.in_multi()) return is_index_query(*command);
+  const auto is_query = [](const QueuedCommand& one) { return is_index_query(*one.command); };
+  const std::vector<QueuedCommand>& queue = session.transaction()->queue;
+  return command->has(command::runs_queue) && !queue.empty() &&
+         std::ranges::all_of(queue, is_query);
+}
+
 }  // namespace
 
 class Router::Probe final : public RouteProbe {
@@ -132,6 +155,7 @@ bool Router::holds_back(Session& session, const command::Command* command) {
   if (work == Work::publish && session.in_multi() && publishes_in_lane(runtime_, session)) {
     work = Work::local_command;
   }
+  if (partitions() > 1 && begins_queries(session, command)) work = Work::local_data;
   if (driver_.may_start(session, work)) [[likely]]
     return false;
   // Split reads may follow each other.
@@ -246,6 +270,11 @@ Routed Router::route_exec(Session& session, const command::Command& command,
   if (!has_data_command(transaction) && !session.is_watching()) return Routed::here;
   if (!refuse_database(highest_database(runtime_, session), reply) &&
       !refuse_if_cut_off(session, has_data_command(transaction, true), reply)) {
+    if (partitions() > 1 && begins_queries(session, &command) &&
+        shared_.search_service().start_queue(session)) {
+      trace_route(Route::split);
+      return Routed::away;
+    }
     const bool may_span = has_transactions(session);
     std::optional<PartitionIndex> partition = transaction_partition(session, partitions());
     if (is_limited_before_split(runtime_, session) &&
@@ -281,6 +310,12 @@ Route Router::route_data(Session& session, const command::Command& command, Argu
   const PartitionIndex partition = placement.partition;
   const Route route =
       choose_route(command, policy, placement, Probe(*this, {session, command, arguments, key}));
+  if (is_routed_search(command) && route != Route::barrier && route != Route::cut_off)
+      [[unlikely]] {
+    if (const auto taken =
+            shared_.search_service().route(route, session, command, arguments, reply))
+      return *taken;
+  }
   switch (route) {
     case Route::hint:
       hinted_handoff_.run(session, command, arguments, reply);
@@ -549,6 +584,8 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
   // The dispatcher has usually found the partition already, to prefetch the key.
   if (has_one_key(command) && command.first_key == static_cast<int>(key.argument)) [[likely]] {
     placement.partition = PartitionIndex{raw(key.db)};
+  } else if (is_routed_search(command)) {
+    return place_search(replication_, command);
   } else if (partitions() == 1) {
     placement.spread = KeySpread::unsharded;
   } else {

@@ -39,7 +39,8 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
       message_gate_(runtime, storage, exec.pubsub(), message_filter_),
       scripts_(runtime, node_queries_, exec.scripts()),
       key_merge_(runtime, storage, cluster, replication_),
-      spools_(std::make_unique<SpoolService>(runtime, storage, exec)) {}
+      spools_(std::make_unique<SpoolService>(runtime, storage, exec)),
+      search_(std::make_unique<SearchService>(SearchNode{runtime, storage, exec, *this})) {}
 
 SharedData::~SharedData() = default;
 
@@ -80,6 +81,7 @@ void SharedData::run() {
   scripts_.send_changes();
   if (router_.waits().has_work()) router_.waits().flush();
   spools_->run();
+  search_->run();
   replication_.run();
 }
 
@@ -116,6 +118,7 @@ void SharedData::report_tables(TableSizes& tables) {
   node_queries_.report_tables(tables);
   isolation_.report_tables(tables);
   spools_->report_tables(tables);
+  search_->report_tables(tables);
   replication_.report_tables(tables);
 }
 

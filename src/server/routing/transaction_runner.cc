@@ -15,6 +15,7 @@
 #include "server/exec/exec.h"
 #include "server/exec/link_gate.h"
 #include "server/exec/min_replicas.h"
+#include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/spools/spool_service.h"
 #include "server/routing/tracing/tracer.h"
@@ -140,6 +141,7 @@ std::string TransactionRunner::answer_query(std::span<const PartitionIndex> part
 
 void TransactionRunner::on_applied(std::span<const store::Mutation> mutations) {
   shared_.spools().on_applied(mutations);
+  shared_.search_service().on_applied(mutations);
   for (const store::Mutation& mutation : mutations) {
     store::KeyWaiters* const waiters = exec_.listeners().waiters;
     if (waiters == nullptr) return;

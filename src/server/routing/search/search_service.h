@@ -1,8 +1,67 @@
-// SearchService: search in a cluster.
+// SearchService: search in a cluster, outside scripts and transactions that write.
+//
+// It holds the queries of this node's clients (search_run.h), and the jobs that this node runs as a
+// primary (part_server.h). docs/internals/search.md, "Queries in a cluster".
 #pragma once
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "base/table_sizes.h"
+#include "resp/reply_writer.h"
+#include "server/routing/route.h"
+
+namespace quoris::store {
+struct Mutation;
+}
 
 namespace quoris::server {
 
-class SearchService {};
+class Exec;
+class Runtime;
+class Session;
+class SharedData;
+class Storage;
+
+struct SearchNode {
+  Runtime& runtime;
+  Storage& storage;
+  Exec& exec;
+  SharedData& shared;
+};
+
+class SearchService {
+ public:
+  explicit SearchService(const SearchNode& node);
+  ~SearchService();
+
+  // Starts a query, or refuses any search command, and returns the route that it has taken. Returns
+  // nothing if the command is to take the `chosen` route like any other.
+  [[nodiscard]] std::optional<Route> route(Route chosen, Session& session,
+                                           const command::Command& command,
+                                           std::span<const std::string_view> arguments,
+                                           resp::ReplyWriter& reply);
+  // Starts an EXEC of queries alone. Returns false if it needs the sequencer.
+  [[nodiscard]] bool start_queue(Session& session);
+
+  // Answers a SearchPartRequest. REQUIRES: this node serves the partitions as their primary.
+  void serve(NodeNumber origin, std::span<const PartitionIndex> partitions,
+             std::string_view request, std::string& reply);
+  void on_applied(std::span<const store::Mutation> mutations);
+
+  // Called once per turn.
+  void run();
+  void report_tables(TableSizes& tables) const;
+
+ private:
+  struct State;
+
+  SearchNode node_;
+  std::unique_ptr<State> state_;
+};
 
 }  // namespace quoris::server

@@ -1,0 +1,89 @@
+// The request for one primary's part of a search, and its answer. Pure.
+// docs/internals/search.md, "Queries in a cluster".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/field_codec.h"
+#include "cluster/member/contract/transactions.h"
+#include "server/routing/remote_request.h"
+#include "store/version.h"
+
+namespace quoris::server {
+
+inline constexpr uint64_t kSearchSequencerPauseUsMax = 500'000;
+
+// Its views point into the sender's query, or into the received bytes.
+struct SearchPartQuery {
+  std::vector<std::string_view> words{};
+  std::string_view statistics{};  // of the whole index; if empty, the part uses its own
+
+  static constexpr FieldList<&SearchPartQuery::words, &SearchPartQuery::statistics> kFields{};
+};
+
+struct SearchPartRequest {
+  BootNumber boot{0};  // of the sender
+  uint64_t token = 0;  // the sender's name for the job; a request with a new one starts over
+  uint16_t partition_count = 0;
+  store::Version catalog = store::kNoVersion;  // by which the sender has parsed the queries
+  member::BatchId known_batch{0};              // the newest transactions that the part may show
+  uint64_t sequencer_pause_us = 0;
+  bool wants_statistics = false;  // instead of partial answers
+  // Several queries run at one moment. With none, the request only confirms the catalog.
+  std::vector<SearchPartQuery> queries{};
+
+  static constexpr FieldList<&SearchPartRequest::boot, &SearchPartRequest::token,
+                             &SearchPartRequest::partition_count, &SearchPartRequest::catalog,
+                             &SearchPartRequest::known_batch,
+                             &SearchPartRequest::sequencer_pause_us,
+                             &SearchPartRequest::wants_statistics, &SearchPartRequest::queries>
+      kFields{};
+};
+
+// The values are sent between nodes, so only append new ones.
+enum class SearchPartState : uint8_t {
+  done,
+  running,        // the same request continues the job
+  building,       // the index is incomplete
+  crowded,        // the node has too many jobs
+  prepared,       // a transaction is about to change the index, and may be acknowledged already
+  newer_batch,    // the index shows a transaction that the request doesn't know
+  other_catalog,  // partition 0 has another catalog, which is in `detail`
+  stale_catalog,  // the part lacks partition 0, and its node has another catalog
+  declined,       // the partition count differs, or only the primary can answer
+  failed,         // `detail` is the error
+};
+
+struct SearchPartResult {
+  bool is_error = false;
+  std::string bytes{};  // the error, or an encoded search::Partial
+
+  static constexpr FieldList<&SearchPartResult::is_error, &SearchPartResult::bytes> kFields{};
+};
+
+struct SearchPartAnswer {
+  SearchPartState state = SearchPartState::done;
+  std::string detail{};
+  store::Version catalog = store::kNoVersion;
+  member::BatchId newest_committed{0};
+  uint64_t spent_ns = 0;
+  std::vector<SearchPartResult> results{};  // one per query, if the state is `done`
+
+  static constexpr FieldList<&SearchPartAnswer::state, &SearchPartAnswer::detail,
+                             &SearchPartAnswer::catalog, &SearchPartAnswer::newest_committed,
+                             &SearchPartAnswer::spent_ns, &SearchPartAnswer::results>
+      kFields{};
+};
+
+// The request names no client, because rights and statistics belong to the client's node.
+[[nodiscard]] inline std::string encode_search_part(const SearchPartRequest& part) {
+  RemoteRequestWriter request(RemoteRequestKind::search_part, ForwardedCaller("", ""));
+  request.word(encode_fields(part));
+  return request.take();
+}
+
+}  // namespace quoris::server

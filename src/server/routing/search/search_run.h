@@ -1,0 +1,118 @@
+// SearchRun: one query, or one EXEC of queries, at the client's node.
+//
+// It parses the queries by this node's catalog and checks the user's rights. Then it gets partial
+// answers from the local replica or from the primaries, which also confirm that catalog. So even an
+// error waits for an answer. Last it merges the partial answers. Its methods are those of a Plan.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "search/engine/answer.h"
+#include "server/connection/read_barriers.h"
+#include "server/connection/transaction.h"
+#include "server/routing/plan.h"
+#include "server/routing/search/part_job.h"
+#include "server/routing/search/protocol.h"
+
+namespace quoris::search {
+class Catalog;
+}
+
+namespace quoris::server {
+
+class CatalogCache;
+
+class SearchRun {
+ public:
+  struct Options {
+    bool is_local = false;  // ReplicaReader::prepare() has just returned `ready`
+    bool is_exec = false;
+  };
+
+  // All runs of a node share `last_token`.
+  SearchRun(const SearchNode& node, CatalogCache& catalogs, uint64_t& last_token, Session& session,
+            std::vector<QueuedCommand> commands, Options options);
+
+  [[nodiscard]] Step start(const PlanContext& context);
+  [[nodiscard]] Step next(const PlanContext& context, Responses responses);
+
+ private:
+  enum class Stage : uint8_t { local, held, ordering, statistics, parts, sequencer, merging };
+
+  struct Query {
+    std::vector<std::string_view> words{};
+    search::Request request{};
+    std::string error{};
+    std::string statistics{};
+    std::vector<search::Partial> partials{};
+  };
+
+  // What the responses of one round ask for.
+  struct Verdict {
+    std::string error{};  // in RESP
+    bool starts_over = false;
+    uint64_t pause_us = 0;
+    uint32_t conflicts = 0;
+  };
+
+  [[nodiscard]] uint64_t now_ns() const;
+  [[nodiscard]] bool is_overdue() const;
+  void parse();
+
+  // --- the local replica
+  [[nodiscard]] Step run_local(const PlanContext& context);
+
+  // --- the primaries
+  [[nodiscard]] Step ask_primaries(const PlanContext& context);
+  void start_over();
+  void begin_stage(Stage stage);
+  [[nodiscard]] Step send(const PlanContext& context);
+  [[nodiscard]] Step collect(const PlanContext& context, Responses responses);
+  // Returns true if the response completes its partitions.
+  [[nodiscard]] bool judge(const PlanContext& context, const Response& response, Verdict& verdict);
+  void add_results(const SearchPartAnswer& answer);
+  [[nodiscard]] Step ask_sequencer(const PlanContext& context);
+  [[nodiscard]] Step reply_of_sequencer(const Response& response) const;
+
+  // --- the reply
+  [[nodiscard]] Step merge();
+  [[nodiscard]] Step fail(const PlanContext& context, Responses responses, std::string error);
+  void report(size_t index, bool has_failed, size_t reply_bytes);
+  void report_exec();
+
+  SearchNode node_;
+  CatalogCache& catalogs_;
+  uint64_t& last_token_;
+  Session& session_;
+  const std::vector<QueuedCommand> commands_;
+  const Options options_;
+  uint64_t began_ns_ = 0;
+  uint64_t spent_ns_ = 0;  // in slices, on all nodes
+  Stage stage_ = Stage::local;
+
+  std::shared_ptr<const search::Catalog> catalog_;
+  std::vector<Query> queries_;
+  int64_t timeout_ms_ = 0;
+
+  ReadBarriers::Entry barrier_;
+  std::unique_ptr<PartJob> local_job_;
+  const bool* is_committed_ = nullptr;
+
+  SearchPartRequest part_;
+  std::vector<size_t> asked_;                      // the positions of its queries in `queries_`
+  std::vector<PartitionIndex> pending_;            // the partitions that the stage still needs
+  std::vector<std::vector<PartitionIndex>> sent_;  // for each open request
+  uint64_t answered_ns_ = 0;                       // when a round last had no refusal
+  uint32_t conflicts_ = 0;                         // with transactions
+  uint32_t slices_ = 0;                            // after which a part was still running
+
+  size_t merged_ = 0;
+  std::unique_ptr<search::Answer> answer_;
+  std::string reply_;
+};
+
+}  // namespace quoris::server

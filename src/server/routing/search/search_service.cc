@@ -1,0 +1,125 @@
+#include "server/routing/search/search_service.h"
+
+#include <list>
+#include <utility>
+#include <variant>
+
+#include "access/user.h"
+#include "search/schema/errors.h"
+#include "server/connection/session.h"
+#include "server/routing/search/catalog_cache.h"
+#include "server/routing/search/part_server.h"
+#include "server/routing/search/search_commands.h"
+#include "server/routing/search/search_run.h"
+#include "server/routing/shared_data.h"
+
+namespace quoris::server {
+
+namespace {
+
+// A plan may outlive the node, but a query holds memory of the engine. So the service owns it.
+class SearchPlan final : public Plan {
+ public:
+  explicit SearchPlan(std::list<SearchRun>& runs) : runs_(runs), run_(runs.begin()) {}
+
+  Step start(const PlanContext& context) override { return pass_on(run_->start(context)); }
+
+  Step next(const PlanContext& context, Responses responses) override {
+    return pass_on(run_->next(context, responses));
+  }
+
+  [[nodiscard]] bool holds_connection() const override { return !has_replied_; }
+
+  void cancel() override { runs_.erase(run_); }
+
+ private:
+  Step pass_on(Step any) {
+    has_replied_ = std::holds_alternative<step::Reply>(any);
+    if (has_replied_) runs_.erase(run_);
+    return any;
+  }
+
+  std::list<SearchRun>& runs_;
+  std::list<SearchRun>::iterator run_;
+  bool has_replied_ = false;
+};
+
+}  // namespace
+
+struct SearchService::State {
+  explicit State(const SearchNode& node)
+      : catalogs(node.runtime, node.storage), server(node, catalogs) {}
+
+  void start(const SearchNode& node, Session& session, std::vector<QueuedCommand> commands,
+             SearchRun::Options options) {
+    runs.emplace_front(node, catalogs, last_token, session, std::move(commands), options);
+    node.shared.router().driver().run(session, std::make_unique<SearchPlan>(runs));
+  }
+
+  CatalogCache catalogs;
+  PartServer server;
+  std::list<SearchRun> runs;  // at most one per connection
+  uint64_t last_token = 0;
+};
+
+SearchService::SearchService(const SearchNode& node)
+    : node_(node), state_(std::make_unique<State>(node)) {}
+
+SearchService::~SearchService() = default;
+
+std::optional<Route> SearchService::route(Route chosen, Session& session,
+                                          const command::Command& command,
+                                          std::span<const std::string_view> arguments,
+                                          resp::ReplyWriter& reply) {
+  if (!node_.shared.replication().supports(topology::Feature::search)) {
+    reply.error(search::schema_errors::kOlderMembers);
+    return chosen;
+  }
+  if (!is_index_query(command)) return std::nullopt;
+  const bool is_local = chosen == Route::local_replica;
+  std::vector<QueuedCommand> commands;
+  commands.emplace_back(command, arguments);
+  state_->start(node_, session, std::move(commands), {.is_local = is_local});
+  if (is_local) return chosen;
+  return node_.runtime.partitions() == 1 ? Route::primary : Route::split;
+}
+
+bool SearchService::start_queue(Session& session) {
+  bool may_start = !session.is_watching() && !session.policy.has_fixed_routes &&
+                   node_.shared.replication().supports(topology::Feature::search);
+  Transaction& transaction = *session.transaction();
+  // The user's rules may have changed since the commands were queued.
+  transaction.for_each([&](const command::Command& command, auto arguments) {
+    may_start = may_start && (session.bound_by == nullptr ||
+                              session.bound_by->check(command, arguments).is_allowed());
+  });
+  if (!may_start) return false;
+  std::vector<QueuedCommand> commands = std::exchange(transaction.queue, {});
+  session.end_transaction();
+  session.unwatch();
+  state_->start(node_, session, std::move(commands), {.is_exec = true});
+  return true;
+}
+
+void SearchService::serve(NodeNumber origin, std::span<const PartitionIndex> partitions,
+                          std::string_view request, std::string& reply) {
+  if (const auto part = decode_fields<SearchPartRequest>(request)) {
+    reply = encode_fields(state_->server.serve(origin, partitions, *part));
+  }
+}
+
+void SearchService::on_applied(std::span<const store::Mutation> mutations) {
+  state_->server.batches().on_applied(mutations);
+}
+
+void SearchService::run() {
+  state_->catalogs.run();
+  state_->server.drop_idle_jobs();
+}
+
+void SearchService::report_tables(TableSizes& tables) const {
+  tables.add("search_runs", state_->runs.size());
+  tables.add("search_jobs", state_->server.jobs());
+}
+
+}  // namespace quoris::server
