@@ -50,13 +50,14 @@ HTTP_REQUESTS = (
     b'Content-Length: 19\r\n\r\n{"value":1,"ttl":2}',
     b"POST /commands HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
     b'8;a="b"\r\n["EVAL",\r\n5\r\n"",0]\r\n0\r\nTrailer: t\r\n\r\n')
-# The first byte selects a parser of types_json_fuzz.cc: text, CBOR, packed values, paths, records.
+# The first byte selects the dialect and options of search_query_fuzz.cc.
 QUERY_INPUTS = (
     b'\0@t|u:red fox|"an owl" -(ju* ~*mp*) %%elan%%', b"\0@g:{new york|x\\-1} @n:[(1 +inf]",
     b"\x31w'a?*b' (one two)=>{$slop:1; $inorder:true; $weight:$k} ismissing(@g) @n!=-$k",
     b'\1(@at:[1 50 9 km] @g:{"a b"*|$e})=>[KNN $k @v $q EF_RUNTIME 9 AS d]',
     b"\1@v:[VECTOR_RANGE 0.5 $q]=>{$epsilon:1; $yield_distance_as:d} | 'one two'",
 )
+# The first byte selects a parser of types_json_fuzz.cc: text, CBOR, packed values, paths, records.
 JSON_INPUTS = (
     b'\0{"a":[1,-2.5e3,true,null,{}],"b":"\\n\\u00e9","a":0.1}', b"\0[18446744073709551616,1e-7]",
     b"\1\xa2\x61a\x9f\x01\x39\x03\xe7\xf9\x3e\x00\xf6\xff\x61b\xd8\x55\x44\0\0\xc0\x3f",

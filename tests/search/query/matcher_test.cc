@@ -1,8 +1,9 @@
 // Compares random queries with a scan of the documents.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <cmath>
-#include <fmt/format.h>
 #include <random>
 #include <tuple>
 
@@ -158,7 +159,8 @@ class MatcherModel : public QueryFixture {
       case 3:
         return terms("%" + w + "%", [=](const auto& term) { return is_within(w, term, 1); });
       case 4:
-        return terms("w'?*" + glob + "'", [=](const auto& t) { return glob_match("?*" + glob, t); });
+        return terms("w'?*" + glob + "'",
+                     [=](const auto& t) { return glob_match("?*" + glob, t); });
       case 5:
         return proximity();
       default:
@@ -171,7 +173,8 @@ class MatcherModel : public QueryFixture {
     return {is_body_only ? "@b:" + text : text, [=, this](const Doc& doc) {
               Score sum;
               for (const auto& [term, frequency] : frequencies(doc)) {
-                if (!fits(term) || (is_body_only && std::ranges::count(doc.body, term) == 0)) continue;
+                if (!fits(term) || (is_body_only && std::ranges::count(doc.body, term) == 0))
+                  continue;
                 sum = sum.value_or(0) + bm25(doc, term, frequency);
               }
               return sum;
@@ -192,7 +195,8 @@ class MatcherModel : public QueryFixture {
       }
       return false;
     };
-    return {fmt::format("(w'x*' (yx*|yy*|yz*) w'z*')=>{{$slop:{};$inorder:{};$weight:0}}", slop, in_order),
+    return {fmt::format("(w'x*' (yx*|yy*|yz*) w'z*')=>{{$slop:{};$inorder:{};$weight:0}}", slop,
+                        in_order),
             [=](const Doc& doc) { return is_close(doc.body) ? 0 : Score(); }};
   }
 
@@ -258,7 +262,8 @@ TEST_CASE("matcher: hits and scores equal those of a scan, however small the sli
   }
 }
 
-TEST_CASE("matcher: under steady writes a query ends with the matches of its last slice", "[search]") {
+TEST_CASE("matcher: under steady writes a query ends with the matches of its last slice",
+          "[search]") {
   MatcherModel model(2);
   model.between_slices = [&] {
     for (int writes = 1 + model.below(2); writes > 0; --writes) model.write();

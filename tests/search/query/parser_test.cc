@@ -11,7 +11,8 @@ struct QuerySyntaxFixture : QueryFixture {
       : QueryFixture(
             "SCHEMA t TEXT u TEXT NOSTEM g TAG INDEXEMPTY INDEXMISSING n NUMERIC at GEO "
             "v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2") {
-    run({"HSET", "a", "t", "red fox", "g", "New York,x-1", "n", "0.5", "at", "1,50", "v", point(1)});
+    run({"HSET", "a", "t", "red fox", "g", "New York,x-1", "n", "0.5", "at", "1,50", "v",
+         point(1)});
     run({"HSET", "b", "t", "fox in the red", "u", "jump", "g", "", "n", "-2", "v", point(2)});
     run({"HSET", "c", "t", "jumping Élan", "u", "red", "n", "7", "at", "2,50", "v", point(3)});
     run({"HSET", "d", "t", "owl", "u", "e\\-mail fox", "g", "the,1.5"});
@@ -101,8 +102,8 @@ TEST_CASE("query parser: options narrow a query", "[search]") {
 
 TEST_CASE("query parser: errors say what is wrong", "[search]") {
   QuerySyntaxFixture f;
-  for (const char* text : {"()", "(red", "red)", "red |", "* red", "@t:", "@g:{}", "@g:{x-y}", "%red",
-                           "\"red", "@n:[1 2 3]", "@n:[nan 1]", "*=>[KNN 1 @v $q] red"}) {
+  for (const char* text : {"()", "(red", "red)", "red |", "* red", "@t:", "@g:{}", "@g:{x-y}",
+                           "%red", "\"red", "@n:[1 2 3]", "@n:[nan 1]", "*=>[KNN 1 @v $q] red"}) {
     INFO(text);
     CHECK_THAT(f.keys(text), Catch::StartsWith("Syntax error at offset"));
   }
