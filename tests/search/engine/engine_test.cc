@@ -1,0 +1,196 @@
+#include "search/engine.h"
+
+#include <fmt/format.h>
+
+#include <catch2/catch.hpp>
+
+#include "search/engine/expiry.h"
+#include "search/engine/indexed_keys.h"
+#include "search/engine/part.h"
+#include "search/index/index_check.h"
+#include "search/schema/catalog.h"
+#include "store/partition_layout.h"
+#include "store/write/split.h"
+#include "tests/fails_with.h"
+#include "tests/search/index_fixture.h"
+
+namespace quoris::search::engine_test {
+namespace {
+
+constexpr PartitionCapacity kCapacity{4};
+
+// The engine of a cluster member that has not split yet.
+class Member final : public EngineOwner {
+ public:
+  explicit Member(std::string_view definition = "PREFIX 1 d: SCHEMA n NUMERIC")
+      : schema(testing::schema_from(definition)) {
+    const store::PartitionLayout layout(kCapacity);
+    bench.store =
+        store::Store(layout.fixed(), HashSecret{7}, NodeNumber{1}, layout.size() - layout.fixed());
+    bench.store.set_partitions(PartitionCount{1}, kCapacity);
+  }
+
+  void note_deferred(size_t steps) override { deferred = steps; }
+
+  int64_t spare_memory() override { return INT64_MAX; }
+
+  size_t query_memory_max(size_t /*used*/) override { return SIZE_MAX; }
+
+  void define() {
+    auto catalog = std::make_shared<Catalog>();
+    catalog->put(schema);
+    engine.adopt(catalog);
+  }
+
+  void run(const std::vector<std::string>& words) {
+    bench.db = static_cast<DbIndex>(keys.partition_of(key_slot::slot_of(words.at(1))));
+    REQUIRE_FALSE(bench.run(words).starts_with('-'));
+  }
+
+  void fill(int from, int to) {
+    for (int i = from; i < to; ++i) {
+      run({"HSET", fmt::format("d:{}", i), "n", fmt::format("{:04}", i)});
+    }
+  }
+
+  void split() {
+    REQUIRE(store::apply(bench.store, store::split_mutation(kCapacity, store::kNoVersion)));
+  }
+
+  void work(size_t steps) {
+    Work slice(steps);
+    engine.work(slice);
+  }
+
+  void finish() {
+    while (engine.has_work()) work(kStepsPerMs);
+  }
+
+  [[nodiscard]] IndexStatus status() const { return engine.status().indexes.at(0); }
+
+  [[nodiscard]] std::string difference() {
+    finish();
+    std::vector<const store::Entry*> entries;
+    for (size_t i = 0; i < keys.partitions(); ++i) {
+      keys.keyspace(i).for_each([&](const store::Entry& entry) {
+        entries.push_back(&entry);
+        return true;
+      });
+    }
+    return check_index(*status().index, entries).value_or("");
+  }
+
+  [[nodiscard]] uint64_t count(std::string_view query, int64_t now_ms) {
+    const std::vector<std::string_view> words{"FT.SEARCH", "i", query};
+    Part part(engine, parse_request(words, schema).value());
+    Work all = Work::unlimited();
+    REQUIRE(part.run(now_ms, all).value() == PartState::done);
+    return part.take().total;
+  }
+
+  std::shared_ptr<const Schema> schema;
+  size_t deferred = 0;
+  command::testing::Bench bench;
+  IndexedKeys keys{bench.store};
+  Engine engine{bench.store, true, *this, nullptr};
+};
+
+TEST_CASE("engine: a split rebuilds nothing, and later writes are indexed", "[search]") {
+  fails_with("search: the partitions of a split are not watched");
+  Member member;
+  member.define();
+  member.fill(0, 100);
+  member.finish();
+  member.split();
+  member.engine.refresh();
+  CHECK_FALSE(member.engine.has_work());
+  member.fill(50, 150);
+  CHECK(member.difference().empty());
+}
+
+TEST_CASE("engine: a build continues across a split", "[search]") {
+  fails_with("search: a build misses a split");
+  Member member;
+  member.fill(0, 300);
+  member.define();
+  member.work(1000);
+  REQUIRE(member.status().is_building);
+  member.split();
+  CHECK(member.difference().empty());
+}
+
+TEST_CASE("engine: a dropped replica delays only the queries of its partition", "[search]") {
+  fails_with("search: a flushed keyspace keeps its documents");
+  Member member;
+  member.split();
+  member.define();
+  member.fill(0, 100);
+  member.finish();
+  member.keys.keyspace(3).clear();
+  Scope others{.slots = std::vector<bool>(member.keys.first_slot(3), true)};
+  others.slots.resize(key_slot::kSlots);
+  CHECK(is_built(member.engine, *member.schema, others));
+  CHECK_FALSE(is_built(member.engine, *member.schema));
+  CHECK(member.difference().empty());
+  CHECK(member.engine.status().builds == 1);
+}
+
+TEST_CASE("engine: keys may come and go during a build", "[search]") {
+  Member member;
+  member.fill(0, 600);
+  member.define();
+  int round = 0;
+  for (; member.status().is_building; ++round) {
+    member.work(1);
+    for (int i = 0; i < 20; ++i) member.run({"DEL", fmt::format("d:{}", 21 * round + i)});
+    member.fill(1000 + round, 1002 + round);
+  }
+  CHECK(round > 10);
+  CHECK(member.difference().empty());
+}
+
+TEST_CASE("engine: beyond the limit of marks, the keys are scanned", "[search]") {
+  Member member;
+  member.define();
+  const std::string padding(1 << 20, 'k');
+  for (int i = 0; i < 20; ++i) member.run({"HSET", fmt::format("d:{}{}", i, padding), "n", "1"});
+  CHECK(member.engine.status().marked_keys < 20);
+  member.finish();
+  CHECK(member.status().documents == 20);
+}
+
+TEST_CASE("engine: an expired field is hidden, and returns if the clock goes back", "[search]") {
+  fails_with("search: expired hash fields still match");
+  Member member;
+  member.define();
+  member.run({"HSET", "d:1", "n", "1", "other", "x"});
+  member.run({"HPEXPIRE", "d:1", "100", "FIELDS", "1", "n"});
+  const int64_t due_ms = member.bench.now_ms + 100;
+  CHECK_FALSE(has_field_expiring_by(member.engine, *member.schema, due_ms - 1));
+  CHECK(member.count("@n:[1 1]", due_ms) == 0);
+  CHECK(member.count("*", due_ms) == 1);
+  CHECK(has_field_expiring_by(member.engine, *member.schema, due_ms));
+  CHECK(member.count("@n:[1 1]", due_ms - 1) == 1);
+}
+
+TEST_CASE("engine: the writers of a long list of vectors pay for their links", "[search]") {
+  Member member(
+      "PREFIX 1 d: SCHEMA n VECTOR HNSW 10 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 M 4 "
+      "EF_CONSTRUCTION 8");
+  member.define();
+  for (int turn = 0; turn < 46; ++turn) {
+    member.fill(100 * turn, 100 * turn + 100);
+    Work none(0);
+    member.engine.follow_writes(none);
+  }
+  CHECK(member.status().documents == 4600);
+  CHECK(member.status().pending_vectors <= 4200);
+  member.fill(5000, 5500);
+  CHECK(member.deferred < kStepsPerMs);
+  REQUIRE(member.engine.ready_index(*member.schema) != nullptr);
+  member.fill(6000, 6001);
+  CHECK(member.deferred >= kStepsPerMs);
+}
+
+}  // namespace
+}  // namespace quoris::search::engine_test

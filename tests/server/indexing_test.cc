@@ -1,0 +1,268 @@
+// Search on a single node: what a query sees, how it pauses, its memory, and its user's rights.
+#include "server/storage/indexing.h"
+
+#include <catch2/catch.hpp>
+
+#include "base/text.h"
+#include "server/exec/search/search_calls.h"
+#include "tests/fails_with.h"
+#include "tests/server/node_fixture.h"
+
+namespace quoris::server::indexing_test {
+namespace {
+
+using Catch::Contains;
+using Catch::StartsWith;
+
+constexpr std::string_view kCreate = "FT.CREATE i PREFIX 1 d: SCHEMA t TEXT";
+constexpr std::string_view kCount = "FT.SEARCH i common LIMIT 0 0";
+
+struct Searcher {
+  Searcher() { node.host().heap_bytes = 0; }
+
+  // Runs inline commands as one pipeline, and returns the replies with blanks for line ends.
+  std::string operator()(std::string_view lines) { return ask(client, lines); }
+
+  static std::string ask(TestClient& sender, std::string_view lines) {
+    sender.send_all(fmt::format("{}\n", lines));
+    return take(sender);
+  }
+
+  static std::string take(TestClient& receiver) {
+    std::string text = receiver.received();
+    std::erase(text, '\r');
+    std::ranges::replace(text, '\n', ' ');
+    if (!text.empty()) text.pop_back();
+    return text;
+  }
+
+  // Each document has words of its own, so the index is much larger than the keys.
+  void fill(int count) {
+    for (int i = 0; i < count; ++i) {
+      std::string text = "common";
+      for (int word = 0; word < 40; ++word) text += fmt::format(" {}x{}", i, word);
+      client.ask({"HSET", fmt::format("d:{}", i), "t", text});
+    }
+  }
+
+  // Leaves a query paused behind a build.
+  void pause(std::string_view query) {
+    fill(300);
+    REQUIRE(ask(other, kCreate) == "+OK");
+    client.send(fmt::format("{}\n", query));
+    node.node().run_turn();
+    REQUIRE(client.session().is_blocked());
+  }
+
+  void wait_ms(int ms) {
+    for (int i = 0; i < ms; i += 10) node.advance_ms(10);
+  }
+
+  [[nodiscard]] size_t memory() { return node.node().storage().store().memory(); }
+
+  [[nodiscard]] Indexing& indexing() { return node.node().storage().indexing(); }
+
+  TestNode node;
+  TestClient client = node.connect();
+  TestClient other = node.connect();
+};
+
+TEST_CASE("indexing: a query sees the writes before it in its pipeline", "[server]") {
+  fails_with("search: a renamed key keeps its document");
+  Searcher run;
+  run(kCreate);
+  const auto after = [&](std::string_view write) {
+    const std::string replies = run(fmt::format("{}\nFT.SEARCH i word NOCONTENT", write));
+    return replies.substr(replies.find('*'));
+  };
+  CHECK(after("HSET d:1 t word") == "*2 :1 $3 d:1");
+  CHECK(after("RENAME d:1 elsewhere") == "*1 :0");
+  CHECK(after("COPY elsewhere d:2") == "*2 :1 $3 d:2");
+  CHECK(after("SET d:2 word") == "*1 :0");
+  CHECK(after("RENAME elsewhere d:2") == "*2 :1 $3 d:2");
+  CHECK(after("HSET d:2 t other") == "*1 :0");
+  CHECK(after("HSET d:2 t word\nMOVE d:2 1") == "*1 :0");
+}
+
+TEST_CASE("indexing: a query waits for the keys of a burst", "[server]") {
+  fails_with("search: a query overtakes marked keys");
+  Searcher run;
+  run(kCreate);
+  run("EVAL \"for i=1,5000 do redis.call('HSET','d:'..i,'t','common') end\" 0");
+  REQUIRE(run.indexing().engine().status().marked_keys > 0);
+  CHECK(run(kCount) == "*1 :5000");
+}
+
+TEST_CASE("indexing: only database 0 is indexed, also after SWAPDB", "[server]") {
+  fails_with("search: keys that arrive by a swap are not indexed");
+  Searcher run;
+  run(kCreate);
+  run("SELECT 1\nHSET d:1 t common\nSELECT 0");
+  CHECK(run(kCount) == "*1 :0");
+  run("SWAPDB 0 1");
+  CHECK(run(kCount) == "*1 :1");
+  run("SWAPDB 0 1");
+  CHECK(run(kCount) == "*1 :0");
+}
+
+TEST_CASE("indexing: an undone change leaves the index as it was", "[server]") {
+  fails_with("search: a restored key is not indexed");
+  Searcher run;
+  run(kCreate);
+  run.fill(2);
+  UndoScope& undo = run.node.node().exec().undo();
+  store::Outbox& outbox = run.node.node().storage().outbox();
+  outbox.begin();
+  const UndoScope::Savepoint start = undo.begin(1 << 20);
+  store::Writer writer = run.node.node().exec().writer(DbIndex{0});
+  writer.remove(writer.keyspace().hashed("d:1"));
+  run.indexing().end_turn();
+  CHECK(run.indexing().engine().status().indexes.at(0).documents == 1);
+  undo.roll_back(start);
+  undo.commit();
+  outbox.end();
+  CHECK(run(kCount) == "*1 :2");
+}
+
+TEST_CASE("indexing: expired keys are not counted, although they are still stored", "[server]") {
+  Searcher run;
+  run.node.node().storage().active_expire = false;
+  run(kCreate);
+  for (int i = 0; i < 200; ++i) run(fmt::format("HSET d:{0} t common\nPEXPIRE d:{0} 50", i));
+  run("PERSIST d:7");
+  run.wait_ms(60);
+  CHECK(run("FT.SEARCH i common NOCONTENT") == "*2 :1 $3 d:7");
+  CHECK(run("DBSIZE") != ":1");
+}
+
+TEST_CASE("indexing: a paused query holds only its own pipeline", "[server]") {
+  fails_with("search: a query does not wait for a build");
+  Searcher run;
+  run.pause(fmt::format("{}\nDEL d:1", kCount));
+  run.other.send("DEL d:2\n");
+  run.node.node().run_turn();
+  CHECK(Searcher::take(run.other) == ":1");
+  CHECK(run.client.received().empty());
+  run.node.turn();
+  CHECK(Searcher::take(run.client) == "*1 :299 :1");
+}
+
+TEST_CASE("indexing: a paused query ends with a full answer or an error", "[server]") {
+  Searcher run;
+  run("ACL SETUSER reader on nopass ~d:* +@all\nAUTH reader any");
+  run.pause(fmt::format("{} TIMEOUT 500", kCount));
+  const auto reply_after = [&](std::string_view command) {
+    Searcher::ask(run.other, command);
+    return Searcher::take(run.client);
+  };
+  SECTION("dropped") { CHECK(reply_after("FT.DROPINDEX i") == "-i: no such index"); }
+  SECTION("altered") { CHECK(reply_after("FT.ALTER i SCHEMA ADD n NUMERIC") == "*1 :300"); }
+  SECTION("revoked") {
+    CHECK_THAT(reply_after("ACL SETUSER reader resetkeys"), StartsWith("-NOPERM"));
+  }
+  SECTION("deleted") { CHECK_THAT(reply_after("ACL DELUSER reader"), !Contains("300")); }
+  SECTION("timed out") {
+    run.node.edge().sleep_us(600'000);
+    CHECK_THAT(reply_after("PING"), StartsWith("-LOADING"));
+  }
+  SECTION("hung up") {
+    run.client.hang_up();
+    CHECK(reply_after("PING").empty());
+    CHECK(run.indexing().engine().status().indexes.at(0).is_building);
+  }
+  CHECK(run.node.node().exec().search().paused() == 0);
+}
+
+TEST_CASE("indexing: MULTI and scripts use an index that they have just created", "[server]") {
+  Searcher run;
+  run.fill(200);
+  CHECK_THAT(run(fmt::format("MULTI\n{0}\n{1}\nDEL d:1\n{1}\nEXEC", kCreate, kCount)),
+             Catch::EndsWith("*4 +OK *1 :200 :1 *1 :199"));
+  CHECK(run("EVAL \"redis.call('FT.CREATE','j','SCHEMA','t','TEXT') "
+            "return redis.call('FT.SEARCH','j','common')[1]\" 0") == ":199");
+}
+
+TEST_CASE("indexing: a build after a start shows progress, and delays readiness", "[server]") {
+  Searcher run;
+  run.fill(800);
+  run(kCreate);
+  CHECK_THAT(run("INFO conditions"), !Contains("indexes-loading"));
+  run.indexing().await_builds();
+  CHECK_THAT(run("FT.INFO i"), Contains("num_docs :800") && Contains("indexing :1"));
+  CHECK_THAT(run("INFO conditions"), Contains("indexes-loading"));
+  run.wait_ms(1000);
+  CHECK_THAT(run("INFO search"), Contains("search_documents:800"));
+  CHECK_THAT(run("INFO conditions"), !Contains("indexes-loading"));
+}
+
+TEST_CASE("indexing: an index counts against maxmemory until it is dropped", "[server]") {
+  fails_with("search: indexes don't count against maxmemory");
+  Searcher run;
+  run.fill(200);
+  REQUIRE(run.node.set("maxmemory-policy", "noeviction"));
+  const size_t limit = 2 * run.memory();
+  run(fmt::format("{}\n{}", kCreate, kCount));
+  REQUIRE(run.node.set("maxmemory", std::to_string(limit)));
+  CHECK_THAT(run("SET a b"), StartsWith("-OOM"));
+  CHECK(run(kCount) == "*1 :200");
+  run("FT.DROPINDEX i");
+  CHECK(run("SET a b") == "+OK");
+  run.wait_ms(100);
+  CHECK(run.indexing().engine().status().memory == 0);
+  REQUIRE(run.node.set("maxmemory", std::to_string(run.memory() + 1000)));
+  CHECK_THAT(run(kCreate), StartsWith("-OOM the index"));
+}
+
+TEST_CASE("indexing: eviction takes no more documents than it needs", "[server]") {
+  fails_with("search: an evicted document is credited late");
+  Searcher run;
+  run(kCreate);
+  run.fill(200);
+  REQUIRE(run.node.set("maxmemory-policy", "allkeys-random"));
+  REQUIRE(run.node.set("maxmemory", std::to_string(run.memory() / 10 * 9)));
+  run.wait_ms(10);
+  const std::string keys = run("DBSIZE");
+  CHECK(parse_int64(keys.substr(1)).value() == Approx(175).margin(20));
+  CHECK(run(kCount) == "*1 " + keys);
+}
+
+TEST_CASE("indexing: a build that does not fit fails, and returns with the memory", "[server]") {
+  Searcher run;
+  run.fill(800);
+  REQUIRE(run.node.set("maxmemory-policy", "noeviction"));
+  REQUIRE(run.node.set("maxmemory", std::to_string(3 * run.memory())));
+  REQUIRE(run(kCreate) == "+OK");
+  CHECK_THAT(run(kCount), StartsWith("-OOM the index"));
+  CHECK(run("HSET d:new t common") == ":1");
+  run.wait_ms(3000);
+  CHECK_THAT(run("INFO conditions search"),
+             Contains("index-failed") && Contains("search_builds_total:1"));
+  REQUIRE(run.node.set("maxmemory", "100mb"));
+  run.wait_ms(1500);
+  CHECK(run(kCount) == "*1 :801");
+  CHECK_THAT(run("INFO conditions"), !Contains("index-failed"));
+}
+
+TEST_CASE("indexing: a user needs all keys of all prefixes", "[server]") {
+  fails_with("search: a query ignores key patterns");
+  Searcher run;
+  run("FT.CREATE i PREFIX 2 d: e* SCHEMA t TAG\nACL SETUSER guest on nopass +@all");
+  Searcher::ask(run.other, "AUTH guest any");
+  const auto allows = [&](std::string_view rules) {
+    REQUIRE(run(fmt::format("ACL SETUSER guest resetkeys clearselectors {}", rules)) == "+OK");
+    return !Searcher::ask(run.other, "FT.SEARCH i *").starts_with("-NOPERM");
+  };
+  for (const char* rules : {"~d:* ~e*", "%R~*", "~[de]*", "~??*", "(+@all ~*)"}) {
+    CAPTURE(rules);
+    CHECK(allows(rules));
+  }
+  for (const char* rules : {"~i", "~d:*", "~d:1* ~e*", "~d: ~e*", "~d:* ~e\\*", "~d:* ~e[*", "%W~*",
+                            "~d:* (+@all ~e*)", "(+get ~*)"}) {
+    CAPTURE(rules);
+    CHECK_FALSE(allows(rules));
+  }
+  CHECK_THAT(run("ACL LOG"), Contains("d:*"));
+}
+
+}  // namespace
+}  // namespace quoris::server::indexing_test
