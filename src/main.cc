@@ -446,11 +446,13 @@ Result<tools::VerifyOptions> parse_verify(const tools::Arguments& arguments) {
 }
 
 int run_verify(const tools::VerifyOptions& options, const ToolContext& context) {
-  const auto verify = [&](tools::FileBytes file, const tools::KeySource& keys = nullptr) {
+  const auto verify = [&](tools::FileBytes file, const tools::KeySource& keys = nullptr,
+                          const std::string& catalog = {}) {
     const Result<bool> is_same = tools::run_verify({.source = context.network.edge(options.source),
                                                     .target = context.network.edge(options.target),
                                                     .file = file,
                                                     .keys = keys,
+                                                    .catalog = catalog,
                                                     .print = print_to(stdout)},
                                                    options);
     if (!is_same) return fail(is_same.error(), kNotChecked);
@@ -459,7 +461,8 @@ int run_verify(const tools::VerifyOptions& options, const ToolContext& context) 
   if (options.path.empty()) return verify({});
   if (tools::continuous::is_backup(context.disk, options.path)) {
     const auto state = replay_backup(context.disk, options.path, {});
-    return state ? verify({}, state->keys) : fail(state.error(), kNotChecked);
+    return state ? verify({}, state->keys, state->manifest.catalog)
+                 : fail(state.error(), kNotChecked);
   }
   const auto path = tools::find_archive(options.path, net::exists);
   if (!path)

@@ -1,13 +1,17 @@
 #include "cluster/member/standalone_keys.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/field_codec.h"
 #include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/split.h"
+#include "store/catalog_key.h"
+#include "store/catalog_records.h"
 
 namespace quoris::member {
 
@@ -18,6 +22,40 @@ namespace {
 constexpr size_t kSliceBytes = size_t{2} << 20;
 // Entries scanned between size checks. A larger step over large values would stall the node.
 constexpr size_t kScanStep = 16;
+
+// The definitions of indexes are sent after the last key, as one more key.
+const store::Entry* standalone_catalog(store::Store& store) {
+  store::Keyspace* const hidden = store.find(store::kStandaloneJournalDb);
+  return hidden == nullptr ? nullptr : hidden->find(hidden->hashed(store::kCatalogKey));
+}
+
+// Adds a founder's indexes to the cluster's. Of two with the same name, the first one stays.
+bool take_standalone_catalog(store::Store& store, store::Outbox& outbox, std::string_view writes) {
+  std::vector<store::Mutation> decoded;
+  if (!persistence::decode_batches(writes, decoded) || decoded.size() != 1) return false;
+  const store::Mutation& write = decoded.front();
+  std::string bytes(store::stored_catalog(store, true).bytes);
+  const auto present = store::decode_catalog_records(bytes);
+  const auto added = store::decode_catalog_records(write.value);
+  if (write.db != store::catalog_keyspace(store, true) || write.version > data::kVersionMax ||
+      !present || !added) {
+    return false;
+  }
+  for (const store::CatalogRecord& record : *added) {
+    if (std::ranges::count(*present, record.name, &store::CatalogRecord::name) == 0) {
+      append_fields(bytes, record);
+    }
+  }
+  store.versions().observe(write.version);
+  const store::Mutation put{.kind = store::MutationKind::put_string,
+                            .db = write.db,
+                            .version = store.versions().next(store::version_ms(write.version)),
+                            .key = store::kCatalogKey,
+                            .value = bytes};
+  if (!store::apply(store, put)) return false;
+  if (outbox.sink() != nullptr) outbox.emit(put);
+  return true;
+}
 
 }  // namespace
 
@@ -36,11 +74,13 @@ DbIndex StandaloneKeys::standalone_db() const {
   return data::standalone_db_of(static_cast<uint16_t>(topology::partition_capacity(member_.map())));
 }
 
-uint64_t StandaloneKeys::size() const { return store_.db(standalone_db()).size(); }
+uint64_t StandaloneKeys::size() const {
+  return store_.db(standalone_db()).size() + (standalone_catalog(store_) == nullptr ? 0 : 1);
+}
 
 void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
   // There is nothing to move if database 0 is empty, or if its keys were moved before a crash.
-  if (store_.db(DbIndex{0}).size() == 0 || size() > 0) return;
+  if (store_.db(DbIndex{0}).size() == 0 || store_.db(standalone_db()).size() > 0) return;
   const auto change = [&](store::MutationKind kind, DbIndex db) {
     const store::Mutation mutation{
         .kind = kind,
@@ -56,6 +96,7 @@ void StandaloneKeys::move_to_standalone_db(int64_t now_ms) {
   outbox_.begin();
   // Flush the other databases that the node used while standalone: they hold only expired keys.
   for (const DbIndex db : store_.created()) {
+    if (db == store::kStandaloneJournalDb) continue;
     if (db != DbIndex{0} && store_.db(db).size() > 0) change(store::MutationKind::flush, db);
   }
   change(store::MutationKind::swap, DbIndex{0});
@@ -70,6 +111,12 @@ std::vector<StandaloneKeys::Share> StandaloneKeys::next_slice() {
 
   store::Keyspace& keyspace = store_.db(standalone_db());
   std::map<PartitionIndex, Encoded> slice;
+  const store::Entry* const catalog = keyspace.size() == 0 ? standalone_catalog(store_) : nullptr;
+  if (catalog != nullptr) {
+    Encoded& encoded = slice[PartitionIndex{0}];
+    encoded.writes.add(*catalog, store::catalog_keyspace(store_, true), catalog->version());
+    encoded.share.keys.emplace_back(store::kCatalogKey);
+  }
   size_t bytes = 0;
   const auto add = [&](const store::Entry& entry) {
     const PartitionIndex partition =
@@ -96,8 +143,9 @@ std::vector<StandaloneKeys::Share> StandaloneKeys::next_slice() {
 void StandaloneKeys::remove(const std::vector<std::string>& keys, int64_t now_ms) {
   outbox_.begin();
   for (const std::string& key : keys) {
+    const bool is_catalog = key == store::kCatalogKey && store_.db(standalone_db()).size() == 0;
     const store::Mutation removal{.kind = store::MutationKind::remove,
-                                  .db = standalone_db(),
+                                  .db = is_catalog ? store::kStandaloneJournalDb : standalone_db(),
                                   .version = store_.versions().next(now_ms),
                                   .key = key,
                                   .value = {}};
@@ -110,7 +158,9 @@ void StandaloneKeys::remove(const std::vector<std::string>& keys, int64_t now_ms
 
 bool StandaloneKeys::take(PartitionIndex partition, std::string_view writes) {
   outbox_.begin();
-  const bool is_good = data::take_writes(store_, outbox_.sink(), DbIndex{raw(partition)}, writes);
+  const bool is_good =
+      data::take_writes(store_, outbox_.sink(), DbIndex{raw(partition)}, writes) ||
+      (partition == PartitionIndex{0} && take_standalone_catalog(store_, outbox_, writes));
   outbox_.end();
   return is_good;
 }

@@ -127,6 +127,7 @@ constexpr auto kCursorActions = std::array{word("read", "READ"), word("del", "DE
 constexpr auto kCursor = std::array{choice({}, "action", kCursorActions, Argument::none), kIndex,
                                     Argument{.name = "cursor", .type = ArgumentType::integer},
                                     option("COUNT", "count", ArgumentType::integer)};
+constexpr auto kList = std::array{optional_word("catalog", "CATALOG")};
 constexpr auto kIndexOnly = std::array{kIndex};
 constexpr auto kIndexAndField = std::array{kIndex, kField};
 constexpr auto kConfig =
@@ -198,7 +199,8 @@ constexpr auto kQueryRows = std::array{
         "Returns the distinct values of a tag field."),
     row("FT.INFO", 2, command::readonly, kIndexOnly, &handle_ft_info,
         "Returns the definition and the statistics of an index."),
-    row("FT._LIST", 1, command::readonly, {}, &handle_ft_list, "Returns the names of all indexes."),
+    row("FT._LIST", -1, command::readonly, kList, &handle_ft_list,
+        "Returns the names of all indexes, or their encoded definitions for the tools."),
     node_local(row("FT.CURSOR", -4, command::readonly, kCursor, &handle_ft_cursor,
                    "Reads from a cursor of FT.AGGREGATE, or deletes it.")),
     node_local(row("FT.CONFIG", -3, command::readonly, kConfig, &handle_ft_config,

@@ -231,14 +231,16 @@ void handle_ft_aliasdel(command::DataContext& context, IfDone if_done) {
 }
 
 void handle_ft_list(command::DataContext& context) {
-  const Catalog catalog = catalog_in_store(context);
-  std::vector<std::string_view> names;
-  for (const auto& [name, schema] : catalog.indexes()) {
-    if (context.search() == nullptr || context.search()->may_read(*schema))
-      names.emplace_back(name);
+  const bool is_encoded = context.count() == 2 && command::is(context.argument(1), "CATALOG");
+  if (context.count() > 1 && !is_encoded)
+    return context.reply().error(schema_errors::kUnknownArgument);
+  Catalog catalog = catalog_in_store(context);
+  for (const auto& [name, schema] : Catalog::Indexes(catalog.indexes())) {
+    if (context.search() != nullptr && !context.search()->may_read(*schema)) catalog.remove(name);
   }
-  context.reply().set(names.size());
-  for (const std::string_view name : names) context.reply().bulk(name);
+  if (is_encoded) return context.reply().bulk(catalog.encode());
+  context.reply().set(catalog.indexes().size());
+  for (const auto& [name, schema] : catalog.indexes()) context.reply().bulk(name);
 }
 
 void handle_ft_config(command::DataContext& context) {

@@ -11,6 +11,7 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "server/runtime/random_hex.h"
+#include "server/storage/catalog_text.h"
 #include "server/storage/storage.h"
 #include "store/journal/unportable_commands.h"
 
@@ -303,6 +304,12 @@ JournalOutcome LocalJournal::note_full_sync(const JournalRequest& request) {
   auto known = store::UnportableCommands::decode(stored_->note(kNote), status());
   known.add_full_sync(request.bytes, request.offset);
   stored_->set_note(kNote, encode_fields(known));
+  store::CommandText definitions;
+  if (may_insert()) render_catalog(runtime_, storage_.store(), definitions);
+  if (definitions.end_unit() > 0) {
+    const store::TextUnit unit = definitions.unit(0);
+    raw(storage_.store().partitions()) > 1 ? on_text(unit) : append(unit);
+  }
   return JournalOutcome::done;
 }
 

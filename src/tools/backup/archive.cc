@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "persistence/record_file.h"
 #include "rdb/crc64.h"
+#include "tools/common/indexes.h"
 
 namespace quoris::tools {
 
@@ -111,6 +112,12 @@ uint64_t checksum_of_frame(const FileBytes& frame) {
 
 }  // namespace
 
+void set_indexes(Manifest& manifest, const rdb::IndexData& data) {
+  LeftOut unsupported;
+  manifest.catalog = catalog_of_dump(data, unsupported);
+  manifest.unsupported_indexes = unsupported.lines();
+}
+
 ArchiveWriter::ArchiveWriter(ByteSink sink)
     : sink_(std::move(sink)),
       context_(ZSTD_createCCtx(), &ZSTD_freeCCtx),
@@ -169,6 +176,10 @@ Result<Archive> Archive::open(FileBytes file) {
   }
   if (checksum != checksum_of_frame(archive.frame_))
     return damaged("its keys have the wrong checksum");
+  // Whoever reads the keys reports a dump that is damaged.
+  if (const Result<rdb::IndexData> indexes = indexes_of_dump(archive.dump())) {
+    set_indexes(archive.manifest_, *indexes);
+  }
   return archive;
 }
 

@@ -36,9 +36,14 @@ struct Manifest {
   // For the base of a continuous backup: where the replication stream goes on.
   uint64_t stream_offset = 0;
   uint64_t stream_database = 0;
+  // These come from the dump, and are not stored a second time.
+  std::string catalog = {};                           // the encoded definitions of search indexes
+  std::vector<std::string> unsupported_indexes = {};  // lines of a report
 
   bool operator==(const Manifest&) const = default;
 };
+
+void set_indexes(Manifest& manifest, const rdb::IndexData& data);
 
 class ArchiveWriter {
  public:

@@ -83,6 +83,7 @@ Status add_to_manifest(const Download& download, Manifest& manifest) {
   }
   manifest.keys = download.keys;
   manifest.databases = download.databases;
+  set_indexes(manifest, download.summary.indexes);
   return ok();
 }
 

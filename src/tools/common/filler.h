@@ -51,6 +51,8 @@ class Filler {
   // Adds to an error how many keys were written before it.
   [[nodiscard]] Error after_some(const Error& error) const;
 
+  [[nodiscard]] Site& site() { return site_; }
+
   [[nodiscard]] const Options& options() const { return options_; }
 
  private:

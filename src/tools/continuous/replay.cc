@@ -9,6 +9,7 @@
 #include "base/join_strings.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "store/catalog_key.h"
 #include "tools/continuous/recovery_point.h"
 #include "tools/restore/load.h"
 #include "tools/restore/moment.h"
@@ -68,7 +69,9 @@ Result<Replayed> replay(Reader& reader, const restore::Options& options, Rng& rn
   }
   Manifest manifest{.users = archive->manifest().users, .settings = archive->manifest().settings};
   for (const auto& [name, code] : libraries.all()) manifest.libraries.push_back(code);
+  manifest.catalog = store::stored_catalog(*store, false).bytes;
   for (const DbIndex db : store->created()) {
+    if (db == store::kStandaloneJournalDb) continue;
     manifest.keys += store->db(db).size();
     if (store->db(db).size() > 0) manifest.databases.insert(db);
   }

@@ -9,6 +9,7 @@
 #include "base/join_strings.h"
 #include "resp/refusals.h"
 #include "tools/common/replies.h"
+#include "tools/common/server_indexes.h"
 #include "tools/copy/functions.h"
 
 namespace quoris::tools::copying {
@@ -141,13 +142,23 @@ class CompatibilityCheck {
     if (info_lines(source_.census().masters.front().info, "# Modules").empty()) {
       warn("could not ask which modules the source has");
     }
-    resp::Value indexes;
-    if (Status asked = ask(source_, {"FT._LIST"}, indexes); !asked) return asked;
-    if (!indexes.text.empty() && !indexes.text.starts_with("ERR unknown")) {
-      warn("could not ask for search indexes: " + indexes.text);
+    return check_indexes(offered.contains("search"));
+  }
+
+  Status check_indexes(bool target_has_search) {
+    LeftOut unsupported;
+    const Result<IndexDefinitions> indexes = read_indexes(source_.site(), unsupported);
+    if (!indexes) return source_.named(indexes.error());
+    if (!indexes->refusal.empty()) warn("could not ask for search indexes: " + indexes->refusal);
+    for (const std::string& line : unsupported.lines()) warn(line);
+    if (!indexes->is_exact) {
+      warn(
+          "the source doesn't report the aliases, EF_RUNTIME and EPSILON of its search indexes, so "
+          "these are not copied");
     }
-    for (const resp::Value& index : indexes.items) {
-      warn(fmt::format("the search index {} is not copied", quote_for_display(index.text)));
+    if (target_has_search) return ok();
+    for (const auto& [name, schema] : indexes->catalog.indexes()) {
+      warn(fmt::format("the search index {} is not copied", quote_for_display(name)));
     }
     return ok();
   }

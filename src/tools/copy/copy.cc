@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "tools/copy/check.h"
 #include "tools/copy/functions.h"
+#include "tools/copy/index_copier.h"
 #include "tools/copy/key_copier.h"
 #include "tools/copy/preconditions.h"
 
@@ -80,7 +81,7 @@ class CopyRun {
     const uint64_t began_us = now_us();
     phase_ = Phase::copying;
     Status done = poll();
-    if (done) done = copy_functions();
+    if (done) done = copy_definitions();
     // Otherwise the sweep copies only what differs.
     if (done && target_.census().keys() == 0) {
       done = scan(source_, std::set(databases_), [this](DbIndex db, Names& names) {
@@ -120,7 +121,7 @@ class CopyRun {
     if (done) done = drain();
     if (done && may_be_padded_ && !is_blind()) done = repair_padding();
     if (done) done = repair_streams();
-    if (done) done = copy_functions();
+    if (done) done = copy_definitions();
     const uint64_t deadline_us = now_us() + kPatienceUs;
     for (int round = 1; done; ++round) {
       env_.source.pause(kQuietUs);
@@ -143,7 +144,7 @@ class CopyRun {
     const bool was_padded = may_be_padded_;
     if (done && was_padded) done = repair_padding();
     if (done) done = repair_streams();
-    if (done) done = copy_functions();
+    if (done) done = copy_definitions();
     if (done) done = poll();
     if (done) done = repair_everywhere(source_.marks().take());
     if (done) done = repair_everywhere(target_.marks().take());
@@ -156,6 +157,7 @@ class CopyRun {
   }
 
   bool conclude() {
+    for (const std::string& line : indexes_.left_out()) env_.print("WARNING: " + line);
     const std::vector<std::string> unsupported = copier_.unsupported();
     for (const std::string& line : unsupported) env_.print(line);
     for (const std::string& line : differences_) env_.print(line);
@@ -314,10 +316,13 @@ class CopyRun {
     return done;
   }
 
-  Status copy_functions() {
+  Status copy_definitions() {
     const Result<std::vector<std::string>> found = repair_functions(source_, target_);
     if (!found) return found.error();
     for (const std::string& line : *found) note_difference(line);
+    const Result<bool> has_differed = indexes_.repair();
+    if (!has_differed) return has_differed.error();
+    if (*has_differed) note_difference("search indexes: not as in the source");
     return ok();
   }
 
@@ -387,6 +392,7 @@ class CopyRun {
   ProgressTimer progress_;
   Side source_;
   Side target_;
+  IndexCopier indexes_{source_, target_, options_.overwrites};
   KeyCopier copier_{source_, target_};
   Phase phase_ = Phase::checking;
   std::set<DbIndex> databases_{DbIndex{0}};  // all that either side has used

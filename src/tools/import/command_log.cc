@@ -12,6 +12,9 @@
 #include "command/source_commands.h"
 #include "rdb/byte_reader.h"
 #include "rdb/store_value.h"
+#include "search/rows.h"
+#include "store/catalog_key.h"
+#include "tools/common/indexes.h"
 
 namespace quoris::tools::importing {
 
@@ -54,6 +57,13 @@ Found read_command(rdb::ByteReader& reader, std::vector<std::string_view>& words
   return Found::command;
 }
 
+std::vector<std::span<const command::CommandSpec>> replayed_families() {
+  const auto data = command::data_command_families();
+  std::vector<std::span<const command::CommandSpec>> all(data.begin(), data.end());
+  all.push_back(search::definition_rows());
+  return all;
+}
+
 }  // namespace
 
 CommandLog::CommandLog(store::Store& store, Libraries& libraries, Rng& rng, LeftOut& left_out)
@@ -61,7 +71,7 @@ CommandLog::CommandLog(store::Store& store, Libraries& libraries, Rng& rng, Left
       libraries_(libraries),
       rng_(rng),
       left_out_(left_out),
-      table_(command::data_command_families()) {}
+      table_(replayed_families()) {}
 
 Result<CommandLog::Outcome> CommandLog::run(std::string_view log,
                                             const std::function<void()>& step) {
@@ -126,8 +136,7 @@ Result<DumpSummary> CommandLog::load_dump(ByteSource source) {
   for (;;) {
     const auto found = reader.next();
     if (!found) return found.error();
-    if (*found == loader::DumpReader::Found::end)
-      return summary_of(reader.file(), input.position());
+    if (*found == loader::DumpReader::Found::end) break;
     const loader::DumpKey& key = reader.key();
     if (!key.library.empty()) {
       libraries_.load(key.library);
@@ -139,6 +148,11 @@ Result<DumpSummary> CommandLog::load_dump(ByteSource source) {
     }
     std::string().swap(large);
   }
+  if (const rdb::IndexData& indexes = reader.file().index_data(); !indexes.empty()) {
+    store::Writer writer(store_, DbIndex{0}, stats_, rng_, kStandingStillMs, {});
+    store::write_catalog(writer, false, catalog_of_dump(indexes, left_out_));
+  }
+  return summary_of(reader.file(), input.position());
 }
 
 bool CommandLog::load(const loader::DumpKey& key, std::string_view value) {

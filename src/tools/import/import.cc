@@ -9,6 +9,8 @@
 #include "base/text.h"
 #include "rdb/file_reader.h"
 #include "resp/refusals.h"
+#include "store/catalog_key.h"
+#include "tools/common/indexes.h"
 #include "tools/import/command_log.h"
 #include "tools/import/libraries.h"
 
@@ -39,6 +41,8 @@ class Importer {
     const Result<KeySource> keys = open_keys(inputs->files);
     if (!keys) return keys.error();
     if (const Status done = filler_.fill(*keys, "imported"); !done) return done.error();
+    if (const Status done = load_indexes(filler_, catalog_, print_, &left_out_); !done)
+      return done.error();
     const Result<uint64_t> loaded = load_libraries();
     if (!loaded) return filler_.after_some(loaded.error());
     if (*loaded > 0) print_(libraries_summary(*loaded));
@@ -61,6 +65,7 @@ class Importer {
       const Status done = streams ? read(input) : Status(streams.error());
       if (!done) return Error{done.error().code, input.name + ": " + done.error().message};
     }
+    if (store_) catalog_ = store::stored_catalog(*store_, false).bytes;
     return KeySource([this](const KeyVisitor& visit) { return read_store(visit); });
   }
 
@@ -82,6 +87,7 @@ class Importer {
     if (dump->bytes < file.bytes.size()) return false;
     filler_.expect(dump->keys);
     for (const std::string& code : dump->libraries) libraries_.load(code);
+    catalog_ = catalog_of_dump(dump->indexes, left_out_);
     leave_out_modules(dump->modules);
     return true;
   }
@@ -164,6 +170,7 @@ class Importer {
   LeftOut left_out_;
   Filler filler_;
   Libraries libraries_;
+  std::string catalog_;
   std::unique_ptr<store::Store> store_;
   uint64_t major_version_ = 0;  // of the Redis that wrote the last dump
   uint64_t total_ = 0;

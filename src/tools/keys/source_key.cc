@@ -27,7 +27,8 @@ DumpSummary summary_of(const rdb::FileReader& file, uint64_t bytes) {
           .stream_database = file.stream_database(),
           .major_version = file.major_version(),
           .libraries = {},
-          .modules = file.modules_with_data()};
+          .modules = file.modules_with_data(),
+          .indexes = file.index_data()};
 }
 
 Result<DumpSummary> read_dump(ByteSource source, const SeekableSource& seek,
@@ -61,6 +62,13 @@ Result<DumpSummary> read_dump(ByteSource source, const SeekableSource& seek,
   summary.keys = keys;
   summary.libraries = std::move(libraries);
   return summary;
+}
+
+Result<rdb::IndexData> indexes_of_dump(ByteSource source) {
+  ByteInput input(std::move(source));
+  loader::DumpReader reader(input, false);
+  if (const auto found = reader.next(); !found) return found.error();
+  return reader.file().index_data();
 }
 
 KeySource keys_of_dump(FileBytes file) {
@@ -98,6 +106,7 @@ Status read_keyspace(DbIndex db, store::Keyspace& keys, const KeyVisitor& visit)
 
 Status read_all_keys(store::Store& store, const KeyVisitor& visit) {
   for (const DbIndex db : store.created()) {
+    if (db == store::kStandaloneJournalDb) continue;
     if (Status done = read_keyspace(db, store.db(db), visit); !done) return done;
   }
   return ok();

@@ -60,6 +60,9 @@ struct KeySelection {
 
   [[nodiscard]] bool has(DbIndex db) const { return databases.empty() || databases.contains(db); }
 
+  // The definitions of indexes go with the whole of database 0.
+  [[nodiscard]] bool has_indexes() const { return patterns.empty() && has(DbIndex{0}); }
+
   [[nodiscard]] bool matches(std::string_view key) const;
 };
 
@@ -71,6 +74,7 @@ struct DumpSummary {
   uint64_t major_version = 0;
   std::vector<std::string> libraries;
   std::vector<std::string> modules;  // those with data that belongs to no key
+  rdb::IndexData indexes = {};
 };
 
 // Returns the summary without its keys and libraries.
@@ -80,6 +84,9 @@ struct DumpSummary {
 // validated instead, and the visitor can't read them.
 [[nodiscard]] Result<DumpSummary> read_dump(ByteSource source, const SeekableSource& seek,
                                             const KeyVisitor& visit);
+
+// Reads an RDB file only up to its first key.
+[[nodiscard]] Result<rdb::IndexData> indexes_of_dump(ByteSource source);
 
 [[nodiscard]] KeySource keys_of_dump(FileBytes file);
 

@@ -23,6 +23,7 @@
 #include "persistence/paths.h"
 #include "persistence/restore_files.h"
 #include "rdb/payload.h"
+#include "store/catalog_key.h"
 #include "store/link_marker.h"
 
 namespace quoris::tools::restore {
@@ -57,7 +58,8 @@ Result<Recovery::Report> read_all(Disk& disk, store::Store& store, Recovery::Opt
 // The journal and the spools can be large, and a restore needs neither.
 bool is_journal_data(const store::Mutation& mutation, uint16_t partitions,
                      const store::PartitionLayout& layout) {
-  if (mutation.db == store::kStandaloneJournalDb) return true;
+  if (mutation.db == store::kStandaloneJournalDb)
+    return partitions > 0 || mutation.key != store::kCatalogKey;
   return partitions > 0 && layout.is_records(mutation.db) && data::is_journal_record(mutation.key);
 }
 
@@ -347,6 +349,7 @@ Result<Backup::Loaded> Backup::load(const Share& share, const Cut& cut) const {
   Recovery::Options options = recovery_options();
   options.is_wanted = [&](const store::Mutation& mutation) {
     if (is_journal_data(mutation, partitions_, layout)) return false;
+    if (mutation.db == store::kStandaloneJournalDb) return true;
     // Before a split the keyspace doesn't tell a key's partition, and renames cross partitions.
     if (partitions_ > 0 && !(is_growable_ && layout.holds_keys(mutation.db))) {
       const size_t partition = raw(layout.partition_of(mutation.db));
@@ -423,6 +426,7 @@ Status Backup::apply_prepared(PartitionIndex partition, const Share& share, Load
   const auto apply = [&](const store::Mutation& mutation) {
     if (layout.partition_of(mutation.db) != partition) return false;
     const bool is_shared = mutation.kind == store::MutationKind::flush ||
+                           mutation.key == store::kCatalogKey ||
                            share.has(hash_bytes(mutation.key, identity_.secret));
     return !is_shared || store::apply(*loaded.store, mutation);
   };

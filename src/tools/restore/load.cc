@@ -6,7 +6,9 @@
 #include "base/text.h"
 #include "persistence/identity.h"
 #include "persistence/paths.h"
+#include "store/catalog_records.h"
 #include "tools/backup/metadata.h"
+#include "tools/common/indexes.h"
 #include "tools/common/libraries.h"
 
 namespace quoris::tools {
@@ -21,7 +23,10 @@ Status load_contents(const Manifest& manifest, const KeySource& keys, Filler& fi
   }
   filler.expect(manifest.keys);
   if (Status filled = filler.fill(keys, "restored"); !filled) return filled;
-  return load_libraries(filler, manifest.libraries, print);
+  for (const std::string& line : manifest.unsupported_indexes) print("WARNING: " + line);
+  const Status indexed = load_indexes(filler, manifest.catalog, print);
+  const Status loaded = load_libraries(filler, manifest.libraries, print);
+  return indexed ? loaded : indexed;
 }
 
 Result<Archive> open_and_describe(FileBytes file, const LineSink& print) {
@@ -74,10 +79,13 @@ std::optional<std::string> find_archive(const std::string& path,
 }
 
 std::string describe_contents(const Manifest& manifest) {
-  return fmt::format(
-      "{}, {} function {}, {} and {}", counted(manifest.keys, "key"), manifest.libraries.size(),
-      manifest.libraries.size() == 1 ? "library" : "libraries",
-      counted(manifest.users.size(), "user"), counted(manifest.settings.size(), "setting"));
+  std::string data = counted(manifest.keys, "key");
+  const auto indexes = store::decode_catalog_records(manifest.catalog);
+  if (indexes && !indexes->empty()) data += ", " + counted_indexes(indexes->size());
+  return fmt::format("{}, {} function {}, {} and {}", data, manifest.libraries.size(),
+                     manifest.libraries.size() == 1 ? "library" : "libraries",
+                     counted(manifest.users.size(), "user"),
+                     counted(manifest.settings.size(), "setting"));
 }
 
 Status check_archive(FileBytes file, const LineSink& print) {

@@ -14,6 +14,8 @@
 #include "base/units.h"
 #include "cluster/data/hints/hint_store.h"
 #include "cluster/data/hints/whole_writes.h"
+#include "store/catalog_key.h"
+#include "tools/common/indexes.h"
 #include "tools/common/libraries.h"
 #include "tools/restore/backup.h"
 #include "tools/restore/choice.h"
@@ -53,7 +55,9 @@ class Restorer {
     if (options_.has_moment() && options_.filler.selection.is_all() && !libraries.empty()) {
       print_("functions have no history, so these are the newest ones in the directories");
     }
-    return load_libraries(filler_, libraries, print_);
+    const Status indexed = load_indexes(filler_, catalog_, print_);
+    const Status loaded = load_libraries(filler_, libraries, print_);
+    return indexed ? loaded : indexed;
   }
 
  private:
@@ -316,6 +320,9 @@ class Restorer {
         if (job.from->partitions() > 0) {
           for (const auto& backup : backups_) take_hints(backup->hints(), job.share, *loaded);
         }
+        if (job.share.partitions.empty() || job.share.partitions.front()) {
+          catalog_ = store::stored_catalog(*loaded->store, job.from->partitions() > 0).bytes;
+        }
         loaded_.emplace(std::move(loaded).value());
       }
       if (Status read = read_store(*loaded_->store, *job.from, visit); !read) return read;
@@ -329,6 +336,7 @@ class Restorer {
     std::map<DbIndex, std::vector<DbIndex>> keyspaces;  // by the number of their database
     uint64_t keys = 0;
     for (const DbIndex db : store.created()) {
+      if (db == store::kStandaloneJournalDb) continue;
       if (store.db(db).size() == 0 || (partitions > 0 && !layout.holds_keys(db))) continue;
       keyspaces[partitions > 0 ? layout.number_of(db) : db].push_back(db);
       keys += store.db(db).size();
@@ -371,6 +379,7 @@ class Restorer {
   Cut cut_;
   std::vector<Job> jobs_;
   std::optional<Backup::Loaded> loaded_;
+  std::string catalog_;  // from the job that has partition 0
 };
 
 }  // namespace

@@ -33,6 +33,7 @@ void HistoryScanner::on_batch(std::span<const store::Mutation> batch) {
   std::vector<Change> changes;
   for (const store::Mutation& mutation : batch) {
     if (!layout_.is_records(mutation.db) || data::is_journal_record(mutation.key)) continue;
+    if (mutation.key == store::kCatalogKey) continue;
     const data::ReplicaState& state = replica_states()[raw(layout_.partition_of(mutation.db))];
     changes.push_back({.mutation = &mutation,
                        .state = &state,

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "rdb/file_reader.h"
 #include "tools/backup/archive.h"
+#include "tools/common/indexes.h"
 #include "tools/common/replies.h"
 
 namespace quoris::tools {
@@ -33,8 +34,9 @@ class VerifyRun {
     Status done = discover(target_, "target");
     if (done) done = options_.path.empty() ? compare_servers() : compare_file();
     if (done) done = comparison_.finish();
+    if (done && options_.selection.has_indexes()) done = compare_definitions();
     if (!done) return done.error();
-    const uint64_t differences = comparison_.differences();
+    const uint64_t differences = comparison_.differences() + index_differences_;
     env_.print(
         fmt::format("compared {}: {}", counted(comparison_.compared(), "key"),
                     differences == 0 ? "no differences" : counted(differences, "difference")));
@@ -117,11 +119,39 @@ class VerifyRun {
   }
 
   Status compare_file() {
+    file_indexes_.catalog = env_.catalog;
     if (env_.keys) return compare_keys(env_.keys);
-    if (rdb::is_file(env_.file.bytes)) return compare_keys(keys_of_dump(env_.file));
+    if (rdb::is_file(env_.file.bytes)) {
+      if (auto indexes = indexes_of_dump(env_.file.source())) file_indexes_ = std::move(*indexes);
+      return compare_keys(keys_of_dump(env_.file));
+    }
     const Result<Archive> archive = Archive::open(env_.file);
     if (!archive) return archive.error();
+    if (auto indexes = indexes_of_dump(archive->dump())) file_indexes_ = std::move(*indexes);
     return compare_keys(archive->keys());
+  }
+
+  Result<IndexDefinitions> source_indexes(LeftOut& unsupported) {
+    if (options_.path.empty()) return read_indexes(source_site_, unsupported);
+    return IndexDefinitions{
+        .catalog = *search::Catalog::decode(catalog_of_dump(file_indexes_, unsupported))};
+  }
+
+  Status compare_definitions() {
+    LeftOut unsupported;
+    const Result<IndexDefinitions> source = source_indexes(unsupported);
+    if (!source) return source.error();
+    const Result<IndexDefinitions> target = read_indexes(target_site_, unsupported);
+    if (!target) return target.error();
+    for (const std::string& line : unsupported.lines()) env_.print("WARNING: " + line);
+    const auto lines = compare_indexes(*source, *target, options_.comparison.allows_extra);
+    if (const std::string refusal = source->refusal + target->refusal; !refusal.empty()) {
+      if (!lines.empty()) env_.print("WARNING: search indexes were not compared: " + refusal);
+      return ok();
+    }
+    for (const std::string& line : lines) env_.print(line);
+    index_differences_ = lines.size();
+    return ok();
   }
 
   Status compare_keys(const KeySource& all) {
@@ -200,6 +230,8 @@ class VerifyRun {
   std::set<DbIndex> databases_;
   std::vector<Bucket> buckets_;
   std::string_view phase_;
+  rdb::IndexData file_indexes_;
+  uint64_t index_differences_ = 0;
 };
 
 }  // namespace

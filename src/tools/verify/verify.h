@@ -21,6 +21,7 @@ struct VerifyEnvironment {
   Client::Edge target;
   FileBytes file;
   KeySource keys = nullptr;  // if set, it replaces the file
+  std::string catalog = {};  // the encoded search indexes that belong to `keys`
   LineSink print;
 };
 

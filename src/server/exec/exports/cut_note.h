@@ -16,9 +16,10 @@ class Storage;
 
 // A position between two commands of the journal.
 struct CopyPoint {
-  std::string id = {};  // empty if there is no journal
-  uint64_t offset = 0;  // the number of bytes before the position
-  DbIndex db{0};        // the database that the stream has selected there
+  std::string id = {};       // empty if there is no journal
+  uint64_t offset = 0;       // the number of bytes before the position
+  DbIndex db{0};             // the database that the stream has selected there
+  bool has_indexes = false;  // the copy has definitions of search indexes; not sent
 
   static constexpr FieldList<&CopyPoint::id, &CopyPoint::offset, &CopyPoint::db> kFields{};
 };

@@ -14,6 +14,7 @@
 #include "server/exec/scripts/functions.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/catalog_key.h"
 
 namespace quoris::server {
 
@@ -103,6 +104,12 @@ ExportAnswer Exports::begin(PartitionIndex partition, const ExportRequest& reque
   ExportAnswer answer;
   const bool is_copy = request.action != ExportRequest::Action::begin;
   if (is_copy) answer.keys = encoded_cut_note(partition);
+  if (partition == PartitionIndex{0}) {
+    const std::string_view catalog =
+        store::stored_catalog(storage_.store(), runtime_.replication() != nullptr).bytes;
+    // Older releases read nothing behind the note, and are members only while there is no index.
+    answer.keys += catalog;
+  }
   // A follower gets expired keys too, because only the journal decides when they are removed.
   const int64_t now_ms = is_copy ? 0 : runtime_.data_time_ms();
   for (const DbIndex db : keyspaces_of(partition)) {

@@ -243,7 +243,8 @@ void Follower::acknowledge(uint64_t offset) {
   if (phase_ != Phase::streaming || (copy_ != nullptr && offset < copy_->point().offset)) return;
   acknowledged_ = std::max(acknowledged_, std::min(offset, offset_));
   if (copy_ != nullptr && !has_acknowledged_ && handshake_.port != 0 &&
-      handshake_.identity.empty() && parts_.journal.last_status().header.unportable > 0) {
+      handshake_.identity.empty() &&
+      (parts_.journal.last_status().header.unportable > 0 || copy_->point().has_indexes)) {
     parts_.journal.submit({.action = JournalRequest::Action::note_full_sync,
                            .id = id_,
                            .offset = copy_->point().offset,

@@ -8,6 +8,7 @@
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
 #include "command/export_errors.h"
+#include "rdb/index_data.h"
 #include "rdb/payload.h"
 #include "rdb/value_writer.h"
 #include "resp/refusals.h"
@@ -37,6 +38,10 @@ ExportAnswer export_answer_of(member::Outcome outcome, std::string_view reply) {
   std::optional<ExportAnswer> answer = decode_fields<ExportAnswer>(reply);
   if (!answer) return {.error = std::string(command::errors::kNotKnownThere)};
   return *std::move(answer);
+}
+
+void add_catalog(rdb::FileWriter& file, std::string_view catalog) {
+  if (!catalog.empty()) file.add_field(rdb::kCatalogField, catalog);
 }
 
 }  // namespace
@@ -147,7 +152,9 @@ void SnapshotExport::on_begun(const Responses& responses) {
     }
   }
   has_snapshots_ = true;
-  options_.cut ? finish_cut(responses) : go_on();
+  if (options_.cut) return finish_cut(responses);
+  add_catalog(file_, responses.front().answer.keys);
+  go_on();
 }
 
 void SnapshotExport::prepare_cut() {
@@ -160,12 +167,17 @@ void SnapshotExport::prepare_cut() {
 
 void SnapshotExport::finish_cut(const Responses& responses) {
   for (const Response& response : responses) {
-    std::optional<CutNote> note = decode_fields<CutNote>(response.answer.keys);
-    if (!note) return end(command::errors::kNotKnownThere);
-    notes_.push_back(*std::move(note));
+    if (!FieldReader(response.answer.keys).get(notes_.emplace_back())) {
+      return end(command::errors::kNotKnownThere);
+    }
   }
+  const std::string catalog =
+      responses.front().answer.keys.substr(encode_fields(notes_.front()).size());
+  add_catalog(file_, catalog);
+  point_.has_indexes = !catalog.empty();
   if (!point_.id.empty()) return on_cut(point_);
   options_.cut->finish(notes_, [this](Result<CopyPoint> point) {
+    if (point) point->has_indexes = point_.has_indexes;
     later(0, [this, point = std::move(point)] { on_cut(point); });
   });
 }

@@ -1,0 +1,107 @@
+#include "tools/common/indexes.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/join_strings.h"
+#include "resp/refusals.h"
+#include "search/schema/dump.h"
+#include "search/schema/render.h"
+
+namespace quoris::tools {
+
+namespace {
+
+// Stops at the first command that the target refuses, and then returns false.
+Result<bool> send_definition(Site& target, const search::DefinitionCommands& commands,
+                             LeftOut& refused) {
+  for (const std::vector<std::string>& words : commands) {
+    std::string refusal;
+    const Status sent = target.retry([&]() -> Status {
+      const auto reply =
+          target.owner_of({}).call(std::vector<std::string_view>(words.begin(), words.end()));
+      if (!reply) return reply.error();
+      refusal = resp::error_in(*reply);
+      return ok();
+    });
+    if (!sent) return sent.error();
+    if (refusal.empty()) continue;
+    if (refusal.starts_with("ERR unknown command")) refusal = "the target has no search";
+    refused.add(search::refused_index_kind(refusal), words[1]);
+    return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+std::string catalog_of_dump(const rdb::IndexData& data, LeftOut& unsupported) {
+  const auto on_refused = [&unsupported](const std::string& kind, std::string_view name) {
+    unsupported.add(kind, name);
+  };
+  return search::read_dumped_catalog(data, on_refused).encode();
+}
+
+Result<uint64_t> write_indexes(Site& target, const IndexDefinitions& wanted, bool replaces,
+                               LeftOut& refused) {
+  LeftOut unused;
+  const Result<IndexDefinitions> found = read_indexes(target, unused);
+  if (!found) return found.error();
+  uint64_t created = 0;
+  for (const auto& [name, schema] : wanted.catalog.indexes()) {
+    const bool exists = found->catalog.indexes().contains(name);
+    const bool is_same = exists && is_same_index(*schema, *found->catalog.find(name),
+                                                 wanted.is_exact && found->is_exact);
+    if (exists && !is_same && !replaces) {
+      refused.add(search::refused_index_kind("the target has another one of that name"), name);
+      continue;
+    }
+    search::DefinitionCommands commands;
+    if (!is_same) commands = search::schema_commands(*schema);
+    if (exists && !is_same) {
+      commands.insert(commands.begin(), std::vector<std::string>{"FT._DROPINDEXIFX", name});
+    }
+    for (const std::string& alias : wanted.catalog.aliases_of(name)) {
+      const auto taken = found->catalog.aliases().find(alias);
+      const bool is_free = taken == found->catalog.aliases().end();
+      if (!is_free && taken->second != name && !replaces) {
+        refused.add("an alias (it names another index at the target)", alias);
+      } else if (is_free || !is_same || taken->second != name) {
+        commands.push_back({replaces ? "FT.ALIASUPDATE" : "FT._ALIASADDIFNX", alias, name});
+      }
+    }
+    const Result<bool> is_taken = send_definition(target, commands, refused);
+    if (!is_taken) return is_taken.error();
+    if (*is_taken && !is_same) ++created;
+  }
+  return created;
+}
+
+Status load_indexes(Filler& filler, std::string_view catalog, const LineSink& print,
+                    LeftOut* left_out) {
+  if (catalog.empty() || !filler.options().selection.has_indexes()) return ok();
+  Result<search::Catalog> decoded = search::Catalog::decode(catalog);
+  if (!decoded) return filler.after_some(decoded.error());
+  if (filler.options().is_dry_run) {
+    print("dry run: would have created " + counted_indexes(decoded->indexes().size()));
+    return ok();
+  }
+  if (const Status ready = filler.begin(DbIndex{0}); !ready)
+    return filler.after_some(ready.error());
+  LeftOut refused;
+  const Result<uint64_t> created =
+      write_indexes(filler.site(), {.catalog = std::move(*decoded)}, filler.options().replaces,
+                    left_out == nullptr ? refused : *left_out);
+  if (!created) return filler.after_some(created.error());
+  if (*created > 0) print("created " + counted_indexes(*created));
+  if (refused.empty()) return ok();
+  return Error{Errc::invalid_argument, "the keys are restored, but not all indexes:\n" +
+                                           join_strings(refused.lines(), "\n")};
+}
+
+std::string counted_indexes(uint64_t count) {
+  return fmt::format("{} search {}", count, count == 1 ? "index" : "indexes");
+}
+
+}  // namespace quoris::tools
