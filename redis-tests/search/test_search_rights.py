@@ -2,7 +2,7 @@
 
 import unittest
 
-from support.cluster import SHARDED, Cluster
+from support.cluster import Cluster
 from support.harness import need_quoris, start_quoris
 
 READS = ("FT.SEARCH pay *", "FT.SEARCH public *", "FT.AGGREGATE pay * LOAD *", "FT.INFO public",
@@ -85,4 +85,4 @@ class OnePartition(SingleNode):
 
 
 class Sharded(OnePartition):
-    SHAPE = SHARDED
+    SHAPE = ("--partitions", "8")

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/planted.h"
 #include "search/engine/state.h"
 #include "store/catalog_key.h"
 
@@ -68,11 +67,8 @@ bool Engine::has_work() const {
   return state_->marks.size() > 0 || state_->marks.has_replacements() || state_->indexes.has_work();
 }
 
-size_t Engine::follow_eviction() {
-  if (QUORIS_PLANTED("search: an evicted document is credited late")) return 0;
-  const size_t before = state_->store.memory();
-  state_->marks.apply_last_removal();
-  return before - std::min(before, state_->store.memory());
+size_t Engine::run_removals(const std::function<void()>& remove) {
+  return state_->marks.run_removals(remove);
 }
 
 size_t Engine::dead_memory() const { return state_->indexes.dead_memory(); }

@@ -90,8 +90,9 @@ class Engine {
   void work(Work& work);
   [[nodiscard]] bool has_work() const;
 
-  // Removes the documents of the key that was just evicted, and returns their bytes.
-  size_t follow_eviction();
+  // Calls `remove`, and takes the documents of the keys that it changes out at once, so that
+  // eviction and expiry see their memory and their time. Returns the bytes of those documents.
+  size_t run_removals(const std::function<void()>& remove);
   // The bytes that work() will free. Store::memory() counts all others.
   [[nodiscard]] size_t dead_memory() const;
 

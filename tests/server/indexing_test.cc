@@ -133,6 +133,10 @@ TEST_CASE("indexing: expired keys are not counted, although they are still store
   run.wait_ms(60);
   CHECK(run("FT.SEARCH i common NOCONTENT") == "*2 :1 $3 d:7");
   CHECK(run("DBSIZE") != ":1");
+  run("HSET d:7 note x\nHPEXPIRE d:7 50 FIELDS 1 note");
+  run.node.node().storage().active_expire = true;
+  run.wait_ms(1000);
+  CHECK(run.indexing().engine().status().indexes.at(0).documents == 1);
 }
 
 TEST_CASE("indexing: a paused query holds only its own pipeline", "[server]") {

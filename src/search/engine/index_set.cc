@@ -16,6 +16,12 @@ constexpr size_t kUnclaimedCacheSecondsMax = 60;
 
 bool is_same_definition(const Schema& a, const Schema& b) { return &a == &b || a == b; }
 
+bool has_more_fields_in(const Catalog& catalog, const Schema& schema) {
+  const auto found = catalog.indexes().find(schema.name);
+  return found != catalog.indexes().end() && found->second->fields.size() > schema.fields.size() &&
+         std::equal(schema.fields.begin(), schema.fields.end(), found->second->fields.begin());
+}
+
 }  // namespace
 
 void IndexSet::follow(const Catalog& catalog) {
@@ -24,7 +30,14 @@ void IndexSet::follow(const Catalog& catalog) {
     return found != catalog.indexes().end() && is_same_definition(*found->second, schema);
   };
   for (auto at = live_.begin(); at != live_.end();) {
-    at = is_defined(at->second->index().schema()) ? std::next(at) : drop(at);
+    LiveIndex& index = *at->second;
+    if (index.build().is_done() && has_more_fields_in(catalog, index.index().schema())) {
+      index.retire();
+      altered_.push_back({.index = std::move(at->second)});
+      at = live_.erase(at);
+    } else {
+      at = is_defined(index.index().schema()) ? std::next(at) : drop(at);
+    }
   }
   std::erase_if(failed_, [&](const auto& one) { return !is_defined(*one.second.schema); });
   for (const auto& [name, schema] : catalog.indexes()) {
@@ -40,8 +53,8 @@ void IndexSet::start(const std::shared_ptr<const Schema>& schema) {
 }
 
 IndexSet::Live::iterator IndexSet::drop(Live::iterator index) {
-  Work first_slice(1);
-  if (!index->second->release(first_slice)) dropped_.push_back(std::move(index->second));
+  index->second->retire();
+  dropped_.push_back(std::move(index->second));
   return live_.erase(index);
 }
 
@@ -69,8 +82,25 @@ bool IndexSet::has_failed(const Schema& schema) const {
   return found != failed_.end() && is_same_definition(*found->second.schema, schema);
 }
 
+bool IndexSet::cache_altered_graphs(Work& work) {
+  while (!altered_.empty()) {
+    Altered& old = altered_.back();
+    std::vector<NamedGraph> named;
+    old.index->add_graphs(named);
+    std::string frames;
+    const bool is_complete = old.writer.write(named, frames, work);
+    old.reader.read(frames);
+    if (!is_complete) return false;
+    cache_.merge(old.reader.take());
+    dropped_.push_back(std::move(old.index));
+    altered_.pop_back();
+    drop_unused_graphs();
+  }
+  return true;
+}
+
 bool IndexSet::run_build(LiveIndex& index, Work& work) {
-  if (index.build().is_done()) return true;
+  if (index.build().is_done() || !cache_altered_graphs(work)) return true;
   const size_t before = index.memory();
   index.run_build(work);
   if (index.build().is_done()) {
@@ -91,6 +121,7 @@ bool IndexSet::run_build(LiveIndex& index, Work& work) {
 }
 
 void IndexSet::work(Work& work) {
+  cache_altered_graphs(work);
   while (!dropped_.empty() && dropped_.back()->release(work)) dropped_.pop_back();
   for (size_t left = live_.size(); left > 0 && !work.is_spent(); --left) {
     auto next = live_.upper_bound(last_served_);
@@ -102,7 +133,7 @@ void IndexSet::work(Work& work) {
 }
 
 bool IndexSet::has_work() const {
-  return !dropped_.empty() ||
+  return !dropped_.empty() || !altered_.empty() ||
          std::ranges::any_of(live_, [](const auto& one) { return one.second->has_work(); });
 }
 
@@ -128,7 +159,7 @@ void IndexSet::drop_unused_graphs() {
 }
 
 std::optional<std::vector<NamedGraph>> IndexSet::graphs() const {
-  if (!cache_.empty()) return std::nullopt;
+  if (!cache_.empty() || !altered_.empty()) return std::nullopt;
   std::vector<NamedGraph> all;
   for (const auto& [name, index] : live_) index->add_graphs(all);
   return all;

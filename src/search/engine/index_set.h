@@ -64,6 +64,15 @@ class IndexSet {
     double bytes_per_key = 0;  // of all keys, covered or not
   };
 
+  // An index that FT.ALTER has replaced, while its links are copied to the cache.
+  struct Altered {
+    std::unique_ptr<LiveIndex> index{};
+    GraphCacheWriter writer{};
+    GraphCacheReader reader{};
+  };
+
+  // Returns true when no altered index is left.
+  bool cache_altered_graphs(Work& work);
   void start(const std::shared_ptr<const Schema>& schema);
   Live::iterator drop(Live::iterator index);
   void list_prefixes();
@@ -75,6 +84,7 @@ class IndexSet {
   Tally::Sum dead_memory_ = Tally::make_sum();
   Live live_;
   std::map<std::string, Failure, std::less<>> failed_;
+  std::vector<Altered> altered_;
   std::vector<std::unique_ptr<LiveIndex>> dropped_;
   std::map<std::string, std::vector<LiveIndex*>, std::less<>> by_prefix_;
   std::vector<size_t> prefix_lengths_;  // ascending

@@ -122,10 +122,14 @@ void LiveIndex::restore_graphs(GraphCache& cache) {
   }
 }
 
-bool LiveIndex::release(Work& work) {
-  const bool is_empty = index_.release(work);
+void LiveIndex::retire() {
   memory_.set(0);
   dead_memory_.set(index_.memory());
+}
+
+bool LiveIndex::release(Work& work) {
+  const bool is_empty = index_.release(work);
+  retire();
   return is_empty;
 }
 

@@ -57,6 +57,8 @@ class LiveIndex {
   // Takes its graphs out of the cache. REQUIRES: the build is done.
   void restore_graphs(GraphCache& cache);
 
+  // Counts all its memory as dead.
+  void retire();
   // Frees a slice of the index, which is unusable from then on. Returns true when nothing is left.
   bool release(Work& work);
 

@@ -64,6 +64,7 @@ void Marks::set_watching(bool is_on) {
 }
 
 void Marks::mark(size_t partition, std::string_view key) {
+  if (is_removing_) remove_documents(key);
   if (!marked_.empty() && marked_.back() == key) return;
   size_t steps = 0;
   indexes_.for_each_covering(key, [&](const LiveIndex& index) {
@@ -114,11 +115,20 @@ void Marks::apply_until(size_t left, Work& work) {
   }
 }
 
-void Marks::apply_last_removal() {
-  if (marked_.empty() || keys_.find(marked_.back()) != nullptr) return;
+size_t Marks::run_removals(const std::function<void()>& remove) {
+  is_removing_ = !QUORIS_PLANTED("search: an evicted document is credited late");
+  remove();
+  is_removing_ = false;
+  return std::exchange(removed_bytes_, 0);
+}
+
+void Marks::remove_documents(std::string_view key) {
   Work work = Work::unlimited();
-  apply_one(marked_.back(), work);
-  marked_.pop_back();
+  indexes_.for_each_covering(key, [&](LiveIndex& index) {
+    const size_t before = index.memory();
+    index.update(key, nullptr, work);
+    removed_bytes_ += before - std::min(before, index.memory());
+  });
 }
 
 void Marks::apply_one(const std::string& key, Work& work) {

@@ -32,8 +32,8 @@ class Marks {
   // Indexes marked keys, and returns true if none is left. The keys of an ordinary turn don't count
   // against `work`, because otherwise steady writes could starve a query.
   bool apply(Work& work);
-  // Applies the newest mark if its key is gone.
-  void apply_last_removal();
+  // See Engine. The keys are marked too, because a hash may have lost only a field.
+  size_t run_removals(const std::function<void()>& remove);
 
   [[nodiscard]] size_t size() const { return marked_.size(); }
 
@@ -45,6 +45,7 @@ class Marks {
   class Watcher;
 
   void mark(size_t partition, std::string_view key);
+  void remove_documents(std::string_view key);
   void apply_until(size_t left, Work& work);
   void apply_one(const std::string& key, Work& work);
 
@@ -56,6 +57,8 @@ class Marks {
   size_t partitions_ = 0;  // when start_rebuilds() last ran
   std::set<size_t> replaced_;
   std::deque<std::string> marked_;
+  bool is_removing_ = false;
+  size_t removed_bytes_ = 0;
   size_t bytes_ = 0;
   size_t backlog_ = 0;                       // what the last apply() has left
   size_t steps_per_key_ = kStepsPerMs / 50;  // a moving average

@@ -359,8 +359,10 @@ void Node::expire_slice(const TimeShare& share) {
   runtime_.refresh_time();
   const uint64_t started = runtime_.env().clock.monotonic_ns();
   const bool may_expire = storage_.active_expire && runtime_.gate().allows(GateAction::expire);
-  const KeyExpiry::Slice slice =
-      storage_.key_expiry().run(runtime_.data_time_ms(), listeners(), may_expire, share);
+  KeyExpiry::Slice slice{};
+  storage_.indexing().engine().run_removals([&] {
+    slice = storage_.key_expiry().run(runtime_.data_time_ms(), listeners(), may_expire, share);
+  });
   if (!slice.finished) {
     runtime_.log().topic(LogTopic::expiry,
                          "the expiry cycle reached its time limit; the remaining expired keys are "

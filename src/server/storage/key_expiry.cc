@@ -59,10 +59,13 @@ bool KeyExpiry::expire_in(DbIndex db, int64_t now_ms, const store::Writer::Liste
     keyspace.mark_due(keyspace.hashed(entry.key()), entry);
     has_locked_key = true;
   };
+  // A key takes much longer to remove if it has a document in a search index.
+  const size_t step =
+      parts_.store.has_needed(store::DataFormat::search) ? kExpireStep / 8 : kExpireStep;
   bool through = false;
   while (!through && !is_out_of_time(share)) {
     // A locked key stays due, so the next pass continues with this database.
-    through = keyspace.expire_some(now_ms, kExpireStep, expire_entry).finished || has_locked_key;
+    through = keyspace.expire_some(now_ms, step, expire_entry).finished || has_locked_key;
   }
   return through;
 }

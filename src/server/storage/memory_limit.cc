@@ -148,8 +148,9 @@ std::optional<store::Victim> MemoryLimit::pick(store::Evictor& evictor, store::E
 void MemoryLimit::evict(const store::Victim& victim) {
   const store::Keyspace& keyspace = storage_.store().db(victim.db);
   const size_t before = keyspace.memory();
-  storage_.writer(victim.db, storage_.owner().listeners()).evict(*victim.entry);
-  const size_t indexed = storage_.indexing().engine().follow_eviction();
+  const size_t indexed = storage_.indexing().engine().run_removals([this, &victim] {
+    storage_.writer(victim.db, storage_.owner().listeners()).evict(*victim.entry);
+  });
   member::RemoteEviction* const others = remote_eviction();
   if (others == nullptr) return;
   others->note_evicted(runtime_.layout().partition_of(victim.db),

@@ -57,13 +57,17 @@ class Member final : public EngineOwner {
     REQUIRE(store::apply(bench.store, store::split_mutation(kCapacity, store::kNoVersion)));
   }
 
-  void work(size_t steps) {
+  // Both return the steps that they took.
+  size_t work(size_t steps) {
     Work slice(steps);
     engine.work(slice);
+    return slice.spent();
   }
 
-  void finish() {
-    while (engine.has_work()) work(kStepsPerMs);
+  size_t finish() {
+    size_t steps = 0;
+    while (engine.has_work()) steps += work(kStepsPerMs / 100);
+    return steps;
   }
 
   [[nodiscard]] IndexStatus status() const { return engine.status().indexes.at(0); }
@@ -171,6 +175,19 @@ TEST_CASE("engine: an expired field is hidden, and returns if the clock goes bac
   CHECK(member.count("*", due_ms) == 1);
   CHECK(has_field_expiring_by(member.engine, *member.schema, due_ms));
   CHECK(member.count("@n:[1 1]", due_ms - 1) == 1);
+}
+
+TEST_CASE("engine: a new field keeps the links of the vectors", "[search]") {
+  const std::string definition = "SCHEMA n VECTOR HNSW 6 TYPE FLOAT16 DIM 2 DISTANCE_METRIC L2";
+  Member member(definition);
+  member.fill(0, 400);
+  member.define();
+  const size_t first_build = member.finish();
+  member.schema = testing::schema_from(definition + " t TAG");
+  member.define();
+  CHECK(member.finish() < first_build / 3);
+  CHECK(member.difference().empty());
+  CHECK(member.engine.dead_memory() == 0);
 }
 
 TEST_CASE("engine: the writers of a long list of vectors pay for their links", "[search]") {
