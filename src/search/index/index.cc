@@ -109,7 +109,16 @@ void Index::add(const store::Entry& entry, const DueTimes& due, int64_t over_ms,
   documents_.add(added);
 }
 
+std::shared_ptr<RemovalLog> Index::watch_removals() const {
+  std::erase_if(removal_logs_, [](const auto& watched) { return watched.expired(); });
+  auto log = std::make_shared<RemovalLog>();
+  removal_logs_.emplace_back(log);
+  return log;
+}
+
 void Index::erase(const Document& document, Work& work) {
+  std::erase_if(removal_logs_, [](const auto& watched) { return watched.expired(); });
+  for (const auto& watched : removal_logs_) watched.lock()->add(document.id());
   const DocId doc = document.id();
   for_each_term(document, [&](const IndexedTerm& term) {
     dictionary_.remove_posting(term.id, doc);

@@ -19,6 +19,7 @@
 #include "search/index/field_values.h"
 #include "search/index/posting_cursor.h"
 #include "search/index/range_cursor.h"
+#include "search/index/removal_log.h"
 #include "search/index/term_dictionary.h"
 #include "search/schema/schema.h"
 #include "search/work.h"
@@ -60,6 +61,9 @@ class Index {
 
   // Grows with each put() or remove() that returns true.
   [[nodiscard]] uint64_t changes() const { return changes_; }
+
+  // The index fills the log for as long as the caller holds it. Either may outlive the other.
+  [[nodiscard]] std::shared_ptr<RemovalLog> watch_removals() const;
 
   [[nodiscard]] const DocumentTable& documents() const { return documents_; }
 
@@ -111,6 +115,7 @@ class Index {
   DocumentTable documents_;
   TermDictionary dictionary_;
   std::vector<Column> columns_;
+  mutable std::vector<std::weak_ptr<RemovalLog>> removal_logs_;
   uint64_t changes_ = 0;
   size_t maintained_ = 0;  // counts the columns that maintain() has visited
 };

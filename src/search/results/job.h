@@ -53,7 +53,7 @@ class Job {
   [[nodiscard]] Result<bool> run(const Index& index, const Scope& scope, const EntryLookup& lookup,
                                  Work& work);
 
-  // REQUIRES: run() has returned true.
+  // Also frees the job's memory. REQUIRES: run() has returned true, and this is the first call.
   [[nodiscard]] Partial take();
 
  private:

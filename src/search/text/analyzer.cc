@@ -28,9 +28,10 @@ std::string_view trim_tag(std::string_view tag) {
   return tag.substr(0, tag.find_last_not_of(kBlanks) + 1);
 }
 
-}  // namespace
+char upper_ascii(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
-std::string fold_case(std::string_view text) {
+template <auto kMapByte, auto kMapCodePoint>
+std::string map_case(std::string_view text) {
   std::string folded;
   folded.reserve(text.size());
   while (!text.empty()) {
@@ -41,16 +42,24 @@ std::string fold_case(std::string_view text) {
                               static_cast<utf8proc_ssize_t>(text.size()), &code);
     }
     if (size <= 0) {
-      folded += lower(text[0]);
+      folded += kMapByte(text[0]);
       text.remove_prefix(1);
       continue;
     }
     std::array<utf8proc_uint8_t, 4> bytes{};
-    const utf8proc_ssize_t written = utf8proc_encode_char(utf8proc_tolower(code), bytes.data());
+    const utf8proc_ssize_t written = utf8proc_encode_char(kMapCodePoint(code), bytes.data());
     folded.append(reinterpret_cast<const char*>(bytes.data()), static_cast<size_t>(written));
     text.remove_prefix(static_cast<size_t>(size));
   }
   return folded;
+}
+
+}  // namespace
+
+std::string fold_case(std::string_view text) { return map_case<lower, utf8proc_tolower>(text); }
+
+std::string upper_case(std::string_view text) {
+  return map_case<upper_ascii, utf8proc_toupper>(text);
 }
 
 bool Tokenizer::next(std::string& word) {

@@ -19,6 +19,7 @@ inline constexpr size_t kStemmedWordBytesMin = 4;
 
 // Maps each code point to its lower case. Accents stay.
 [[nodiscard]] std::string fold_case(std::string_view text);
+[[nodiscard]] std::string upper_case(std::string_view text);
 
 // Returns false for blanks, control characters, and ASCII punctuation other than '_'.
 [[nodiscard]] constexpr bool is_word_byte(char c) {

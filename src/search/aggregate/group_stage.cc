@@ -1,0 +1,215 @@
+#include "search/aggregate/group_stage.h"
+
+#include <algorithm>
+#include <cmath>
+#include <deque>
+#include <limits>
+
+#include "search/aggregate/key_numbering.h"
+
+namespace quoris::search {
+namespace {
+
+// The state of one reducer in one group.
+struct Reduction {
+  uint64_t count = 0;
+  double value = 0;    // the sum, the extreme, or STDDEV's mean
+  double squares = 0;  // of the deviations from that mean
+  // The numbers of kept values: TOLIST's first and last, or FIRST_VALUE's value and sort key.
+  uint32_t first = 0;
+  uint32_t last = 0;
+
+  void add_number(Reducer::Kind kind, double number) {
+    ++count;
+    if (kind == Reducer::Kind::min) {
+      value = count == 1 ? number : std::fmin(value, number);
+    } else if (kind == Reducer::Kind::max) {
+      value = count == 1 ? number : std::fmax(value, number);
+    } else if (kind == Reducer::Kind::stddev) {  // Welford's method
+      const double deviation = number - value;
+      value += deviation / static_cast<double>(count);
+      squares += deviation * (number - value);
+    } else {
+      value += number;
+    }
+  }
+
+  [[nodiscard]] double number(Reducer::Kind kind) const {
+    using Limits = std::numeric_limits<double>;
+    const auto size = static_cast<double>(count);
+    switch (kind) {
+      case Reducer::Kind::sum:
+        return value;
+      case Reducer::Kind::min:
+        return count == 0 ? Limits::infinity() : value;
+      case Reducer::Kind::max:
+        return count == 0 ? -Limits::infinity() : value;
+      case Reducer::Kind::avg:
+        return count == 0 ? Limits::quiet_NaN() : value / size;
+      case Reducer::Kind::stddev:
+        return count < 2 ? 0 : std::sqrt(squares / (size - 1));
+      default:
+        return size;
+    }
+  }
+};
+
+class GroupStage final : public RowStage {
+ public:
+  GroupStage(const GroupStep& step, HashSecret secret, QueryMemory* memory)
+      : step_(step),
+        groups_(secret, memory),
+        distinct_(secret, memory),
+        firsts_(secret, memory),
+        lease_(memory),
+        offsets_(step.keys.size()) {}
+
+  // Each call finds one group of the row, or feeds one value to one reducer.
+  Flow push(CellRow& row, RowContext& context) override {
+    if (!has_group_) {
+      find_group(row, context);
+      has_group_ = true;
+      reducer_ = 0;
+    } else if (reduce(row, context)) {
+      ++reducer_;
+    }
+    if (reducer_ < step_.reducers.size()) return Flow::again;
+    has_group_ = false;
+    return has_more_groups_ ? Flow::again : Flow::stop;
+  }
+
+  Flow pull(CellRow& row, RowContext& context) override {
+    if (pulled_ == groups_.size()) return Flow::stop;
+    size_t column = 0;
+    Cell cell;
+    for (std::string_view key = groups_.key(pulled_++); take_cell(key, cell);) row[column++] = cell;
+    for (const Reducer& reducer : step_.reducers) {
+      row[column++] = result_of(reducer.kind, reductions_.front(), context);
+      reductions_.pop_front();
+    }
+    return Flow::pass;
+  }
+
+ private:
+  // Returns the list's item at `offset`, and sets that to the next item, or to 0 after the last.
+  static Cell next_item(const Cell& cell, size_t& offset) {
+    if (cell.kind != Cell::Kind::list) return cell;
+    std::string_view rest = cell.bytes.substr(offset);
+    Cell item;
+    offset = take_cell(rest, item) && !rest.empty() ? cell.bytes.size() - rest.size() : 0;
+    return item;
+  }
+
+  static Cell unpacked(std::string_view bytes) {
+    Cell cell;
+    return take_cell(bytes, cell) && cell.has_value() ? cell : Cell::null();
+  }
+
+  // The offsets count through all combinations of the keys' items, like the digits of a number.
+  void find_group(const CellRow& row, RowContext& context) {
+    key_.clear();
+    has_more_groups_ = false;
+    MemoryLease key_lease(context.memory);
+    for (size_t i = 0; i < step_.keys.size(); ++i) {
+      size_t offset = offsets_[i];
+      const Cell item = next_item(row[step_.keys[i]], offset);
+      if (!context.check_memory(key_lease.add(2 * item.bytes.size()))) return;
+      append_cell(key_, item.has_value() ? item : Cell::null());
+      if (has_more_groups_) continue;
+      offsets_[i] = offset;
+      has_more_groups_ = offset != 0;
+    }
+    context.steps += step_.keys.size();
+    group_ = groups_.number(key_, context);
+    const size_t added = groups_.size() * step_.reducers.size() - reductions_.size();
+    if (added > 0 && context.check_memory(lease_.add(added * sizeof(Reduction)))) {
+      reductions_.resize(reductions_.size() + added);
+    }
+  }
+
+  // Returns false while TOLIST has more items of this row to add.
+  bool reduce(const CellRow& row, RowContext& context) {
+    const Reducer& reducer = step_.reducers[reducer_];
+    const size_t position = group_ * step_.reducers.size() + reducer_;
+    Reduction& reduction = reductions_[position];
+    if (reducer.kind == Reducer::Kind::count) {
+      ++reduction.count;
+      return true;
+    }
+    const Cell& cell = row[reducer.column];
+    if (reducer.kind == Reducer::Kind::count_distinct) {
+      add_distinct(position, cell, context);
+    } else if (reducer.kind == Reducer::Kind::to_list) {
+      add_distinct(position, next_item(cell, item_offset_), context);
+    } else if (reducer.kind == Reducer::Kind::first_value) {
+      keep_first(reducer, reduction, row, context);
+    } else {
+      context.touch(cell.bytes.size());
+      if (const auto number = cell.to_number()) reduction.add_number(reducer.kind, *number);
+    }
+    return item_offset_ == 0;
+  }
+
+  void add_distinct(size_t position, const Cell& cell, RowContext& context) {
+    if (!cell.has_value()) return;
+    key_.clear();
+    append_cell(key_, cell);
+    append_sort_key(key_, position);
+    const auto number = static_cast<uint32_t>(distinct_.number(key_, context));
+    if (number < successors_.size() || !context.check_memory(lease_.add(sizeof number))) return;
+    successors_.push_back(0);
+    Reduction& reduction = reductions_[position];
+    (reduction.count++ == 0 ? reduction.first : successors_[reduction.last]) = number;
+    reduction.last = number;
+  }
+
+  void keep_first(const Reducer& reducer, Reduction& reduction, const CellRow& row,
+                  RowContext& context) {
+    key_.clear();
+    if (reducer.by) append_sort_key(key_, row[reducer.by->column], reducer.by->is_descending);
+    context.touch(2 * key_.size());
+    if (reduction.count++ > 0 && key_ >= firsts_.key(reduction.last)) return;
+    reduction.last = static_cast<uint32_t>(firsts_.number(key_, context));
+    key_.clear();
+    append_cell(key_, row[reducer.column]);
+    reduction.first = static_cast<uint32_t>(firsts_.number(key_, context));
+  }
+
+  Cell result_of(Reducer::Kind kind, const Reduction& reduction, RowContext& context) const {
+    if (kind == Reducer::Kind::first_value) return unpacked(firsts_.key(reduction.first));
+    if (kind != Reducer::Kind::to_list) return Cell::of(reduction.number(kind));
+    return context.list([&](const auto& add) {
+      uint32_t number = reduction.first;
+      for (uint64_t i = 0; i < reduction.count; ++i, number = successors_[number]) {
+        add(unpacked(distinct_.key(number)));
+      }
+    });
+  }
+
+  const GroupStep& step_;
+  KeyNumbering groups_;
+  KeyNumbering distinct_;  // a packed value, followed by the position of its reduction
+  KeyNumbering firsts_;
+  std::deque<Reduction> reductions_;  // by group, and then by reducer
+  std::deque<uint32_t> successors_;   // links the distinct values of each reduction
+  MemoryLease lease_;
+  std::string key_;
+  size_t pulled_ = 0;
+
+  // The progress within the current row.
+  std::vector<size_t> offsets_;
+  bool has_group_ = false;
+  bool has_more_groups_ = false;
+  size_t group_ = 0;
+  size_t reducer_ = 0;
+  size_t item_offset_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<RowStage> make_group_stage(const GroupStep& step, HashSecret secret,
+                                           QueryMemory* memory) {
+  return std::make_unique<GroupStage>(step, secret, memory);
+}
+
+}  // namespace quoris::search

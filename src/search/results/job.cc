@@ -1,0 +1,162 @@
+#include "search/results/job.h"
+
+#include <algorithm>
+
+#include "search/index/index.h"
+#include "search/results/part_task.h"
+#include "search/results/request_plan.h"
+#include "search/vector/vector_index.h"
+
+namespace quoris::search {
+namespace {
+
+class StatisticsTask final : public PartTask {
+ public:
+  explicit StatisticsTask(const Request& request) : request_(request) {}
+
+  Result<bool> run(const PartView& view, Work& work) override {
+    if (!request_.needs_statistics) return true;
+    if (!matcher_) matcher_.emplace(request_.plan->query, Scorer::bm25);
+    Result<bool> is_done = matcher_->count(view.index, view.scope, work);
+    if (is_done && *is_done) answer.statistics = matcher_->statistics();
+    return is_done;
+  }
+
+ private:
+  Request request_;
+  std::optional<Matcher> matcher_;
+};
+
+class InfoTask final : public PartTask {
+ public:
+  Result<bool> run(const PartView& view, Work& work) override {
+    const Index& index = view.index;
+    const DocumentTotals totals = visible_totals(index.documents(), view.scope, work);
+    answer.total = totals.documents;
+    answer.counts = {.failures = totals.failures,
+                     .last_id = index.documents().last_id(),
+                     .terms = index.dictionary().size(),
+                     .postings = index.dictionary().posting_count(),
+                     .bytes = index.memory(),
+                     .term_bytes = index.dictionary().memory(),
+                     .document_bytes = index.documents().memory(),
+                     .pending_vectors = index.pending_vectors()};
+    for (size_t field = 0; field < index.schema().fields.size(); ++field) {
+      if (const VectorIndex* vectors = index.vectors(field))
+        answer.counts.vector_bytes += vectors->memory();
+    }
+    return true;
+  }
+
+ private:
+  DocumentTotals visible_totals(const DocumentTable& documents, const Scope& scope, Work& work) {
+    constexpr size_t kStepsPerHiddenKey = 10;
+    DocumentTotals totals = scope.slots.empty() ? documents.totals() : DocumentTotals();
+    for (size_t first = 0, end = 0; first < scope.slots.size(); first = ++end) {
+      while (end < scope.slots.size() && scope.slots[end]) ++end;
+      if (end > first) totals += documents.totals(first, end);
+    }
+    work.spend(scope.slots.size() / 8);
+    const auto hide = [&](const Document& document) {
+      work.spend(kStepsPerHiddenKey);
+      if (scope.slots.empty() || scope.slots[raw(document.slot())])
+        totals -= DocumentTotals::of(document);
+    };
+    for (const std::string& key : scope.excluded_keys) {
+      if (const Document* document = documents.find_any(key)) hide(*document);
+    }
+    const DueList::Item* due = documents.due_keys().next({}, kNeverDue);
+    for (; due != nullptr && due->at_ms <= scope.now_ms;
+         due = documents.due_keys().next(*due, kNeverDue)) {
+      if (!scope.excluded_keys.contains(due->document->key())) hide(*due->document);
+    }
+    answer.earliest_expiry_ms =
+        std::min(due == nullptr ? kNeverDue : due->at_ms, documents.due_fields().earliest_ms());
+    return totals;
+  }
+};
+
+// Walks the field's tags, and finds one visible document for each. A walk that meets a change has no
+// single moment, so the task then reads the tags of all documents instead.
+class TagValuesTask final : public PartTask {
+ public:
+  TagValuesTask(Request request, JobOptions options)
+      : request_(std::move(request)), options_(std::move(options)), records_(options_.memory) {}
+
+  Result<bool> run(const PartView& view, Work& work) override {
+    if (!changes_) changes_ = view.index.changes();
+    if (by_document_ == nullptr) {
+      if (*changes_ == view.index.changes() && view.scope.now_ms < answer.earliest_expiry_ms)
+        return walk(view, work);
+      records_.clear();
+      by_document_ = make_hit_task(request_, options_);
+    }
+    Result<bool> is_done = by_document_->run(view, work);
+    if (is_done && *is_done) answer = std::move(by_document_->answer);
+    return is_done;
+  }
+
+ private:
+  Result<bool> walk(const PartView& view, Work& work) {
+    constexpr size_t kStepsPerTag = 50;
+    constexpr size_t kStepsPerHiddenDocument = 5;
+    const TermSpace space = tag_space(request_.plan->inputs[0].source.position);
+    for (TermWalk tags = view.index.terms(space, tag_); !tags.at_end(); tags.next()) {
+      tag_ = tags.term();
+      if (work.is_spent()) return false;
+      work.spend(kStepsPerTag + tag_.size() / RowContext::kBytesPerStep);
+      PostingCursor postings = view.index.postings(space, tag_);
+      while ((doc_ = postings.seek(doc_ + 1, work)) != kEndOfDocs &&
+             !is_visible(view.index, view.scope, doc_)) {
+        work.spend(kStepsPerHiddenDocument);
+        if (work.is_spent()) return false;
+      }
+      const DocId witness = std::exchange(doc_, kNoDoc);
+      if (witness == kEndOfDocs) continue;
+      const DueTimes due = view.index.documents().find(witness)->due();
+      answer.earliest_expiry_ms = std::min({answer.earliest_expiry_ms, due.key_ms, due.field_ms});
+      const Cell cell = Cell::of(tag_);
+      if (add_record(records_, {}, {&cell, 1}).empty()) return pipeline_errors::no_memory();
+    }
+    answer.blocks = records_.take_blocks();
+    return true;
+  }
+
+  Request request_;
+  JobOptions options_;
+  RowArena records_;
+  std::optional<uint64_t> changes_;
+  std::string tag_;
+  DocId doc_ = kNoDoc;  // the last hidden document of that tag
+  std::unique_ptr<PartTask> by_document_;
+};
+
+}  // namespace
+
+Job::Job(const Request& request, JobOptions options) {
+  if (options.only_statistics) {
+    task_ = std::make_unique<StatisticsTask>(request);
+  } else if (request.kind == RequestKind::info) {
+    task_ = std::make_unique<InfoTask>();
+  } else if (request.kind == RequestKind::tag_values) {
+    task_ = std::make_unique<TagValuesTask>(request, std::move(options));
+  } else {
+    task_ = make_hit_task(request, std::move(options));
+  }
+}
+
+Job::~Job() = default;
+Job::Job(Job&& other) noexcept = default;
+Job& Job::operator=(Job&& other) noexcept = default;
+
+Result<bool> Job::run(const Index& index, const Scope& scope, const EntryLookup& lookup,
+                      Work& work) {
+  return task_->run({.index = index, .scope = scope, .lookup = lookup}, work);
+}
+
+Partial Job::take() {
+  const std::unique_ptr<PartTask> task = std::move(task_);
+  return std::move(task->answer);
+}
+
+}  // namespace quoris::search

@@ -1,0 +1,170 @@
+#include "search/results/merge.h"
+
+#include <algorithm>
+
+#include "search/aggregate/pipeline.h"
+#include "search/aggregate/record_sorter.h"
+#include "search/results/errors.h"
+#include "search/results/replies.h"
+#include "search/results/request_plan.h"
+
+namespace quoris::search {
+namespace {
+
+// Yields the rows of all parts that lie in the plan's window, in the order of their rank.
+class PartialsStage final : public RowStage {
+ public:
+  PartialsStage(const RequestPlan& plan, std::vector<Partial> partials, QueryMemory* memory)
+      : plan_(plan), sorter_(plan.window.end, memory), lease_(memory) {
+    for (Partial& partial : partials) {
+      position_ += partial.skipped;
+      for (std::string& block : partial.blocks) blocks_.push_back(std::move(block));
+    }
+  }
+
+  Flow pull(CellRow& row, RowContext& context) override {
+    if (!unread_.empty()) {
+      RowRecord record;
+      if (!take_record(unread_, record)) return malformed(context);
+      if (record.is_live && sorter_.wants(record.key)) sorter_.add(record, context);
+      return Flow::again;
+    }
+    if (next_block_ < blocks_.size()) {
+      unread_ = blocks_[next_block_++];
+      context.check_memory(lease_.add(unread_.size()));
+      return Flow::again;
+    }
+    std::optional<std::string_view> cells = sorter_.take(context);
+    if (!cells || position_ >= plan_.window.end) return Flow::stop;
+    if (position_++ < plan_.window.first) return Flow::again;
+    for (const RowInput& input : plan_.inputs) {
+      if (!take_cell(*cells, row[input.column])) return malformed(context);
+    }
+    return cells->empty() ? Flow::pass : malformed(context);
+  }
+
+ private:
+  static Flow malformed(RowContext& context) {
+    context.fail({Errc::corrupt, request_errors::kBadPartial});
+    return Flow::stop;
+  }
+
+  const RequestPlan& plan_;
+  std::vector<std::string> blocks_;
+  size_t next_block_ = 0;
+  std::string_view unread_;
+  RecordSorter sorter_;
+  size_t position_ = 0;
+  MemoryLease lease_;
+};
+
+// The finished rows: records for a cursor, and otherwise the bytes of the reply.
+struct MergedRows {
+  explicit MergedRows(QueryMemory* memory) : records(memory), reply_lease(memory) {}
+
+  size_t count = 0;
+  RowArena records;
+  ByteChain reply;
+  MemoryLease reply_lease;
+};
+
+class OutputStage final : public RowStage {
+ public:
+  OutputStage(const Request& request, resp::Protocol protocol, MergedRows& rows)
+      : request_(request), rows_(rows), writer_(rows.reply, protocol) {
+    for (const ReplyColumn& column : request.plan->columns) name_bytes_ += column.name.size();
+  }
+
+  Flow push(CellRow& row, RowContext& context) override {
+    constexpr size_t kStepsToWriteCell = 8;
+    if (request_.kind == RequestKind::tag_values && !row[0].has_value()) return Flow::stop;
+    size_t bytes = name_bytes_;
+    for (const Cell& cell : row) bytes += cell.bytes.size();
+    context.touch(bytes);
+    context.steps += kStepsToWriteCell * row.size();
+    ++rows_.count;
+    if (request_.cursor) {
+      context.check_memory(!add_record(rows_.records, {}, row).empty());
+    } else if (rows_.count > kResultsMax) {
+      context.fail(request_errors::make(request_errors::kTooManyRows));
+    } else if (context.check_memory(rows_.reply_lease.resize(rows_.reply.memory() + bytes))) {
+      write_result_row(request_, row, writer_);
+    }
+    return Flow::stop;
+  }
+
+ private:
+  const Request& request_;
+  MergedRows& rows_;
+  resp::ReplyWriter writer_;
+  size_t name_bytes_ = 0;
+};
+
+}  // namespace
+
+class Merge::State {
+ public:
+  State(Request asked, std::vector<Partial> partials, const MergeOptions& options)
+      : request(std::move(asked)),
+        rows(options.memory),
+        pipeline(request.plan->width, options.memory) {
+    if (request.kind == RequestKind::info) {
+      resp::ReplyWriter writer(rows.reply, options.protocol);
+      write_index_info(*request.schema, partials, writer);
+      return;
+    }
+    const RequestPlan& plan = *request.plan;
+    for (const Partial& partial : partials) hits += partial.total;
+    hits = std::min(hits, plan.query.nearest.value_or(hits));
+    pipeline.add(std::make_unique<PartialsStage>(plan, std::move(partials), options.memory));
+    for (const PipelineStep& step : plan.steps) pipeline.add(step, options.secret);
+    pipeline.add(std::make_unique<OutputStage>(request, options.protocol, rows));
+  }
+
+  // Returns the rows that the last GROUPBY or FILTER has yielded, or else the hits.
+  [[nodiscard]] uint64_t total() const {
+    const std::vector<PipelineStep>& steps = request.plan->steps;
+    for (size_t stage = steps.size(); stage > 0; --stage) {
+      const PipelineStep& step = steps[stage - 1];
+      const auto* expression = std::get_if<ExpressionStep>(&step);
+      if (std::holds_alternative<GroupStep>(step) ||
+          (expression != nullptr && !expression->column)) {
+        return pipeline.rows_into(stage + 1);
+      }
+    }
+    return hits;
+  }
+
+  Request request;
+  MergedRows rows;
+  Pipeline pipeline;
+  uint64_t hits = 0;
+};
+
+Merge::Merge(const Request& request, std::vector<Partial> partials, const MergeOptions& options)
+    : state_(std::make_unique<State>(request, std::move(partials), options)) {}
+
+Merge::~Merge() = default;
+Merge::Merge(Merge&& other) noexcept = default;
+Merge& Merge::operator=(Merge&& other) noexcept = default;
+
+Result<bool> Merge::run(Work& work) { return state_->pipeline.run(work); }
+
+void Merge::write(resp::ReplyWriter& reply) {
+  const Request& request = state_->request;
+  QUORIS_ASSERT(!request.cursor);
+  const bool has_rows = request.kind != RequestKind::info;
+  if (has_rows) write_result_header(request, state_->total(), state_->rows.count, reply);
+  reply.out().splice(std::move(state_->rows.reply));
+  if (has_rows) write_result_trailer(request, state_->total(), reply);
+}
+
+CursorRows Merge::take_rows() {
+  QUORIS_ASSERT(state_->request.cursor.has_value());
+  return {.request = state_->request,
+          .blocks = state_->rows.records.take_blocks(),
+          .count = state_->rows.count,
+          .lease = state_->rows.records.take_lease()};
+}
+
+}  // namespace quoris::search

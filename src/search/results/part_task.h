@@ -1,0 +1,30 @@
+// PartTask: the work of a Job for one kind of request.
+#pragma once
+
+#include <memory>
+
+#include "search/results/job.h"
+
+namespace quoris::search {
+
+// The arguments of one slice.
+struct PartView {
+  const Index& index;
+  const Scope& scope;
+  const EntryLookup& lookup;
+};
+
+class PartTask {
+ public:
+  virtual ~PartTask() = default;
+
+  // Returns true when it has completed `answer`.
+  [[nodiscard]] virtual Result<bool> run(const PartView& view, Work& work) = 0;
+
+  Partial answer;
+};
+
+// Counts the query's hits, and copies the rows that the merge may need.
+[[nodiscard]] std::unique_ptr<PartTask> make_hit_task(const Request& request, JobOptions options);
+
+}  // namespace quoris::search
