@@ -185,14 +185,11 @@ class Parser {
   Operand comparison(std::string_view name) {
     for (const std::string_view sign : {"==", "!=", "<=", ">=", "<", ">"}) {
       if (!lexer().accept_bytes(sign)) continue;
-      const Bound bound{.value = reader_.take_bound().value,
-                        .is_excluded = sign.size() == 1 || sign == "!="};
-      if (sign == "!=") {
-        return builder_.combine(NodeKind::any_of, {builder_.range(name, kLowest, bound),
-                                                   builder_.range(name, bound, kHighest)});
-      }
-      return builder_.range(name, sign[0] == '<' ? kLowest : bound,
-                            sign[0] == '>' ? kHighest : bound);
+      const Bound bound{.value = reader_.take_bound().value, .is_excluded = sign.size() == 1};
+      const Operand range =
+          builder_.range(name, sign[0] == '<' ? kLowest : bound, sign[0] == '>' ? kHighest : bound);
+      // `!=` also matches the documents that lack the field.
+      return sign == "!=" ? builder_.combine(NodeKind::negation, {range}) : range;
     }
     return std::nullopt;
   }

@@ -73,7 +73,7 @@ TEST_CASE("query parser: each kind of clause finds its documents", "[search]") {
       {"ismissing(@g)", "c"},
       {"@n:[.5 (7]", "a"},
       {"@n:[-$two]", "b"},
-      {"@n!=7", "a b"},
+      {"@n!=7", "a b d"},
       {"(@n>=$two)|@n<-1", "b c"},
       {"@at:[1.1 50 10 KM]", "a"},
       {"@unknown:red | @n:{7} | @g:[1 2]", ""},
