@@ -132,6 +132,22 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: the replicas of this node are not in sync yet. Wait. `CLUSTER PLAN` shows the progress.
+      - alert: QuorisIndexesLoading
+        expr: >-
+          quoris_condition{name="indexes-loading"}
+        for: 60m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: the node is building its search indexes after a start. Wait. `INFO search` shows the progress.
+      - alert: QuorisIndexFailed
+        expr: >-
+          quoris_condition{name="index-failed"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: a search index does not fit into memory, so its queries fail. Add memory or delete keys, and the build starts again. Or drop the index.
       - alert: QuorisNewcomerWaiting
         expr: >-
           quoris_condition{name="newcomer-waiting"}

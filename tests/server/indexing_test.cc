@@ -75,7 +75,8 @@ TEST_CASE("indexing: a query sees the writes before it in its pipeline", "[serve
     const std::string replies = run(fmt::format("{}\nFT.SEARCH i word NOCONTENT", write));
     return replies.substr(replies.find('*'));
   };
-  CHECK(after("HSET d:1 t word") == "*2 :1 $3 d:1");
+  // RENAME copies a small value, but moves a large one.
+  CHECK(after("HSET d:1 t word pad " + std::string(20'000, 'x')) == "*2 :1 $3 d:1");
   CHECK(after("RENAME d:1 elsewhere") == "*1 :0");
   CHECK(after("COPY elsewhere d:2") == "*2 :1 $3 d:2");
   CHECK(after("SET d:2 word") == "*1 :0");
