@@ -74,11 +74,13 @@ void CursorTable::write_page(Cursor& cursor, uint64_t id, size_t total, resp::Re
   // A page is written in one step, so it ends early when it has reached this size.
   constexpr size_t kPageBytesMax = 2 << 20;
   CursorRows& rows = cursor.rows;
+  const size_t wanted = rows.request.cursor->count;
+  const size_t bytes_max = wanted == SIZE_MAX ? SIZE_MAX : kPageBytesMax;
   ByteChain page;
   resp::ReplyWriter writer(page, reply.protocol());
   CellRow row;
   size_t written = 0;
-  while (rows.count > 0 && written < rows.request.cursor->count && page.size() < kPageBytesMax) {
+  while (rows.count > 0 && written < wanted && page.size() < bytes_max) {
     std::string& block = rows.blocks[cursor.block];
     std::string_view unread = std::string_view(block).substr(cursor.offset);
     RowRecord record;

@@ -3,6 +3,7 @@
 // A hit that is removed or expires meanwhile is cancelled. So the rows are always all hits before the
 // cutoff. If too few are left at the end, the task starts over with a larger heap.
 #include <algorithm>
+#include <bit>
 #include <deque>
 
 #include "search/index/index.h"
@@ -25,6 +26,8 @@ class HitTask final : public PartTask {
         lease_(options_.memory) {}
 
   Result<bool> run(const PartView& view, Work& work) override {
+    // To outrun the writers, a slice takes two more hits for each write during the pause.
+    size_t extra_hits = removals_ == nullptr ? 0 : 2 * (view.index.changes() - changes_);
     if (removals_ == nullptr) {
       clear(view);
       expired_.at_ms = view.scope.now_ms;
@@ -35,7 +38,9 @@ class HitTask final : public PartTask {
       advance(view, work);
       work.spend(std::exchange(context_.row.steps, 0));
       if (context_.row.error) return *context_.row.error;
-      if (work.is_spent() && !must_finish()) break;
+      if (!work.is_spent() || must_finish()) continue;
+      if (attempt_.next_hit == hits_.size() || extra_hits == 0) break;
+      --extra_hits;
     }
     if (is_done_) return true;
     if (removals_ == nullptr) removals_ = view.index.watch_removals();
