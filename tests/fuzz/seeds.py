@@ -50,6 +50,13 @@ HTTP_REQUESTS = (
     b'Content-Length: 19\r\n\r\n{"value":1,"ttl":2}',
     b"POST /commands HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
     b'8;a="b"\r\n["EVAL",\r\n5\r\n"",0]\r\n0\r\nTrailer: t\r\n\r\n')
+# Lines are the arguments of FT.AGGREGATE, for search_results_fuzz.cc.
+PIPELINE_INPUTS = (
+    b"APPLY\nformat('%s-%%',substr(upper(@g),1,-1))\nAS\nx\nFILTER\n!exists(@n)||-@n^2%3<=1e3",
+    b"APPLY\nsplit(@g)\nAS\nx\nGROUPBY\n2\n@x\n@n\nREDUCE\nTOLIST\n1\n@x\nREDUCE\nSTDDEV\n1\nn",
+    b"LOAD\n*\nAPPLY\ntimefmt(month(@n))\nSORTBY\n3\n@g\nDESC\n@n\nLIMIT\n1\n2\nWITHCURSOR",
+    b"GROUPBY\n0\nREDUCE\nFIRST_VALUE\n3\n@g\nBY\n@n\nAS\nf\nFILTER\ncontains(@f,'a')&&1",
+)
 # The first byte selects the dialect and options of search_query_fuzz.cc.
 QUERY_INPUTS = (
     b'\0@t|u:red fox|"an owl" -(ju* ~*mp*) %%elan%%', b"\0@g:{new york|x\\-1} @n:[(1 +inf]",
@@ -151,6 +158,8 @@ def main(folder):
         seeds.add("types_json_fuzz", content)
     for content in QUERY_INPUTS:
         seeds.add("search_query_fuzz", content)
+    for content in PIPELINE_INPUTS:
+        seeds.add("search_results_fuzz", content)
     for content in SCRIPT_INPUTS:
         seeds.add("script_libraries_fuzz", content)
     for request in HTTP_REQUESTS:
