@@ -35,7 +35,7 @@ std::vector<const store::Entry*> covered_entries(store::Store& store,
 }  // namespace
 
 void IndexChecker::on_turn(Machine& machine) {
-  constexpr uint64_t kIntervalUs = 400'000;
+  constexpr uint64_t kIntervalUs = 1'500'000;
   uint64_t& due_us = due_us_[machine.index()];
   if (world().now_us() < due_us || !can_have_indexes(machine)) return;
   due_us = world().now_us() + kIntervalUs;

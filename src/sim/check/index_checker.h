@@ -1,6 +1,6 @@
 // IndexChecker: each built index of each node equals one that is built afresh from the node's keys.
 //
-// It looks at a node a few times a second, between two turns. Keys that are marked as changed may
+// It looks at a node every 1.5 s, between two turns. Keys that are marked as changed may
 // differ then. At rest, no key may differ, and no index is still building.
 #pragma once
 

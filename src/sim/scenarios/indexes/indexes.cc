@@ -327,6 +327,7 @@ class IndexesScenario final : public TransactionScenario {
 
 void configure_indexes(SimRng& /*rng*/, SimOptions& options) {
   options.settings.emplace_back("script-memory-limit", "2mb");
+  options.think_us *= 4;  // leaves more of the CPU to this scenario
 }
 
 }  // namespace
