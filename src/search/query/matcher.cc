@@ -149,6 +149,19 @@ bool is_visible(const Index& index, const Scope& scope, DocId doc) {
   return matching::find_visible(index, scope, doc) != nullptr;
 }
 
+DocumentTotals totals_of_slots(const DocumentTable& documents, const Scope& scope, Work& work) {
+  constexpr size_t kSlotsPerStep = 8;
+  if (scope.slots.empty()) return documents.totals();
+  DocumentTotals totals;
+  const size_t count = scope.slots.size();
+  for (size_t first = 0, end = 0; first < count; first = ++end) {
+    while (end < count && scope.slots[end]) ++end;
+    if (end > first) totals += documents.totals(first, end);
+  }
+  work.spend(count / kSlotsPerStep);
+  return totals;
+}
+
 Matcher::Matcher(const Query& query, Scorer scorer, std::optional<Statistics> statistics)
     : state_(std::make_unique<State>(query, scorer, std::move(statistics))) {}
 

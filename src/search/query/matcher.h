@@ -20,7 +20,9 @@
 
 namespace quoris::search {
 
+class DocumentTable;
 class Index;
+struct DocumentTotals;
 
 // With `none`, all scores are 0 and cost nothing.
 enum class Scorer : uint8_t { none, bm25 };
@@ -35,6 +37,9 @@ struct Hit {
 
 // Whether the document is still in the index, in scope and unexpired.
 [[nodiscard]] bool is_visible(const Index& index, const Scope& scope, DocId doc);
+
+// Sums the documents in the scope's slots, also the excluded and expired ones.
+[[nodiscard]] DocumentTotals totals_of_slots(const DocumentTable& documents, const Scope& scope, Work& work);
 
 // REQUIRES: all calls pass the same index, which has the query's schema, and the same scope, except
 // that its time may advance. No call follows an error.

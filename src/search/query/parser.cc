@@ -128,6 +128,7 @@ class Parser {
   }
 
   Operand prefixed(NodeKind kind, Under under) {
+    reader_.count_token();
     return builder_.combine(kind, {is_modern_ ? operand() : intersection(under)});
   }
 

@@ -4,6 +4,8 @@
 #include <cmath>
 #include <utility>
 
+#include "search/query/matcher.h"
+
 namespace quoris::search::matching {
 namespace {
 
@@ -14,7 +16,6 @@ constexpr double kPointsPerScore = 0x1p40;
 
 constexpr size_t kStepsPerScore = 4;
 constexpr size_t kStepsPerHiddenKey = 30;
-constexpr size_t kSlotsPerStep = 8;
 
 std::string statistics_key(const TermSource& term) {
   std::string key;
@@ -86,13 +87,7 @@ double Ranking::score(const Schema& schema, Points points) const {
 }
 
 void Ranking::count_slots(const Slice& slice) {
-  const std::vector<bool>& slots = slice.scope.slots;
-  DocumentTotals totals = slots.empty() ? slice.documents().totals() : DocumentTotals();
-  for (size_t first = 0, end = 0; first < slots.size(); first = ++end) {
-    while (end < slots.size() && slots[end]) ++end;
-    if (end > first) totals += slice.documents().totals(first, end);
-  }
-  slice.work.spend(slots.size() / kSlotsPerStep);
+  const DocumentTotals totals = totals_of_slots(slice.documents(), slice.scope, slice.work);
   statistics_.documents = totals.documents;
   statistics_.length = totals.length_units;
   now_ms_ = slice.scope.now_ms;

@@ -1,6 +1,7 @@
 #include "search/query/reader.h"
 
 #include "base/text.h"
+#include "search/limits.h"
 #include "search/query/errors.h"
 
 namespace quoris::search::matching {
@@ -8,6 +9,7 @@ namespace {
 
 // Parsing is not sliced. The limit leaves room for kQueryNodesMax UUIDs.
 constexpr size_t kQueryBytesMax = size_t{4} << 20;
+constexpr size_t kTokensMax = 4 * kQueryNodesMax;
 
 }  // namespace
 
@@ -34,7 +36,12 @@ void Reader::fail_limit(size_t limit, std::string_view what) {
 
 void Reader::fail_at(const Token& token) { fail(lexer.syntax_error(token)); }
 
+void Reader::count_token() {
+  if (++tokens_ > kTokensMax) fail_limit(kTokensMax, "tokens");
+}
+
 void Reader::expect(std::string_view symbol) {
+  count_token();
   if (!lexer.accept(symbol)) fail_at(lexer.peek());
 }
 
@@ -45,12 +52,14 @@ Token Reader::expect(TokenKind kind) {
 }
 
 std::string Reader::text_of(const Token& token) {
+  count_token();
   if (token.kind == TokenKind::parameter) return std::string(parameter(token, token.text));
   if (token.kind != TokenKind::wildcard) return unescape(token.text);
   return std::string(token.text.starts_with('$') ? value_of(token) : token.text);
 }
 
 std::string_view Reader::value_of(const Token& argument) {
+  count_token();
   if (argument.text.empty()) fail_at(argument);
   if (!argument.text.starts_with('$')) return argument.text;
   return parameter(argument, argument.text.substr(1));

@@ -33,6 +33,9 @@ class Reader {
   void fail_limit(size_t limit, std::string_view what);
   void fail_at(const Token& token);
 
+  // Bounds the work on what makes no node, such as stop words, parentheses and attributes.
+  void count_token();
+
   void expect(std::string_view symbol);
   [[nodiscard]] Token expect(TokenKind kind);
 
@@ -53,6 +56,7 @@ class Reader {
 
   const QueryOptions& options_;
   size_t bytes_ = 0;
+  size_t tokens_ = 0;
   std::optional<Error> error_;
 };
 

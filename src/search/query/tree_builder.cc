@@ -213,6 +213,7 @@ Operand TreeBuilder::phrase(const Token& token, const FieldMask& fields) {
   std::vector<Operand> words;
   std::string each;
   for (Tokenizer tokenizer(token.text); !reader_.error() && tokenizer.next(each);) {
+    reader_.count_token();
     if (!is_stop_word(schema_, each)) {
       words.emplace_back(word(each, false, fields));
     } else if (options_.dialect == 1 && words.empty()) {

@@ -51,12 +51,7 @@ class InfoTask final : public PartTask {
  private:
   DocumentTotals visible_totals(const DocumentTable& documents, const Scope& scope, Work& work) {
     constexpr size_t kStepsPerHiddenKey = 10;
-    DocumentTotals totals = scope.slots.empty() ? documents.totals() : DocumentTotals();
-    for (size_t first = 0, end = 0; first < scope.slots.size(); first = ++end) {
-      while (end < scope.slots.size() && scope.slots[end]) ++end;
-      if (end > first) totals += documents.totals(first, end);
-    }
-    work.spend(scope.slots.size() / 8);
+    DocumentTotals totals = totals_of_slots(documents, scope, work);
     const auto hide = [&](const Document& document) {
       work.spend(kStepsPerHiddenKey);
       if (scope.slots.empty() || scope.slots[raw(document.slot())])
