@@ -39,7 +39,8 @@ struct Hit {
 [[nodiscard]] bool is_visible(const Index& index, const Scope& scope, DocId doc);
 
 // Sums the documents in the scope's slots, also the excluded and expired ones.
-[[nodiscard]] DocumentTotals totals_of_slots(const DocumentTable& documents, const Scope& scope, Work& work);
+[[nodiscard]] DocumentTotals totals_of_slots(const DocumentTable& documents, const Scope& scope,
+                                             Work& work);
 
 // REQUIRES: all calls pass the same index, which has the query's schema, and the same scope, except
 // that its time may advance. No call follows an error.

@@ -123,7 +123,7 @@ TEST_CASE("query parser: a query beyond a limit fails", "[search]") {
   CHECK(f.in_both_dialects(deepest) == "d");
   CHECK(f.in_both_dialects("-" + deepest) == "Query is too large: more than 128 levels of nesting");
   CHECK_THAT(f.keys(F::times(10'000, "@t:")), Catch::EndsWith("nesting"));
-  CHECK_THAT(f.keys("\"" + F::times(kQueryNodesMax, "x ") + "\""), Catch::EndsWith("operators"));
+  CHECK_THAT(f.keys("@t:\"" + F::times(kQueryNodesMax, "x ") + "\""), Catch::EndsWith("operators"));
   CHECK_THAT(f.keys("*=>[KNN 1000001 @v $q]"), Catch::EndsWith("neighbors"));
   CHECK_THAT(f.keys("@g:{" + F::times(4 * kQueryNodesMax, "a ") + "}"), Catch::EndsWith("tokens"));
   f.options.params["large"] = std::string(1 << 20, 'x');
