@@ -93,6 +93,8 @@ MARKS = {
         "test_clients_search.*.test_redisvl",
         "test_clients_search.OnOneNode.*",
         "test_clients_search.Sharded.*",
+        "test_search_random.OnePartition.*",
+        "test_search_random.Sharded.test_json",
         "test_declared_settings.*.test_a_standby_*",
         "test_cluster_any.Owing.test_two_nodes_*",
         "test_cluster_bootstrap.SameSeeds.test_wiped_seeds*",
