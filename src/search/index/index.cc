@@ -11,7 +11,7 @@
 namespace quoris::search {
 namespace {
 
-constexpr size_t kStepsToFindDocument = 40;
+constexpr size_t kStepsToFindDocumentByKey = 40;
 constexpr size_t kStepsToChangeDocument = 80;
 constexpr size_t kStepsToChangeNumber = 60;
 constexpr size_t kStepsToChangeVector = 100;
@@ -55,7 +55,7 @@ Index::~Index() = default;
 bool Index::put(const store::Entry& entry, Work& work, int64_t over_ms) {
   const std::optional<DueTimes> due = readers_->fields.due_times(entry, over_ms, work);
   if (!due) return remove(entry.key(), work);
-  work.spend(kStepsToFindDocument);
+  work.spend(kStepsToFindDocumentByKey);
   if (const Document* old = documents_.find_any(entry.key())) {
     if (old->version() == entry.version() && old->due() == *due) return false;
     erase(*old, work);
@@ -66,7 +66,7 @@ bool Index::put(const store::Entry& entry, Work& work, int64_t over_ms) {
 }
 
 bool Index::remove(std::string_view key, Work& work) {
-  work.spend(kStepsToFindDocument);
+  work.spend(kStepsToFindDocumentByKey);
   const Document* old = documents_.find_any(key);
   if (old == nullptr) return false;
   erase(*old, work);

@@ -1,6 +1,6 @@
 // NumberIndex: the values of a NUMERIC field, or the geohashes of a GEO field.
 //
-// Each value is stored twice: by document for wide ranges and sorting, and by value for narrow ones.
+// Each value is stored by document for wide ranges and sorting, and by value for narrow ones.
 #pragma once
 
 #include <cmath>
@@ -45,7 +45,7 @@ class NumberIndex {
     DocId doc = kNoDoc;
   };
 
-  // Bounds of the values in a run of ids. They let a scan skip most of a field that grows with time.
+  // Bounds of the values in a run of ids. A scan skips most of a field that grows with time.
   struct Zone {
     double min = std::numeric_limits<double>::infinity();
     double max = -std::numeric_limits<double>::infinity();

@@ -1,6 +1,6 @@
 // RangeCursor: finds the documents that have a number in a range, or a place in a circle.
 //
-// It scans the field in id order. If the range is narrow, it collects and sorts the range's ids once
+// It scans the field in id order. If the range is narrow, it collects and sorts its ids once
 // the scan has cost about as much as that. It stays valid while the index changes.
 #pragma once
 
