@@ -8,8 +8,10 @@
 #include "base/disk.h"
 #include "persistence/paths.h"
 #include "search/vector/graph_cache.h"
+#include "search/vector/vector_index.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/disk_space.h"
+#include "server/storage/indexing.h"
 #include "server/storage/storage.h"
 
 namespace quoris::server {
@@ -17,11 +19,17 @@ namespace {
 
 constexpr std::string_view kGraphCacheName = "graphs.cache";
 constexpr size_t kGraphCacheReadBytes = size_t{256} << 10;
+constexpr uint64_t kGraphCacheRetryUs = 20'000;
 
 std::string unfinished_cache_path(const std::string& path) { return path + ".tmp"; }
 
 // Returns nothing while the indexes have yet to use the cache that was loaded.
-std::optional<std::vector<search::NamedGraph>> graphs_to_cache(Storage&) { return std::nullopt; }
+std::optional<std::vector<search::NamedGraph>> graphs_to_cache(Storage& storage) {
+  auto graphs = storage.indexing().engine().graphs();
+  const auto is_restoring = [](const search::NamedGraph& one) { return one.index->is_restoring(); };
+  if (graphs && std::ranges::any_of(*graphs, is_restoring)) return std::nullopt;
+  return graphs;
+}
 
 }  // namespace
 
@@ -90,6 +98,7 @@ bool GraphCacheFile::read_step() {
 }
 
 void GraphCacheFile::end_loading() {
+  storage_.indexing().engine().load(input_->reader.take());
   input_.reset();
   Disk& disk = runtime_.env().disk;
   const std::string unfinished = unfinished_cache_path(path());
@@ -120,17 +129,19 @@ bool GraphCacheFile::give_way() {
   return !disk.is_lost(path(), 0) && disk.remove(path()).has_value();
 }
 
-void GraphCacheFile::schedule_slice() {
-  TimeShare::schedule(runtime_.env(), 0, [self = self_.ref()](const TimeShare& share) {
+void GraphCacheFile::schedule_slice(uint64_t pause_us) {
+  TimeShare::schedule(runtime_.env(), pause_us, [self = self_.ref()](const TimeShare& share) {
     if (GraphCacheFile* const file = self.get()) file->slice(share);
   });
 }
 
 void GraphCacheFile::slice(const TimeShare& share) {
-  const auto graphs = graphs_to_cache(storage_).value_or(std::vector<search::NamedGraph>());
+  const auto graphs = graphs_to_cache(storage_);
+  // FT.ALTER is moving links to a new index. A stopping node may never finish that.
+  if (!graphs && !runtime_.is_stopping()) return schedule_slice(kGraphCacheRetryUs);
   do {
     search::Work work(search::kStepsPerMs);
-    output_->is_complete = output_->writer.write(graphs, output_->bytes, work);
+    output_->is_complete = !graphs || output_->writer.write(*graphs, output_->bytes, work);
   } while (!output_->is_complete && share.is_left());
   Disk& disk = runtime_.env().disk;
   disk.submit(

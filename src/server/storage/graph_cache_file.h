@@ -42,7 +42,7 @@ class GraphCacheFile {
   struct Output;
 
   [[nodiscard]] std::string path() const;
-  void schedule_slice();
+  void schedule_slice(uint64_t pause_us = 0);
   void slice(const TimeShare& share);
   void conclude(const Status& status);
 
