@@ -24,6 +24,9 @@ OURS_ALONE |= {f"bf.{name}" for name in """
 OURS_ALONE |= {f"json.{name}" for name in """
     arrappend arrindex arrinsert arrlen arrpop arrtrim clear debug del forget get merge mget mset
     numincrby nummultby numpowby objkeys objlen resp set strappend strlen toggle type""".split()}
+OURS_ALONE |= {f"ft.{name}" for name in """
+    aggregate aliasadd aliasdel aliasupdate alter config create cursor drop dropindex info search
+    tagvals _aliasaddifnx _aliasdelifx _alterifnx _createifnx _dropifx _dropindexifx _list""".split()}
 
 # The first takes a node here, for it is about Raft's leader; the others have options of later
 # versions.

@@ -1,7 +1,7 @@
 """Replies in which Quoris follows Redis 7.2 and later, made comparable with those of Redis 7.0.
 
 Scores are shorter, XINFO and ACL LOG have more fields, and HELLO names another version. HELLO and
-ACL CAT also name the JSON and Bloom modules, which the oracles lack. compare.py applies this to
+ACL CAT also name the built-in modules, which the oracles lack. compare.py applies this to
 replies that differ; everything else in them must still agree.
 """
 
@@ -14,7 +14,7 @@ from support.resp import Reply, parse
 MAPS = (b"%", b"|")
 GROWN_FIELDS = ([b"name", b"pending"], [b"name", b"seen-time"], [b"length", b"radix-tree-keys"],
                 [b"count", b"reason"])
-MODULES = {b"ReJSON": b"json", b"bf": b"bloom"}  # with their ACL categories
+MODULES = {b"ReJSON": b"json", b"bf": b"bloom", b"search": b"search"}  # with their ACL categories
 SCORE = re.compile(rb"-?\d+(\.\d+)?(e[-+]\d+)?")
 
 

@@ -158,6 +158,24 @@ class AnyLayout:
             self.assertEqual(client.call("MOVE", key, DATABASES[1]), 1)
             return logged() - before
 
+    def test_an_index_needs_the_last_upgrade_and_a_new_format(self):
+        create = "FT.CREATE index SCHEMA tag TAG".split()
+        cluster = self.older_cluster(3)
+        first = cluster.nodes[0]
+        self.restart_as(cluster, first, QUORIS)
+        self.assertIn("release 0.5.0", first.reply(*create))
+        for node in cluster.nodes[1:]:
+            self.restart_as(cluster, node, QUORIS)
+        cluster.wait(lambda: "OK" in first.reply(*create), "all upgrades are known", KNOWN_S)
+        primary = cluster.sequencer()
+        newcomer = cluster.add(seeds=[primary.cluster_address])
+        newcomer.binary = self.older
+        newcomer.begin()
+        cluster.wait(lambda: "data format 12" in newcomer.output(), "it is refused", JOIN_S)
+        self.assertEqual(primary.terminate(), 0)
+        primary.binary = self.older
+        self.assertIn("format 12", primary.run_to_the_end()[1])
+
     def test_move_needs_a_new_format_only_after_the_last_upgrade(self):
         cluster = self.older_cluster(3)
         *upgraded, last = cluster.nodes

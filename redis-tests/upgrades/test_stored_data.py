@@ -11,6 +11,7 @@ import unittest
 
 from support.cluster import JOIN_S, ClusterTest
 from support.datasets.contents import contents
+from support.datasets.indexes import indexes_of
 from support.datasets.stored_data import BESIDE, USERS_FILE, found_beside, unpack
 from support.datasets.stream_data import ADDS, IDS
 from support.following import RawFollower
@@ -71,6 +72,12 @@ class StoredData(ClusterTest):
 
     def test_a_node_alone_of_format_11(self):
         self.check_alone("format11-alone", more_keys_than=5)
+
+    def test_a_node_alone_of_format_12(self):
+        folder, wanted = self.unpacked("format12-alone")
+        server = start_quoris("--dir", os.path.join(folder, "data"), "--appendonly", "yes")
+        self.addCleanup(server.stop)
+        self.assertEqual(indexes_of(server), wanted)
 
     def check_alone(self, name, *arguments, more_keys_than=250):
         folder, wanted = self.unpacked(name)

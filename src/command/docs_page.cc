@@ -38,12 +38,12 @@ constexpr auto kGroupTitles = std::to_array<GroupTitle>({
 });
 static_assert(kGroupTitles.size() == static_cast<size_t>(CommandGroup::module) + 1);
 
-std::string_view routing_text(Routing routing) {
-  switch (routing) {
+std::string_view routing_text(const CommandSpec& row) {
+  switch (row.routing) {
     case Routing::node_local:
       return "this node";
     case Routing::one_slot:
-      return "one slot";
+      return row.group == CommandGroup::search ? "all slots" : "one slot";
     case Routing::scattered:
       return "all slots";
   }
@@ -77,7 +77,7 @@ void append_row(const Command& command, CommandGroup group, const BuiltinModule*
   page += "| `" + cell(syntax_line(command)) + "` | " + cell(row.summary);
   if (!row.replaced_by.empty())
     page += " Use " + cell(without_marks(row.replaced_by)) + " instead.";
-  page += " | " + std::string(row.since) + " | " + std::string(routing_text(row.routing)) + " |\n";
+  page += " | " + std::string(row.since) + " | " + std::string(routing_text(row)) + " |\n";
 }
 
 // `owner` is null except for the commands of a module.

@@ -54,6 +54,7 @@ class RowChecks {
       {"geohash", "arity is what the argument tree says"},
       {"geopos", "arity is what the argument tree says"},
       {"json.merge", "arity is open as the argument tree is"},
+      {"ft.config", "arity is open as the argument tree is"},
       {"psync", "arity is open as the argument tree is"},
       {"migrate", "a pure token has its token"},
       {"migrate", "commands with keys follow them"},
@@ -192,7 +193,9 @@ class RowChecks {
   void check_routing() {
     const bool by_spec = !row().keys.empty() && row().keys[0].begin != KeySpec::Begin::unknown;
     expect(!by_spec || row().routing != Routing::node_local, "commands with keys follow them");
-    expect(row().routing != Routing::one_slot || by_spec, "one slot needs a key");
+    // A search command begins at partition 0, which has the definitions.
+    const bool has_partition = by_spec || row().group == CommandGroup::search;
+    expect(row().routing != Routing::one_slot || has_partition, "one slot needs a key");
   }
 
   const Command* command_ = nullptr;

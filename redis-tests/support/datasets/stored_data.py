@@ -10,7 +10,7 @@ log has rename mutations, `json` that of a node with JSON documents and Bloom fi
 `installation` that of a member that was killed while it installed a resync from a file,
 `unsplit` and `split` those of a growable cluster before and after its split, `journal` and
 `journals` those of a node and of a sharded cluster that have a follower, `key_moves` that of a node
-whose log has move_key mutations.
+whose log has move_key mutations, `indexes` that of a node with search indexes.
 It is run once for each format, with the last program that wrote it: what lies in
 tests/data stays as it is, for ever. An archive holds the directories and what clients found in
 them, as a Python literal.
@@ -29,6 +29,7 @@ from support import cluster
 from support.datasets.all_types import FAR_MS, fill
 from support.datasets.contents import contents
 from support.datasets.expiring_fields import fill as fill_fields
+from support.datasets.indexes import change_indexes, create_indexes, indexes_of
 from support.datasets.json_data import change_values, create_values
 from support.datasets.stream_data import write_producers
 from support.fixtures.saving import saves_nothing
@@ -357,6 +358,18 @@ def make_json(program, name):
         server.stop()
 
 
+def make_indexes(program, name):
+    """The snapshot has definitions, and the log changes them."""
+    server = Server(program, "--appendonly", "yes", "--appendfsync", "always")
+    try:
+        create_indexes(server)
+        save(server.client())
+        change_indexes(server)
+        pack_killed(server, name, indexes_of(server))
+    finally:
+        server.stop()
+
+
 def fill_journal(server):
     """Writes several chunks, around a snapshot. Returns the keys and what a follower has read."""
     follower = RawFollower(server)
@@ -400,7 +413,7 @@ MAKERS = {"alone": make_alone, "members": make_members, "transaction": make_tran
           "producers": make_producers, "renames": make_renames, "json": make_json,
           "installation": make_installation, "unsplit": make_growable,
           "journal": make_journal, "journals": make_journals, "key_moves": make_key_moves,
-          "split": functools.partial(make_growable, splits=True)}
+          "indexes": make_indexes, "split": functools.partial(make_growable, splits=True)}
 
 if __name__ == "__main__":
     if len(sys.argv) != 4 or sys.argv[2] not in MAKERS:
