@@ -31,7 +31,7 @@ Result<bool> Proximity::test(const Node& node, DocId doc, size_t offset, Work& w
     runs_.push_back({.at = begin, .end = positions_.size()});
   }
   if (runs_.size() < 2) return true;
-  return node.in_order ? has_ordered_match(node.slop) : has_unordered_match(node.slop);
+  return node.in_order ? has_ordered_match(node) : has_unordered_match(node.slop);
 }
 
 void Proximity::gather(NodeIndex index, DocId doc, size_t offset, Work& work) {
@@ -52,18 +52,19 @@ void Proximity::gather(NodeIndex index, DocId doc, size_t offset, Work& work) {
 }
 
 // From each position of the first child, it takes the earliest possible one of each other child.
-bool Proximity::has_ordered_match(int64_t slop) {
+bool Proximity::has_ordered_match(const Node& node) {
   for (bool is_first = true; runs_[0].at < runs_[0].end; ++runs_[0].at, is_first = false) {
     for (size_t i = 1; i < runs_.size(); ++i) {
-      const Occurrence previous = positions_[runs_[i - 1].at];
+      Occurrence earliest = positions_[runs_[i - 1].at];
+      if (node.is_phrase) ++earliest.position;
       Run& run = runs_[i];
       // If this child stays, so do all after it.
-      if (!is_first && positions_[run.at] > previous) break;
-      while (positions_[run.at] <= previous) {
+      if (!is_first && positions_[run.at] >= earliest) break;
+      while (positions_[run.at] < earliest) {
         if (++run.at == run.end) return false;
       }
     }
-    if (is_close(positions_[runs_[0].at], positions_[runs_.back().at], slop)) return true;
+    if (is_close(positions_[runs_[0].at], positions_[runs_.back().at], node.slop)) return true;
   }
   return false;
 }

@@ -29,7 +29,7 @@ class Proximity {
   };
 
   void gather(NodeIndex index, DocId doc, size_t offset, Work& work);
-  [[nodiscard]] bool has_ordered_match(int64_t slop);
+  [[nodiscard]] bool has_ordered_match(const Node& node);
   [[nodiscard]] bool has_unordered_match(int64_t slop);
   [[nodiscard]] bool is_close(Occurrence first, Occurrence last, int64_t slop) const;
 

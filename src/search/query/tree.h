@@ -56,6 +56,8 @@ struct Node {
   // all_of: how many other words may lie between the children's, or negative for any number.
   int64_t slop = -1;
   bool in_order = false;
+  // Only in a phrase does a repeated word need a second occurrence.
+  bool is_phrase = false;
 
   // In a finished tree it includes the weights of the node's ancestors.
   double weight = 1;

@@ -225,6 +225,7 @@ Operand TreeBuilder::phrase(const Token& token, const FieldMask& fields) {
   if (!all) return add({});
   tree_.nodes[*all].slop = 0;
   tree_.nodes[*all].in_order = true;
+  tree_.nodes[*all].is_phrase = true;
   return all;
 }
 

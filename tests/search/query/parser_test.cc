@@ -66,6 +66,8 @@ TEST_CASE("query parser: each kind of clause finds its documents", "[search]") {
       {"%ofx%", ""},
       {"%%ofx%%", "a b d"},
       {"(red fox)=>{$slop: 0; $inorder: true;}", "a"},
+      {"(owl owl)=>{$slop: 0; $inorder: true}", "d"},
+      {"\"owl owl\"", ""},
       {"$word", ""},
       {"@g:{ new york | 1.5 }", "a d"},
       {"@g:{$tag|the}", "a d"},
