@@ -1,7 +1,8 @@
 // Cell: one value of a row. It owns nothing; its bytes lie in a record, an entry or an arena.
 //
-// Packed, a cell is its kind's byte, followed for a number by 8 little-endian bytes, and for a string
-// or a list by a varint length and the bytes. A list's bytes are packed cells, none of them a list.
+// Packed, a cell is its kind's byte, followed for a number by 8 little-endian bytes, and for a
+// string or a list by a varint length and the bytes. A list's bytes are packed cells, none of them
+// a list.
 #pragma once
 
 #include <array>

@@ -10,6 +10,7 @@
 #include <limits>
 
 #include "base/text.h"
+#include "base/units.h"
 #include "search/limits.h"
 #include "search/text/analyzer.h"
 
@@ -18,8 +19,6 @@ namespace row_functions {
 namespace {
 
 using Cells = std::span<const Cell>;
-
-constexpr int kSecondsPerDay = 86'400;
 
 double real(Cells in) {
   return in[0].to_number().value_or(std::numeric_limits<double>::quiet_NaN());
@@ -177,7 +176,7 @@ Cell round_time(Cells in, RowContext& /*context*/) {
 Cell round_to_month(Cells in, RowContext& context) {
   const Cell day = round_time<kSecondsPerDay>(in, context);
   if (!day.has_value()) return day;
-  return Cell::of(day.number - (calendar_of(day.number).tm_mday - 1) * kSecondsPerDay);
+  return Cell::of(day.number - (calendar_of(day.number).tm_mday - 1.0) * kSecondsPerDay);
 }
 
 template <int std::tm::*kPart, int kAdded = 0>

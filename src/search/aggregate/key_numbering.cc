@@ -7,8 +7,8 @@ namespace quoris::search {
 
 size_t KeyNumbering::number(std::string_view key, RowContext& context) {
   constexpr unsigned kTableBits = 6;
-  constexpr size_t kStepsPerLookup = 10;
-  context.steps += kStepsPerLookup;
+  constexpr size_t kStepsToNumberKey = 10;
+  context.steps += kStepsToNumberKey;
   context.touch(key.size());
   tables_.resize(size_t{1} << kTableBits);
   const uint64_t hash = hash_bytes(key, secret_);

@@ -81,7 +81,7 @@ void Pipeline::add(const PipelineStep& step, HashSecret secret) {
 }
 
 Result<bool> Pipeline::run(Work& work) {
-  constexpr size_t kStepsPerStage = 3;
+  constexpr size_t kStepsPerStage = 5;
   while (source_ < stages_.size()) {
     const bool is_source = at_ == source_;
     if (is_source) {

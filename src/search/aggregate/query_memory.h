@@ -5,15 +5,11 @@
 #include <limits>
 #include <utility>
 
-#include "base/memory_guard.h"
-
 namespace quoris::search {
 
-// It outlives its leases. Its owner may change the limit and the guard at any time.
+// It outlives its leases. Its owner may change the limit at any time.
 struct QueryMemory {
   size_t limit = std::numeric_limits<size_t>::max();
-  // Only has_room() is called, because an eviction would change the index under a query.
-  const MemoryGuard* guard = nullptr;
   size_t used = 0;
 };
 
@@ -40,8 +36,9 @@ class MemoryLease {
   // Returns false, and changes nothing, if the growth does not fit.
   [[nodiscard]] bool resize(size_t bytes) {
     if (memory_ != nullptr) {
-      if (bytes > bytes_ && bytes > kUncheckedBytes && !fits(bytes)) return false;
-      memory_->used += bytes - bytes_;
+      const size_t used = memory_->used - bytes_ + bytes;
+      if (bytes > bytes_ && bytes > kUncheckedBytes && used > memory_->limit) return false;
+      memory_->used = used;
     }
     bytes_ = bytes;
     return true;
@@ -54,14 +51,6 @@ class MemoryLease {
  private:
   // Small queries still work while large ones have taken everything.
   static constexpr size_t kUncheckedBytes = 64 << 10;
-  static constexpr size_t kBytesPerGuardCall = 1 << 20;
-
-  [[nodiscard]] bool fits(size_t bytes) const {
-    const size_t growth = bytes - bytes_;
-    if (memory_->used + growth > memory_->limit) return false;
-    return memory_->guard == nullptr || bytes / kBytesPerGuardCall == bytes_ / kBytesPerGuardCall ||
-           memory_->guard->has_room(growth + kBytesPerGuardCall);
-  }
 
   QueryMemory* memory_ = nullptr;
   size_t bytes_ = 0;

@@ -1,5 +1,5 @@
-// RecordSorter: sorts records by their keys without one long step. It sorts short runs as they fill,
-// and merges them as records are taken.
+// RecordSorter: sorts records by their keys without one long step. It sorts short runs as they
+// fill, and merges them as records are taken.
 #pragma once
 
 #include <cstddef>

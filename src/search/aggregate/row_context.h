@@ -1,4 +1,5 @@
-// RowContext: the scratch memory, the count of work and the first error of code that computes cells.
+// RowContext: the scratch memory, the count of work and the first error of code that computes
+// cells.
 #pragma once
 
 #include <cstddef>

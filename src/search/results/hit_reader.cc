@@ -43,9 +43,9 @@ Cell HitReader::read(const CellSource& source) {
 }
 
 const Document& HitReader::document() {
-  constexpr size_t kStepsToFindDocument = 4;
+  constexpr size_t kStepsToFindHit = 4;
   if (document_ == nullptr) {
-    context_.row.steps += kStepsToFindDocument;
+    context_.row.steps += kStepsToFindHit;
     document_ = view_.index.documents().find(hit_.doc);
     QUORIS_ASSERT(document_ != nullptr);
   }

@@ -1,7 +1,7 @@
-// The first pass over the hits keeps the best ones in a heap. They are then copied, and the worst of
-// them becomes the cutoff: a document that is written later is copied at once if it ranks before it.
-// A hit that is removed or expires meanwhile is cancelled. So the rows are always all hits before the
-// cutoff. If too few are left at the end, the task starts over with a larger heap.
+// The first pass over the hits keeps the best ones in a heap. They are then copied, and the worst
+// of them becomes the cutoff: a document that is written later is copied at once if it ranks before
+// it. A hit that is removed or expires meanwhile is cancelled. So the rows are always all hits
+// before the cutoff. If too few are left at the end, the task starts over with a larger heap.
 #include <algorithm>
 #include <bit>
 #include <deque>
@@ -120,7 +120,8 @@ class HitTask final : public PartTask {
   }
 
   void admit(const PartView& view, const Hit& hit) {
-    ++context_.row.steps;
+    constexpr size_t kStepsToAdmitHit = 3;
+    context_.row.steps += kStepsToAdmitHit;
     if (may_have_dead_hits_ && !is_visible(view.index, view.scope, hit.doc)) return;
     seen_.push_back(
         {.doc = hit.doc & (kEndOfDocs >> 2), .is_live = true, .is_kept = false, .record = nullptr});

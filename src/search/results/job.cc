@@ -50,10 +50,10 @@ class InfoTask final : public PartTask {
 
  private:
   DocumentTotals visible_totals(const DocumentTable& documents, const Scope& scope, Work& work) {
-    constexpr size_t kStepsPerHiddenKey = 10;
+    constexpr size_t kStepsToUncount = 10;
     DocumentTotals totals = totals_of_slots(documents, scope, work);
     const auto hide = [&](const Document& document) {
-      work.spend(kStepsPerHiddenKey);
+      work.spend(kStepsToUncount);
       if (scope.slots.empty() || scope.slots[raw(document.slot())])
         totals -= DocumentTotals::of(document);
     };
@@ -71,8 +71,8 @@ class InfoTask final : public PartTask {
   }
 };
 
-// Walks the field's tags, and finds one visible document for each. A walk that meets a change has no
-// single moment, so the task then reads the tags of all documents instead.
+// Walks the field's tags, and finds one visible document for each. A walk that meets a change has
+// no single moment, so the task then reads the tags of all documents instead.
 class TagValuesTask final : public PartTask {
  public:
   TagValuesTask(Request request, JobOptions options)

@@ -9,6 +9,17 @@
 #include "search/results/request_plan.h"
 
 namespace quoris::search {
+
+// The finished rows: records for a cursor, and otherwise the bytes of the reply.
+struct MergedRows {
+  explicit MergedRows(QueryMemory* memory) : records(memory), reply_lease(memory) {}
+
+  size_t count = 0;
+  RowArena records;
+  ByteChain reply;
+  MemoryLease reply_lease;
+};
+
 namespace {
 
 // Yields the rows of all parts that lie in the plan's window, in the order of their rank.
@@ -56,16 +67,6 @@ class PartialsStage final : public RowStage {
   RecordSorter sorter_;
   size_t position_ = 0;
   MemoryLease lease_;
-};
-
-// The finished rows: records for a cursor, and otherwise the bytes of the reply.
-struct MergedRows {
-  explicit MergedRows(QueryMemory* memory) : records(memory), reply_lease(memory) {}
-
-  size_t count = 0;
-  RowArena records;
-  ByteChain reply;
-  MemoryLease reply_lease;
 };
 
 class OutputStage final : public RowStage {

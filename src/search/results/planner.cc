@@ -34,7 +34,8 @@ std::optional<Reducer::Kind> find_reducer(std::string_view name) {
 
 std::string reducer_alias(const NamedReducer& reducer) {
   if (reducer.alias) return std::string(*reducer.alias);
-  std::string alias = "__generated_alias" + std::string(reducer.function);
+  std::string alias = "__generated_alias";
+  alias += reducer.function;
   for (size_t i = 0; i < reducer.arguments.size(); ++i) {
     alias.append(i == 0 ? "" : ",").append(property_name(reducer.arguments[i]));
   }
