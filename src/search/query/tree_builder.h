@@ -1,4 +1,4 @@
-// TreeBuilder: gives the parts of a query their meaning under a schema. The parser knows the syntax.
+// TreeBuilder: gives the parts of a query their meaning under a schema.
 //
 // A field that is unknown, of another type or not indexed matches nothing. Errors go to the reader.
 #pragma once
