@@ -27,15 +27,16 @@ FILLERS = {
     "geo": "'GEOADD', 'k', 1, 1, i == 1 and i or x .. i",
     "stream": "'XADD', 'k', i, 'f', x",
     "json": "'JSON.ARRAPPEND', 'k', '$', '\"' .. x .. '\"'",
+    "ft": "'HSET', 'k', i, x",
     "bf": "'BF.INSERT', 'k', 'CAPACITY', count * #x * 3 / 4, 'ITEMS', i",
     "hyperloglog": "'PFADD', 'k', i",
 }
 USUAL = {"destination": "new", "destkey": "new", "dst": "new", "newkey": "new", "path": "$[*]",
          "encoding": "u8", "operation": "OR", "error_rate": 0.01, "start": 0, "min": 0,
          "end": 999_999_999, "stop": 999, "max": 999, "min-idle-time": 0, "script": "return 1"}
-# These need a script, a payload, the log, or numbers from a narrow range.
+# These need a script, a payload, the log, a cursor, or numbers from a narrow range.
 NO_VALID_FORM = {"evalsha", "evalsha_ro", "fcall", "fcall_ro", "restore", "restore-asking",
-                 "waitaof", "xcfgset", "xsetid"}
+                 "waitaof", "xcfgset", "xsetid", "ft.cursor"}
 
 
 def setUpModule():
@@ -48,6 +49,10 @@ def usual(command, argument):
         return "-" if argument["name"] == "min" else "+"
     if command == "json.strappend" and argument["name"] == "value":
         return '"x"'
+    if argument["name"] == "query":
+        return "*"
+    if command == "ft.create" and argument["name"] == "index":
+        return "new"
     if argument["type"] == "key" and "token" in argument:
         return "new"
     return USUAL.get(argument["name"], "k" if argument["type"] == "key" else 1)
@@ -61,6 +66,8 @@ def fill(client, group, count=40, size=MIB):
               % (count, FILLERS[group]))
     for number in range(1, count + 1):
         client.call("EVAL", script, 0, number, b"x" * size)
+    if group == "ft":
+        client.call("FT.CREATE", 1, "SCHEMA", 1, "TAG")
     if group == "stream":
         client.call("XGROUP", "CREATE", "k", 1, 0)
         client.call("XREADGROUP", "GROUP", 1, 1, "COUNT", 2, "STREAMS", "k", ">")

@@ -132,7 +132,7 @@ class Writer {
   // caller's to turn into remove().
   Entry& put_string(const HashedKey& key, const NewString& value, int64_t expire_at_ms);
 
-  // Puts a string into a hidden keyspace. No event is raised, no key is locked, nothing is rendered.
+  // Puts a string into a hidden keyspace. It raises no event, locks no key and renders nothing.
   void put_hidden(DbIndex db, std::string_view name, std::string_view bytes);
 
   // REQUIRES: entry is a string found by this writer with `key`.
