@@ -82,8 +82,8 @@ void Indexing::note_deferred(size_t steps) {
   if (charge_) charge_(steps * (kNsPerMs / kStepsPerMs));
 }
 
-// A node that was full before a restart is slightly above `maxmemory`, and must get its indexes
-// back. So builds have a margin.
+// A full node is slightly above `maxmemory`, and must get its indexes back after a restart or
+// SWAPDB. So builds have a margin.
 int64_t Indexing::spare_memory() {
   const SettingValues& values = runtime_.values();
   const uint64_t counted = storage_.counted_memory();
@@ -92,7 +92,8 @@ int64_t Indexing::spare_memory() {
   if (maxmemory == 0) return room_below(values.memory_limit - values.memory_limit / 8, counted);
   const MemoryLimit& limit = storage_.memory_limit();
   if (limit.eviction_rule() && !limit.refuses_writes()) return room_below(maxmemory, 0);
-  return room_below(maxmemory + maxmemory / 16, counted);
+  const uint64_t margin = is_starting_ ? storage_.budget().headroom / 2 : 0;
+  return room_below(maxmemory + std::max(margin, maxmemory / 16), counted);
 }
 
 size_t Indexing::query_memory_max(size_t used) {
