@@ -26,7 +26,8 @@ OURS_ALONE |= {f"json.{name}" for name in """
     numincrby nummultby numpowby objkeys objlen resp set strappend strlen toggle type""".split()}
 OURS_ALONE |= {f"ft.{name}" for name in """
     aggregate aliasadd aliasdel aliasupdate alter config create cursor drop dropindex info search
-    tagvals _aliasaddifnx _aliasdelifx _alterifnx _createifnx _dropifx _dropindexifx _list""".split()}
+    tagvals _aliasaddifnx _aliasdelifx _alterifnx _createifnx _dropifx _dropindexifx
+    _list""".split()}
 
 # The first takes a node here, for it is about Raft's leader; the others have options of later
 # versions.

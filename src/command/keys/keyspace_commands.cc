@@ -117,7 +117,7 @@ void flush_partition(DataContext& context, bool lazily, const std::function<void
   }
 }
 
-// Indexes go with database 0. In a cluster, the flush of partition 0 or of the workspace drops them.
+// Indexes go with database 0. In a cluster, the flush of partition 0 or the workspace drops them.
 // `renders_drops`: followers get no flush command, which would drop theirs.
 void drop_indexes(DataContext& context, Flushed flushed, bool renders_drops) {
   const bool is_partition = context.settings().is_partition;
