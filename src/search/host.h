@@ -43,7 +43,7 @@ class Host {
   // The owner of the caller's cursors.
   [[nodiscard]] virtual std::string_view user() const = 0;
 
-  // False in MULTI, in a script and at the primary of a partition.
+  // False in MULTI, in a script, under TRACE and at the primary of a partition.
   [[nodiscard]] virtual bool may_pause() const = 0;
   // The budget of this call if the command may pause. It may be spent already.
   [[nodiscard]] virtual Work& slice() = 0;

@@ -187,6 +187,19 @@ TEST_CASE("indexing: MULTI and scripts use an index that they have just created"
             "return redis.call('FT.SEARCH','j','common')[1]\" 0") == ":199");
 }
 
+TEST_CASE("indexing: the reply of a long query precedes its trace", "[server]") {
+  Searcher run;
+  run.fill(200);
+  run(kCreate);
+  CHECK_THAT(run(fmt::format("TRACE {}", kCount)), StartsWith("*2 *1 :200 *"));
+}
+
+TEST_CASE("indexing: the name of an unknown index is no error code", "[server]") {
+  Searcher run;
+  run("FT.SEARCH none *\nFT.SEARCH \"a\\r\\nb c\" *");
+  CHECK_THAT(run("INFO errorstats"), Contains("errorstat_ERR:count=2"));
+}
+
 TEST_CASE("indexing: a build after a start shows progress, and delays readiness", "[server]") {
   Searcher run;
   run.fill(800);

@@ -176,6 +176,8 @@ RaisedConditions& Runtime::conditions() {
 void Runtime::count_error(std::string_view code) {
   if (code.empty()) return;  // it was counted where it arose
   ++stats_.errors;
+  // "NAME: no such index" begins with a client's word, which would break the lines of INFO.
+  if (code.find_first_of(":\r\n") != std::string_view::npos) code = "ERR";
   const auto found = stats_.error_codes.find(code);
   if (found != stats_.error_codes.end()) {
     ++found->second;

@@ -54,7 +54,10 @@ class SearchCalls::Call final : public search::Host {
   }
 
   [[nodiscard]] bool may_pause() const override {
-    return caller_.session() != nullptr && !caller_.in_exec() && !caller_.is_in_partition;
+    const Session* const session = caller_.session();
+    if (session == nullptr || caller_.in_exec() || caller_.is_in_partition) return false;
+    // TRACE writes its lines right behind the reply.
+    return session->last_command == nullptr || !session->last_command->has(command::traces);
   }
 
   search::Work& slice() override {
