@@ -1,8 +1,8 @@
 // VectorGraph: the distinct vectors of a field, and their HNSW links.
 //
 // Besides its links, each node has a successor in one ring through the whole graph. Searches follow
-// it like a link, so no pruning or removal can make a node unreachable. A node enters the ring after
-// a near neighbor, which also gives an outlier a link from where searches look for it.
+// it like a link, so no pruning or removal can make a node unreachable. A node enters the ring
+// after a near neighbor, which also gives an outlier a link from where searches look for it.
 //
 // Source: Malkov and Yashunin, Hierarchical Navigable Small World graphs (2018).
 #pragma once
