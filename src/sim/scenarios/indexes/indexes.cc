@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/fault_point.h"
+#include "cluster/data/transport/peers.h"
 #include "sim/scenarios/indexes/index_commands.h"
 #include "sim/scenarios/indexes/register_history.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
@@ -28,7 +29,7 @@ class IndexesScenario final : public TransactionScenario {
       : TransactionScenario(context, "indexes"), rng_(context.world.rng_for("indexes")) {}
 
   void start() override {
-    constexpr uint64_t kBurstGapMaxUs = 150'000;
+    constexpr uint64_t kBurstGapMaxUs = 200'000;
     for (size_t i = 0; i < kWorkers; ++i) {
       senders_.push_back(&add_client());
       senders_.back()->set_setup({linearizable_levels(rng_)});
@@ -70,6 +71,7 @@ class IndexesScenario final : public TransactionScenario {
 
     std::vector<Words> commands;
     std::vector<Handler> handlers;
+    uint64_t lane = 0;  // shared by the atoms that must run in the order sent
 
     void add(Words command, Handler handler = {}) {
       commands.push_back(std::move(command));
@@ -101,15 +103,27 @@ class IndexesScenario final : public TransactionScenario {
     if (!client.is_idle() || !has_created_) return;
     Pipeline pipeline;
     if (!is_reader && rng_.chance(600)) {
-      add_write(pipeline);
-    } else {
-      Atom atom;
-      do {
-        add_query(atom, rng_.chance(500),
-                  current_round() - (current_round() > 0 && rng_.chance(150)));
-      } while (rng_.chance(150));
-      add_atom(pipeline, atom, {});
+      Group& group = draw_writable_group();
+      add_write(pipeline, group);
+      return submit(client, pipeline, [this, &group] { query_at_once(group); });
     }
+    Atom atom;
+    do {
+      add_query(atom, rng_.chance(500),
+                current_round() - (current_round() > 0 && rng_.chance(150)));
+    } while (rng_.chance(150));
+    add_atom(pipeline, atom, {});
+    submit(client, pipeline);
+  }
+
+  // Some nodes have yet to apply the write that has just been answered.
+  void query_at_once(const Group& group) {
+    ScriptedClient& client = *senders_[rng_.below(senders_.size())];
+    if (!client.is_idle() || is_finished()) return;
+    Atom atom;
+    add_query(atom, group.is_json, group.round);
+    Pipeline pipeline;
+    add_atom(pipeline, atom, {});
     submit(client, pipeline);
   }
 
@@ -125,9 +139,11 @@ class IndexesScenario final : public TransactionScenario {
   void add_atom(Pipeline& pipeline, const Atom& atom, Words keys) {
     if (atom.commands.size() == 1 && rng_.chance(850)) {
       return pipeline.add(atom.commands[0],
-                          [handler = atom.handlers[0]](const Reply& reply) { handler(reply, 0); });
+                          [atom](const Reply& reply) { atom.handlers[0](reply, atom.lane); });
     }
-    if (rng_.chance(600)) return pipeline.add_multi(atom.commands, handler_of(atom));
+    // Later commands may overtake a script that is redirected.
+    if (atom.lane != 0 || rng_.chance(600))
+      return pipeline.add_multi(atom.commands, handler_of(atom));
     // A new script with one key begins at that key's primary, and may be undone there.
     if (rng_.chance(500)) keys.resize(1, "indexes-script");
     pipeline.add(index_script(atom.commands, keys, rng_.below(30)), handler_of(atom));
@@ -138,7 +154,7 @@ class IndexesScenario final : public TransactionScenario {
       if (reply.is_ok() && reply.value.items.size() != atom.handlers.size()) {
         return complain(fmt::format("a transaction replies {}", reply_text(reply.value)));
       }
-      const uint64_t lane = ++numbers_;
+      const uint64_t lane = atom.lane != 0 ? atom.lane : ++numbers_;
       Reply part = reply;
       for (size_t i = 0; i < atom.handlers.size(); ++i) {
         if (reply.is_ok()) {
@@ -175,8 +191,7 @@ class IndexesScenario final : public TransactionScenario {
     }
   }
 
-  void add_write(Pipeline& pipeline) {
-    Group& group = draw_writable_group();
+  void add_write(Pipeline& pipeline, Group& group) {
     if (group.style == Group::Style::replaced && rng_.chance(200)) {
       return pipeline.add(renaming_script(group),
                           [&group](const Reply& reply) { group.history.add_write(reply, "", 0); });
@@ -190,9 +205,18 @@ class IndexesScenario final : public TransactionScenario {
     };
     const bool is_undone = rng_.chance(60);
     if (is_undone || rng_.chance(200)) add_query(atom, group.is_json, group.round);
-    if (!is_undone) return add_atom(pipeline, atom, group.keys);
-    if (rng_.chance(300)) atom.add({"FT.DROPINDEX", draw_definition(group.is_json).name, "DD"});
-    pipeline.add(index_script(atom.commands, group.keys, 0, true));
+    if (is_undone) {
+      if (rng_.chance(300)) atom.add({"FT.DROPINDEX", draw_definition(group.is_json).name, "DD"});
+      return pipeline.add(index_script(atom.commands, group.keys, 0, true));
+    }
+    if (rng_.chance(800)) return add_atom(pipeline, atom, group.keys);
+    // A pipeline of a write and a query, in either order.
+    Atom other;
+    add_query(other, group.is_json, group.round);
+    other.lane = atom.lane = ++numbers_;
+    if (rng_.chance(300)) std::swap(atom, other);
+    add_atom(pipeline, atom, {});
+    add_atom(pipeline, other, {});
   }
 
   // --- queries
@@ -325,7 +349,10 @@ class IndexesScenario final : public TransactionScenario {
   bool has_created_ = false;
 };
 
-void configure_indexes(SimRng& /*rng*/, SimOptions& options) {
+void configure_indexes(SimRng& rng, SimOptions& options) {
+  if (options.has_fault_points && rng.chance(600)) {
+    options.favoured_fault_points.push_back(data::kLateFramesPoint);
+  }
   options.settings.emplace_back("script-memory-limit", "2mb");
   options.think_us *= 4;  // leaves more of the CPU to this scenario
 }
