@@ -68,6 +68,7 @@ MARKS = {
         "test_chart_installed.*",
         "test_command_memory.CommandTable.*",
         "test_copy.*.test_a_backlog_*",
+        "test_search_cluster.Changes.*",
         "test_copy.*.test_a_bitfield_that_*",
         "test_copy.*.test_a_failed_bitfield_at_*",
         "test_copy.*.test_a_full_target_*",

@@ -238,8 +238,16 @@ void Executor::execute_batched(std::span<const PartitionIndex> partitions, std::
   RemoteRequestReader request(content);
   if (reports_newer_batch(request, partitions, reply)) return;
   if (shared_.spools().serve(request, partitions, reply)) return;
-  if (request.kind() == RemoteRequestKind::search_part)
-    return shared_.search_service().serve(origin_, partitions, request.word(), reply);
+  if (request.kind() == RemoteRequestKind::search_part) {
+    TracedRuns& runs = shared_.tracer().runs();
+    const uint64_t traced =
+        request.trace() == 0 ? 0 : runs.begin(origin_, request.trace(), partitions[0]);
+    shared_.search_service().serve(origin_, partitions, request.word(), reply);
+    if (traced == 0) return;
+    // The data path doesn't report when the reply to a batched read leaves.
+    runs.end(traced, false);
+    return runs.note_answered(runs.take_last());
+  }
   ForwardedCaller caller(request.address(), request.name());
   begin(request, partitions.front(), caller);
   databases_.clear();

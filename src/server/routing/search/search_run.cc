@@ -18,6 +18,7 @@
 #include "server/routing/merging.h"
 #include "server/routing/search/catalog_cache.h"
 #include "server/routing/shared_data.h"
+#include "server/routing/tracing/tracer.h"
 #include "server/storage/indexing.h"
 #include "server/storage/storage.h"
 
@@ -67,6 +68,8 @@ Step SearchRun::start(const PlanContext& context) {
   catalog_ = node_.storage.indexing().engine().catalog();
   if (options_.is_local) {
     barrier_ = *session_.read_barriers->find(session_.next_command());
+    if (node_.shared.tracer().is_between())
+      node_.shared.tracer().note_local_read(barrier_.began_ns);
     parse();
     const PartitionIndex partition{0};
     local_job_ = std::make_unique<PartJob>(node_, std::span(&partition, 1),
