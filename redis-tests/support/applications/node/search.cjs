@@ -58,7 +58,8 @@ async function vectorStore(redisClient) {
   const store = new RedisVectorStore(embeddings, { redisClient, indexName: "passages" });
   return async (round) => {
     const pageContent = `passage ${round}`;
-    await store.addDocuments([{ pageContent, metadata: { shelf: `shelf${round}` } }]);
+    // The library escapes quotes, so only the inner words of a value can be filtered.
+    await store.addDocuments([{ pageContent, metadata: { place: `on shelf${round} today` } }]);
     assert.equal(await redisClient.hGet(`doc:passages:${round - 1}`, "content"), pageContent);
     assert.equal((await store.similaritySearch(pageContent, 1))[0].pageContent, pageContent);
     const filtered = await store.similaritySearch(pageContent, 3, ["shelf1"]);
