@@ -101,7 +101,7 @@ struct AbortStep {
   static constexpr FieldList<> kFields{};
 };
 
-// Asks a node to run queries on the partitions that it leads, which the batch has locked as a whole.
+// Asks a node to run queries on its partitions, which the batch has locked as a whole.
 // It is addressed to the first of them, and the answer is a QueryAnswers. A step without queries
 // only renews its partition's locks, and gets no answer.
 struct QueryStep {

@@ -45,7 +45,7 @@ class AtomicQuery final : private Breather {
   // Adds a key, if the schema covers it, to a temporary index.
   [[nodiscard]] Status add(const store::Entry& entry);
 
-  // Both append to the items of a NodeAnswer. The first returns false if the engine lacks the index.
+  // Both append to the items of a NodeAnswer. The first returns false without an index.
   [[nodiscard]] Result<bool> run_on_engine(const Scope& scope, std::vector<std::string>& items);
   [[nodiscard]] Status run_on_added(const EntryLookup& lookup, std::vector<std::string>& items);
 
