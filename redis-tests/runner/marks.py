@@ -99,6 +99,7 @@ MARKS = {
         "test_clients_search.Sharded.*",
         "test_search_random.OnePartition.*",
         "test_search_random.Sharded.test_json",
+        "test_search_transactions.OnePartition.*",
         "test_declared_settings.*.test_a_standby_*",
         "test_cluster_any.Owing.test_two_nodes_*",
         "test_cluster_bootstrap.SameSeeds.test_wiped_seeds*",

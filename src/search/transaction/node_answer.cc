@@ -68,6 +68,8 @@ Result<Request> request_of_node_query(const NodeQuery& query) {
 std::string answer_node_query(Engine& engine, store::Store& store,
                               std::span<const PartitionIndex> partitions,
                               std::string_view encoded) {
+  // Many small queries must also make this node count as busy, or their step would time out.
+  store.breath().breathe();
   const NodeQuery query = decode_fields<NodeQuery>(encoded).value_or(NodeQuery());
   const Result<Request> request = request_of_node_query(query);
   if (!request) return encode_fields(NodeAnswer{.error = request.error().message});
