@@ -1,17 +1,14 @@
 #include "search/vector/graph_codec.h"
 
-#include <array>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "base/varint.h"
 
 namespace quoris::search {
 
 void encode_graph_node(const VectorGraph& graph, VectorId id, std::string& out) {
-  const auto append = [&](uint64_t number) {
-    std::array<char, kVarintMax> bytes{};
-    out.append(bytes.data(), static_cast<size_t>(put_varint(bytes.data(), number) - bytes.data()));
-  };
+  const auto append = [&](uint64_t number) { append_fields(out, number); };
   const size_t levels = graph.top_level(id) + 1;
   append(id);
   append(graph.header(id).hash);

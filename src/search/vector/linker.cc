@@ -1,12 +1,20 @@
 #include "search/vector/linker.h"
 
 #include <algorithm>
+#include <cstring>
 
 namespace quoris::search {
 namespace {
 
 // A higher EF_CONSTRUCTION is treated as this one, because neighbors are chosen in one step.
 constexpr size_t kConstructionWidthMax = 4096;
+
+// Applications store it in place of a missing embedding. Under L2 it is nearer to most embeddings
+// than they are to each other, so it would become their only link.
+bool is_zero_vector(const VectorGraph& graph, VectorId id) {
+  const char* const bytes = graph.data(id);
+  return bytes[0] == 0 && std::memcmp(bytes, bytes + 1, graph.space().stored_bytes() - 1) == 0;
+}
 
 }  // namespace
 
@@ -35,7 +43,7 @@ void choose_links(const VectorGraph& graph, std::span<const NearVector> candidat
     if (links.size() >= limit) return;
     const char* const vector = graph.data(candidate.id);
     const auto is_nearer = [&](VectorId link) {
-      return graph.measure(vector, link, work).distance < candidate.distance;
+      return graph.measure(vector, link, work).distance < candidate.distance && !is_zero_vector(graph, link);
     };
     if (std::none_of(links.begin(), links.end(), is_nearer)) links.push_back(candidate.id);
   }

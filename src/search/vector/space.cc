@@ -103,7 +103,8 @@ double baseline_kernel(const char* a, const char* b, const char* next, size_t by
   if constexpr (std::is_same_v<decltype(sum), float>) {
     sum += (lanes[4] + lanes[5]) + (lanes[6] + lanes[7]);
   }
-  if (std::isnan(sum)) return std::numeric_limits<double>::infinity();
+  // With minus infinity, one vector would be the nearest to half of all others.
+  if (!std::isfinite(sum)) return std::numeric_limits<double>::infinity();
   return IsEuclidean ? sum : 1 - sum;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <catch2/catch.hpp>
+#include <limits>
 #include <map>
 #include <set>
 
@@ -293,6 +294,33 @@ TEST_CASE("graph cache: it saves the linking, and no flaw in it loses a vector",
   GraphCacheReader damaged;
   CHECK_FALSE(damaged.read(file));
   steps_with(damaged.take().at("a"), 1);
+}
+
+TEST_CASE("vector index: a zero or infinite vector leaves the others their links", "[search]") {
+  constexpr DocId kDocs = 100;
+  VectorOptions options = VectorModel::small_graph(VectorAlgorithm::hnsw);
+  options.dimensions = 64;
+  options.metric = GENERATE(VectorMetric::l2, VectorMetric::ip);
+  VectorIndex index(options);
+  std::string blob;
+  if (options.metric == VectorMetric::ip) {
+    append_element(blob, options.type, std::numeric_limits<double>::infinity());
+  }
+  blob.resize(blob_bytes(options));
+  for (DocId doc = 1; doc <= kDocs; ++doc) {
+    index.put(doc, blob);
+    blob.clear();
+    for (size_t i = 0; i < options.dimensions; ++i) {
+      append_element(blob, options.type, VectorModel::element(8 * doc, i) - 500);
+    }
+  }
+  Work work = Work::unlimited();
+  index.maintain(work);
+  size_t dead_ends = 0;
+  for (VectorId id = 0; id < kDocs; ++id) {
+    if (index.state().graph.links(id, 0).size() < 2) ++dead_ends;
+  }
+  CHECK(dead_ends < 5);
 }
 
 }  // namespace
