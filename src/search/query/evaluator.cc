@@ -6,6 +6,7 @@ namespace quoris::search::matching {
 namespace {
 
 constexpr size_t kStepsPerFrame = 10;
+constexpr size_t kStepsToQueueMember = 4;
 
 }  // namespace
 
@@ -68,6 +69,7 @@ void Evaluator::pop(Work& work) {
   Source& source = sources_[frame.node];
   source.next = std::max(source.next, frame.next);
   if (source.matches) *source.matches = frame.found;
+  source.window = begin_;
   if (depth_ == 0) return;
   Frame& parent = *frames_[depth_ - 1];
   const NodeKind kind = node_of(parent).kind;
@@ -76,7 +78,7 @@ void Evaluator::pop(Work& work) {
     parent.next = std::max(parent.next, source.next);
   } else if (kind == NodeKind::any_of) {
     parent.found.add(frame.found);
-    parent.next = std::min(parent.next, source.next);
+    sources_[parent.node].queue.postpone(std::max(source.next, end_));
   } else if (kind == NodeKind::negation) {
     parent.found.remove(frame.found);
   }
@@ -114,15 +116,15 @@ bool Evaluator::advance(const Slice& slice, Frame& frame) {
 }
 
 bool Evaluator::match_terms(const Slice& slice, Frame& frame) {
-  std::vector<TermSource>& terms = sources_[frame.node].terms;
-  for (; frame.step < terms.size(); ++frame.step) {
-    TermSource& term = terms[frame.step];
-    if (slice.work.is_spent() || (term.next < end_ && !match_term(slice, frame, term)))
-      return false;
-    frame.next = std::min(frame.next, term.next);
+  Source& source = sources_[frame.node];
+  while (const auto due = source.queue.due(source.terms.size(), end_)) {
+    TermSource& term = source.terms[*due];
+    if (slice.work.is_spent() || !match_term(slice, frame, term)) return false;
+    source.queue.postpone(std::max(term.next, end_));
     frame.offset = 0;
-    slice.work.spend(1);
+    slice.work.spend(kStepsToQueueMember);
   }
+  frame.next = std::min(frame.next, source.queue.next());
   return true;
 }
 
@@ -177,14 +179,15 @@ bool Evaluator::match_values(const Slice& slice, Frame& frame) {
 
 bool Evaluator::match_any(const Slice& slice, Frame& frame) {
   const std::vector<NodeIndex>& children = node_of(frame).children;
-  if (frame.step == children.size()) return true;
-  const NodeIndex index = children[frame.step++];
-  const Node& child = sources_.tree().nodes[index];
-  slice.work.spend(1);
-  if (sources_[index].next >= end_ && !child.is_compared) {
-    frame.next = std::min(frame.next, sources_[index].next);
-    return false;
+  UnionQueue& queue = sources_[frame.node].queue;
+  const auto due = queue.due(children.size(), end_);
+  if (!due) {
+    frame.next = std::min(frame.next, queue.next());
+    return true;
   }
+  const NodeIndex index = children[*due];
+  const Node& child = sources_.tree().nodes[index];
+  slice.work.spend(kStepsToQueueMember);
   Frame& inner = push(index, frame.wanted);
   if (!is_scored(child) && !child.is_compared) inner.wanted.remove(frame.found);
   return false;

@@ -36,8 +36,8 @@ class Evaluator {
 
   struct Frame {
     NodeIndex node = 0;
-    size_t step = 0;      // the next child or term
-    size_t offset = 0;    // the next document of that step
+    size_t step = 0;      // the next child, unless the node is a union
+    size_t offset = 0;    // the next document
     DocId next = kNoDoc;  // becomes Source::next
     WindowBits wanted{};
     WindowBits found{};

@@ -38,7 +38,7 @@ void Proximity::gather(NodeIndex index, DocId doc, size_t offset, Work& work) {
   const Node& node = sources_.tree().nodes[index];
   Source& source = sources_[index];
   work.spend(1);
-  if (!node.is_compared || !source.matches->has(offset)) return;
+  if (!node.is_compared || source.window != doc - offset || !source.matches->has(offset)) return;
   for (const NodeIndex child : node.children) gather(child, doc, offset, work);
   for (TermSource& term : source.terms) {
     if (term.cursor.seek(doc, work) != doc) continue;

@@ -166,7 +166,7 @@ void Sources::add_term(const Slice& slice, TermSpace space, std::string_view tex
   source.terms.push_back(
       {.cursor = slice.index.postings(space, text), .space = space, .text = text});
   source.estimate += source.terms.back().cursor.documents();
-  memory_ += sizeof(TermSource) + text.size();
+  memory_ += sizeof(TermSource) + sizeof(UnionQueue::Entry) + text.size();
   slice.work.spend(kStepsPerLookup);
 }
 

@@ -18,6 +18,7 @@
 #include "search/query/neighbors.h"
 #include "search/query/slice.h"
 #include "search/query/tree.h"
+#include "search/query/union_queue.h"
 #include "search/query/window.h"
 
 namespace quoris::search::matching {
@@ -39,7 +40,9 @@ struct Source {
   size_t estimate = 0;                // a rough upper bound of the matches
   // The node has no match between the windows that are finished and this id.
   DocId next = kNoDoc;
-  // With Node::is_compared, its matches in the current window.
+  UnionQueue queue{};
+  // The first id of the last window that it evaluated, and with Node::is_compared its matches there.
+  DocId window = kNoDoc;
   std::unique_ptr<WindowBits> matches{};
 };
 

@@ -43,7 +43,8 @@ void choose_links(const VectorGraph& graph, std::span<const NearVector> candidat
     if (links.size() >= limit) return;
     const char* const vector = graph.data(candidate.id);
     const auto is_nearer = [&](VectorId link) {
-      return graph.measure(vector, link, work).distance < candidate.distance && !is_zero_vector(graph, link);
+      return graph.measure(vector, link, work).distance < candidate.distance &&
+             !is_zero_vector(graph, link);
     };
     if (std::none_of(links.begin(), links.end(), is_nearer)) links.push_back(candidate.id);
   }

@@ -324,5 +324,37 @@ TEST_CASE("matcher: the work follows the rarest clause, and stays within the sli
   CHECK(f.steps < 9000);
 }
 
+TEST_CASE("matcher: with sparse ids, a union visits only the members that can match", "[search]") {
+  constexpr size_t kTags = 500;
+  QueryFixture f("SCHEMA g TAG t TEXT");
+  std::string listed = "@g:{none";
+  for (size_t i = 0; i < kTags; ++i) {
+    const std::string tag = "id" + std::to_string(i);
+    f.run({"HSET", tag, "g", tag, "t", "red fast bike"});
+    listed.append("|").append(tag);
+  }
+  listed += "}";
+  const auto steps_of = [&](std::string_view query) {
+    CHECK(f.search(query)->size() == kTags);
+    return f.steps;
+  };
+  const size_t listed_steps = steps_of(listed);
+  const size_t prefix_steps = steps_of("@g:{id*}");
+
+  f("HSET counter n 1");
+  const store::Entry* const counter = f.entry("counter");
+  for (const char* key : {"id1", "id2"}) {
+    for (size_t i = 0; i < matching::kWindowSize; ++i) {
+      f.index.remove("counter", f.work);
+      f.index.put(*counter, f.work);
+    }
+    f.run({"HSET", key, "t", "blue old red bike"});
+  }
+  CHECK(steps_of(listed) < listed_steps + kTags);
+  CHECK(steps_of("@g:{id*}") < prefix_steps + kTags);
+  // A skipped member lends no positions, though it matched at this offset of an earlier window.
+  CHECK(f.search("(((red fast)|blue) bike)=>{$slop:0}")->size() == kTags - 2);
+}
+
 }  // namespace
 }  // namespace quoris::search::testing
