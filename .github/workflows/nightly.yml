@@ -22,13 +22,17 @@ jobs:
 
   search:
     runs-on: ubuntu-24.04
-    timeout-minutes: 100
+    timeout-minutes: 115
     container: debian:12
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends python3
       - uses: actions/checkout@v4
       - name: Search fresh seeds
         run: scripts/search --minutes 60 --first-seed "$((GITHUB_RUN_NUMBER * 1000000))"
+      - name: Search fresh seeds with indexes
+        run: >-
+          scripts/search --minutes 15 --first-seed "$((GITHUB_RUN_NUMBER * 1000000 + 500000))"
+          -- --scenario indexes
       - uses: actions/upload-artifact@v4
         if: failure() || cancelled()
         with:

@@ -7,6 +7,7 @@
 
 #include "base/planted.h"
 #include "server/exec/rights/rights.h"
+#include "server/exec/search/search_commands.h"
 #include "store/write/key_observer.h"
 
 namespace quoris::server {
@@ -65,11 +66,6 @@ bool reads_value(const command::Command& command, const command::FoundKey& key) 
   // As in Redis, this command's destination lacks the flag.
   if (command.spec->name == "SINTERSTORE") return key.position != 1;
   return !reads_only_metadata(command);
-}
-
-bool uses_indexes(const command::Command& command) {
-  return command.spec->group == command::CommandGroup::search &&
-         command.spec->routing != command::Routing::node_local;
 }
 
 void run_observed(const command::Command& command, command::DataContext& context) {

@@ -13,9 +13,6 @@ namespace quoris::server {
 // Returns false if the command only replaces or deletes the key, or asks for its metadata.
 [[nodiscard]] bool reads_value(const command::Command& command, const command::FoundKey& key);
 
-// Returns true if the command reads or changes an index, which covers the keys of all partitions.
-[[nodiscard]] bool uses_indexes(const command::Command& command);
-
 // Runs a data command, and tells the store's KeyObserver which values it needs.
 void run_observed(const command::Command& command, command::DataContext& context);
 

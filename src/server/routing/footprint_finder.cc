@@ -3,6 +3,7 @@
 #include "base/planted.h"
 #include "server/exec/key_use.h"
 #include "server/exec/rights/rights.h"
+#include "server/exec/search/search_commands.h"
 #include "server/routing/plan.h"
 
 namespace quoris::server {

@@ -13,10 +13,10 @@
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
+#include "server/exec/search/search_commands.h"
 #include "server/routing/command_order.h"
 #include "server/routing/driver.h"
 #include "server/routing/remote_request.h"
-#include "server/routing/search/search_commands.h"
 #include "server/routing/tracing/tracer.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -90,7 +90,7 @@ bool ReplicaReader::is_suitable(const command::Command& command) {
             !command.has(command::noscript) && spec.handler != nullptr &&
             command::takes_keys(command) && !reads_unnamed_keys(command) &&
             !depends_on_node(command);
-    if (is_routed_search(command)) known = !command.may_change_data();
+    if (uses_indexes(command)) known = !command.may_change_data();
   }
   return *known;
 }
@@ -124,7 +124,7 @@ bool ReplicaReader::find_keys(const command::Command& command, Arguments argumen
     return role != ReadRole::none;
   };
   if (has_one_key(command)) return add(static_cast<uint32_t>(command.first_key));
-  if (is_routed_search(command)) {
+  if (uses_indexes(command)) {
     // A key without a name stands for the whole partition.
     const ReadRole role = parts_.replication.requests().read_role(PartitionIndex{0});
     is_led_here_ = role == ReadRole::primary;
@@ -204,7 +204,7 @@ ReplicaRead ReplicaReader::check(Session& session, const command::Command& comma
       .connection = raw(session.id()), .is_strict = session.strict_order, .is_split = is_split_};
   // A held read may have to run again, so it would stall the commands behind it.
   // A search does that on any route.
-  const bool is_search = is_routed_search(command);
+  const bool is_search = uses_indexes(command);
   read.may_hold = !is_split_ && (is_search || session.input_end() == number + 1) &&
                   !parts_.storage.outbox().is_open();
   names_.clear();
@@ -444,7 +444,7 @@ void ReplicaReader::run_and_hold(Session& session, const command::Command& comma
   Request retry = Request::of(
       session.consistency, partition, true,
       encode_command(session, arguments, needs_rules(command) ? session.bound_by : nullptr));
-  if (command.has(command::fast) && !is_routed_search(command))
+  if (command.has(command::fast) && !uses_indexes(command))
     retry.allow_replicas(keys_.front().name, keys_.size());
   drop_barriers(session);  // the read may become a request
   parts_.driver.run(session, std::make_unique<HeldPlan>(held, bytes, std::move(retry)));

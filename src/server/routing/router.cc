@@ -12,6 +12,7 @@
 #include "command/scan_options.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
+#include "server/exec/search/search_commands.h"
 #include "server/routing/blocking_plan.h"
 #include "server/routing/client_address.h"
 #include "server/routing/command_order.h"
@@ -20,7 +21,6 @@
 #include "server/routing/message_plan.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/scatter_plans.h"
-#include "server/routing/search/search_commands.h"
 #include "server/routing/search/search_service.h"
 #include "server/routing/shared_data.h"
 #include "server/routing/slot_checks.h"
@@ -310,8 +310,7 @@ Route Router::route_data(Session& session, const command::Command& command, Argu
   const PartitionIndex partition = placement.partition;
   const Route route =
       choose_route(command, policy, placement, Probe(*this, {session, command, arguments, key}));
-  if (is_routed_search(command) && route != Route::barrier && route != Route::cut_off)
-      [[unlikely]] {
+  if (uses_indexes(command) && route != Route::barrier && route != Route::cut_off) [[unlikely]] {
     if (const auto taken =
             shared_.search_service().route(route, session, command, arguments, reply))
       return *taken;
@@ -584,7 +583,7 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
   // The dispatcher has usually found the partition already, to prefetch the key.
   if (has_one_key(command) && command.first_key == static_cast<int>(key.argument)) [[likely]] {
     placement.partition = PartitionIndex{raw(key.db)};
-  } else if (is_routed_search(command)) {
+  } else if (uses_indexes(command)) {
     return place_search(replication_, command);
   } else if (partitions() == 1) {
     placement.spread = KeySpread::unsharded;

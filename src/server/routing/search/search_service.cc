@@ -7,9 +7,9 @@
 #include "access/user.h"
 #include "search/schema/errors.h"
 #include "server/connection/session.h"
+#include "server/exec/search/search_commands.h"
 #include "server/routing/search/catalog_cache.h"
 #include "server/routing/search/part_server.h"
-#include "server/routing/search/search_commands.h"
 #include "server/routing/search/search_run.h"
 #include "server/routing/shared_data.h"
 
