@@ -41,7 +41,7 @@ struct Source {
   // The node has no match between the windows that are finished and this id.
   DocId next = kNoDoc;
   UnionQueue queue{};
-  // The first id of the last window that it evaluated, and with Node::is_compared its matches there.
+  // The first id of its last evaluated window, and with Node::is_compared its matches there.
   DocId window = kNoDoc;
   std::unique_ptr<WindowBits> matches{};
 };
