@@ -12,6 +12,15 @@ namespace {
 
 static_assert(kBeforeAllExpiry == store::HashView::kNothingOver);
 
+// A document is indexed in one step on every replica, with up to 27 bytes of memory for each byte.
+constexpr size_t kIndexedBytesMax = size_t{8} << 20;
+
+size_t indexed_bytes(const FieldContent& content) {
+  size_t bytes = content.numbers.size() * sizeof(double);
+  for (const std::string_view text : content.texts) bytes += text.size();
+  return bytes;
+}
+
 // Adds values to one field's content. Each function returns false for a value of the wrong type.
 class ContentBuilder {
  public:
@@ -152,6 +161,7 @@ std::optional<std::vector<FieldContent>> DocumentReader::read(const store::Entry
                                                               int64_t over_ms, Work& work) const {
   constexpr size_t kStepsPerField = 10;
   std::vector<FieldContent> contents(schema_.fields.size());
+  size_t bytes = 0;
   for (size_t i = 0; i < contents.size(); ++i) {
     const Field& field = schema_.fields[i];
     ContentBuilder builder(field, contents[i]);
@@ -163,6 +173,8 @@ std::optional<std::vector<FieldContent>> DocumentReader::read(const store::Entry
       if (!builder.add_hash_value(*value)) return std::nullopt;
     }
     work.spend(kStepsPerField + contents[i].texts.size() + contents[i].numbers.size());
+    if (!field.no_index) bytes += indexed_bytes(contents[i]);
+    if (bytes > kIndexedBytesMax) return std::nullopt;
   }
   return contents;
 }

@@ -34,7 +34,7 @@ class DocumentReader {
   [[nodiscard]] std::optional<DueTimes> due_times(const store::Entry& entry, int64_t over_ms,
                                                   Work& work) const;
 
-  // Returns one content for each field, or nothing if a value has the wrong type.
+  // Returns one content for each field, or nothing if a value has the wrong type or size.
   // REQUIRES: due_times() accepts the entry.
   [[nodiscard]] std::optional<std::vector<FieldContent>> read(const store::Entry& entry,
                                                               int64_t over_ms, Work& work) const;

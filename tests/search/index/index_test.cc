@@ -43,6 +43,15 @@ TEST_CASE("index: a value of the wrong type rejects the key until it changes", "
   CHECK(f.index.documents().totals() == DocumentTotals());
 }
 
+TEST_CASE("index: a document with too much indexed text is rejected", "[search]") {
+  testing::IndexFixture f("SCHEMA a TEXT b TAG stored TEXT NOINDEX");
+  const std::string large(size_t{8} << 20, 'x');
+  f.run({"HSET", "k", "a", "word", "stored", large, "other", large});
+  CHECK(f.index.documents().totals().failures == 0);
+  f.run({"HSET", "k", "b", large});
+  CHECK(f.index.documents().totals() == DocumentTotals{.failures = 1});
+}
+
 TEST_CASE("index: null is neither empty nor missing", "[search]") {
   testing::IndexFixture f("ON JSON SCHEMA $.t AS t TAG INDEXEMPTY INDEXMISSING");
   f(R"(JSON.SET null $ '{"t":null}')");
