@@ -29,6 +29,17 @@ enum class EventKind : uint8_t {
   majority_regained,
   failover,
   handover,
+  primary_changed,
+  replica_added,
+  replica_removed,
+  node_vacated,
+  node_replaced,
+  standby_started,
+  standby_ended,
+  follower_connected,
+  follower_disconnected,
+  full_sync_served,
+  full_sync_received,
   rebalancing_started,
   rebalancing_paused,
   rebalancing_resumed,
@@ -47,7 +58,7 @@ enum class EventKind : uint8_t {
 struct NodeEvent {
   int64_t time_ms = 0;  // when this node noticed it; of a merged event, the first time
   EventKind kind = EventKind::started;
-  std::string node{};   // the node it is about; empty: the whole cluster
+  std::string node{};   // the node or address it is about; empty: the whole cluster
   uint64_t count = 0;   // partitions, replicas, keys or writes; 0: the kind counts nothing
   int64_t last_ms = 0;  // when the count last grew; set by EventLog
 };

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
+#include <variant>
 #include <vector>
 
+#include "cluster/topology/departures.h"
 #include "cluster/topology/operator_settings.h"
 #include "tests/server/cluster/three_members.h"
 #include "tests/server/node_fixture.h"
@@ -130,6 +132,27 @@ TEST_CASE("events: a failover is told from a planned handover", "[history]") {
   CHECK(cluster.after_ms(1) ==
         Sentences{"a restarted.", "a is up.", "Failover: 1 partition of a got a new primary."});
   CHECK(cluster.after_ms(1).empty());
+}
+
+TEST_CASE("events: roles change as a cluster with one partition heals", "[history]") {
+  ObservedCluster cluster;
+  cluster.map.partitions.resize(1);
+  cluster.events = {};
+  REQUIRE(cluster.after_ms(1).empty());
+  topology::Member& dead = cluster.map.members[0];
+  dead.state = topology::MemberState::down;
+  cluster.view.statuses[0].state = member::DisplayState::down;
+  cluster.map.partitions[0].primary.node = NodeNumber{2};
+  CHECK(cluster.after_ms(1) == Sentences{"a is down.", "Failover: 1 partition of a got a new primary.", "b became the primary."});
+  const auto mark = std::get<topology::ReplaceSetting>(topology::mark_vacated(cluster.map, dead.number));
+  cluster.map.settings.push_back({.name = mark.name, .value = mark.value.value_or("")});
+  dead.departs = true;
+  CHECK(cluster.after_ms(1) == Sentences{"Healing: other nodes take the place of a."});
+  cluster.map.partitions[0].replicas = {NodeNumber{2}, NodeNumber{3}};
+  CHECK(cluster.after_ms(1) == Sentences{"Healing: all replicas of a have been replaced.", "c became a replica.", "Rebalancing started."});
+  dead.state = topology::MemberState::up;
+  dead.departs = false;
+  CHECK(cluster.after_ms(1) == Sentences{"a became a spare."});
 }
 
 TEST_CASE("events: rebalancing lasts through gaps and pauses", "[history]") {

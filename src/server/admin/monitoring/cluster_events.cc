@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/topology/departures.h"
+#include "cluster/topology/healing.h"
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/split.h"
 
@@ -34,6 +36,19 @@ std::optional<EventKind> event_of_state(member::DisplayState state) {
   return std::nullopt;
 }
 
+std::optional<EventKind> event_of_role(const topology::ClusterMap& map, const topology::Member& member) {
+  if (map.partitions.size() != 1) return std::nullopt;
+  const topology::Partition& partition = map.partitions.front();
+  if (partition.primary.node == member.number) return EventKind::primary_changed;
+  if (member.departs || member.state == topology::MemberState::down) return std::nullopt;
+  return topology::contains(partition.replicas, member.number) ? EventKind::replica_added : EventKind::replica_removed;
+}
+
+std::optional<EventKind> event_of_healing(const topology::ClusterMap& map, const topology::Member& member) {
+  if (!topology::is_vacated(map, member)) return std::nullopt;
+  return topology::holds_replicas(map, member.number) ? EventKind::node_vacated : EventKind::node_replaced;
+}
+
 }  // namespace
 
 void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, EventLog& log) {
@@ -42,7 +57,7 @@ void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, Eve
   for (size_t i = 0; i < map.members.size(); ++i) {
     const topology::Member& member = map.members[i];
     members[member.number] = {
-        .name = member.name, .state = view.statuses[i].state, .boot = member.boot};
+        .name = member.name, .state = view.statuses[i].state, .boot = member.boot, .role = event_of_role(map, member), .healing = event_of_healing(map, member)};
   }
   const topology::Member* const leader = map.find(view.leader);
   const bool is_new_map = !has_baseline() || map.version != map_version_;
@@ -53,6 +68,7 @@ void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, Eve
     }
     compare_members(members, now_ms, log);
     if (is_new_map) compare_primaries(map, members, now_ms, log);
+    compare_roles(members, now_ms, log);
   } else {
     is_paused_ = is_paused;
   }
@@ -61,6 +77,32 @@ void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, Eve
   if (leader != nullptr) leader_ = leader->number;
   members_ = std::move(members);
   map_version_ = map.version;
+}
+
+void ClusterEvents::observe_following(FollowingView view, int64_t now_ms, EventLog& log) {
+  const auto add = [&](EventKind kind, const std::string& subject, uint64_t count = 0) {
+    log.add({.time_ms = now_ms, .kind = kind, .node = subject, .count = count});
+  };
+  const auto add_growth = [&](EventKind kind, uint64_t from, uint64_t to) {
+    if (to > from) add(kind, view.self, to - from);
+  };
+  if (view.source != following_.source) {
+    if (view.source.empty()) {
+      add(EventKind::standby_ended, following_.source);
+    } else {
+      add(EventKind::standby_started, view.source);
+    }
+  }
+  for (const std::string& address : following_.followers) {
+    if (!view.followers.contains(address)) add(EventKind::follower_disconnected, address);
+  }
+  for (const std::string& address : view.followers) {
+    if (!following_.followers.contains(address)) add(EventKind::follower_connected, address);
+  }
+  add_growth(EventKind::full_sync_served, following_.full_syncs_served, view.full_syncs_served);
+  if (!view.full_syncs_received) view.full_syncs_received = following_.full_syncs_received;
+  add_growth(EventKind::full_sync_received, following_.full_syncs_received.value_or(0), view.full_syncs_received.value_or(0));
+  following_ = std::move(view);
 }
 
 void ClusterEvents::compare_members(const SeenMembers& members, int64_t now_ms,
@@ -104,6 +146,19 @@ void ClusterEvents::compare_primaries(const topology::ClusterMap& map, const See
              .kind = what.second,
              .node = members_.at(what.first).name,
              .count = count});
+  }
+}
+
+void ClusterEvents::compare_roles(const SeenMembers& members, int64_t now_ms, EventLog& log) const {
+  for (const auto& [number, member] : members) {
+    const auto before = members_.find(number);
+    if (before == members_.end()) continue;
+    for (const auto field : {&SeenMember::role, &SeenMember::healing}) {
+      const std::optional<EventKind> kind = member.*field;
+      if (kind && kind != before->second.*field) {
+        log.add({.time_ms = now_ms, .kind = *kind, .node = member.name});
+      }
+    }
   }
 }
 

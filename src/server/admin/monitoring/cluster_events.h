@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,15 @@
 #include "server/stats/event_log.h"
 
 namespace quoris::server {
+
+// A site's source and followers, as one node sees them.
+struct FollowingView {
+  std::string self{};
+  std::string source{};  // empty unless the site is a standby
+  std::set<std::string> followers{};
+  uint64_t full_syncs_served = 0;
+  std::optional<uint64_t> full_syncs_received{};  // only while this node holds the link
+};
 
 class ClusterEvents {
  public:
@@ -23,6 +33,9 @@ class ClusterEvents {
   // Adds what changed since the last call to `log`. The first call only sets the baseline.
   // REQUIRES: the view is that of a member.
   void observe(const member::ClusterView& view, int64_t now_ms, EventLog& log);
+
+  // Also for a standalone node. The baseline is a site without a source or followers.
+  void observe_following(FollowingView view, int64_t now_ms, EventLog& log);
 
   [[nodiscard]] bool has_baseline() const { return !members_.empty(); }
 
@@ -34,6 +47,8 @@ class ClusterEvents {
     std::string name;
     member::DisplayState state = member::DisplayState::alive;
     BootNumber boot{0};
+    std::optional<EventKind> role{};     // the event that leads to its role; none if sharded
+    std::optional<EventKind> healing{};  // the same for its stage of healing
   };
 
   struct SeenPartition {
@@ -46,6 +61,7 @@ class ClusterEvents {
   void compare_members(const SeenMembers& members, int64_t now_ms, EventLog& log) const;
   void compare_primaries(const topology::ClusterMap& map, const SeenMembers& members,
                          int64_t now_ms, EventLog& log) const;
+  void compare_roles(const SeenMembers& members, int64_t now_ms, EventLog& log) const;
   // Returns how many partitions have other replicas than before.
   uint64_t remember_partitions(const topology::ClusterMap& map);
   void follow_split(const topology::ClusterMap& map, int64_t now_ms, EventLog& log);
@@ -53,6 +69,7 @@ class ClusterEvents {
 
   LogIndex map_version_{0};
   SeenMembers members_;
+  FollowingView following_;
   std::vector<SeenPartition> partitions_;
   NodeNumber leader_ = topology::kNoNode;  // the last one that was known
   bool is_moving_ = false;

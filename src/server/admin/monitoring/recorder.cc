@@ -11,6 +11,8 @@
 #include "cluster/member/member.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
+#include "server/interop/followers/followers.h"
+#include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
 
 namespace quoris::server {
@@ -43,6 +45,17 @@ float remote_ops_per_s(const member::Member& cluster) {
   return static_cast<float>(sum);
 }
 
+FollowingView following_view(Modules& node) {
+  FollowingView view{.self = shown_name(node), .full_syncs_served = node.followers->stats().full_syncs};
+  for (const FollowerStatus& follower : node.followers->list()) {
+    view.followers.insert(format_host_port({.host = follower.host, .port = follower.port}));
+  }
+  if (!node.replicaof.is_active()) return view;
+  view.source = format_host_port(node.replicaof.source_address());
+  if (node.replicaof.keeps_link()) view.full_syncs_received = node.replicaof.status().full_syncs;
+  return view;
+}
+
 }  // namespace
 
 Recorder::Recorder(Modules& node) : node_(node), samples_(kSamplesMax) {}
@@ -63,6 +76,7 @@ void Recorder::tick(uint64_t now_ns) {
   if (is_second_over) {
     next_second_ns_ = now_ns + kNsPerSecond;
     if (node_.shared_data != nullptr) observe_replication();
+    cluster_events_.observe_following(following_view(node_), node_.runtime.now_ms(), log_);
     const persistence::AppendLog* const log = node_.storage.durability().log();
     const bool has_failed = log != nullptr && log->has_failed();
     if (std::exchange(has_log_failed_, has_failed) != has_failed && log != nullptr) {

@@ -18,8 +18,10 @@
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/verdict/verdict_report.h"
 #include "server/exec/access_level.h"
+#include "server/interop/journal/disk_backlog.h"
 #include "server/routing/shared_data.h"
 #include "server/settings/versions.h"
+#include "server/storage/disk_space.h"
 
 namespace quoris::server {
 namespace {
@@ -238,6 +240,7 @@ void write_lag(const Look& look, const member::Replication* replication, JsonWri
       out.number("changes", peer_progress.lag);
       out.number("bytes", peer_progress.lag_bytes);
       out.number("ms", peer_progress.lag_us / kUsPerMs);
+      out.boolean("in_sync", peer_progress.in_sync == peer_progress.replicas);
       out.end_object();
     }
   }
@@ -270,6 +273,22 @@ void write_log(Modules& node, JsonWriter& out) {
   out.end_object();
 }
 
+// In bytes. Null until the free space has been measured.
+void write_disk_use(Modules& node, JsonWriter& out) {
+  const Durability& durability = node.storage.durability();
+  out.name("disk");
+  // If it can't be measured, the free space is counted down from UINT64_MAX.
+  if (!durability.is_ready() || durability.space().available_bytes() > UINT64_MAX / 2) return out.null();
+  const persistence::AppendLog* const log = durability.log();
+  out.begin_object();
+  out.number("available", durability.space().available_bytes());
+  out.number("snapshots", durability.saving().kept_bytes());
+  out.number("log", log == nullptr ? 0 : distance(log->first(), log->written()));
+  out.number("retained", durability.retention().files().bytes());
+  out.number("backlog", node.disk_backlog->extent().disk_bytes);
+  out.end_object();
+}
+
 void write_figures(const Look& look, JsonWriter& out) {
   Modules& node = look.node;
   const NodeStats& stats = node.runtime.stats();
@@ -284,6 +303,7 @@ void write_figures(const Look& look, JsonWriter& out) {
   write_latency(node, out);
   write_upkeep(look, out);
   write_log(node, out);
+  write_disk_use(node, out);
   out.end_object();
   out.alias("figures");
 }
