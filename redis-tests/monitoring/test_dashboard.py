@@ -22,6 +22,7 @@ MARKUP = "<img src=x onerror=\"document.title='harmed'\">"
 FIRST_LINES = {
     "alone": "quoris is up. It is standalone: its data has no replica.",
     "healthy": "All 3 nodes are up. Tolerates 1 failure.",
+    "unsplit": "All 4 nodes are up. Tolerates 1 failure.",
     "two": "Both nodes are up. If one fails, the cluster stops.",
     "two_dead": "This node cannot reach a majority of the cluster.",
     "split": "This node cannot reach a majority of the cluster.",
@@ -95,9 +96,23 @@ class MadeUp(BrowserTest):
         page = self.open("standby", width=390)
         self.wait_for(page, "#headline", FIRST_LINES["standby"])
         self.assertIn("The follower 10.0.0.9:0 has been silent for 30 s.", page.text("#findings"))
-        self.assertRegex(page.text("#following"),
-                         r"(?s)link up, 42 s behind.*10.0.0.9:0\s*3.*B behind.*full sync")
+        self.assertRegex(page.text("#topology"),
+                         r"(?s)link up, 42 s behind.*10.0.0.9\s*3 MB behind, silent.*full sync")
+        self.assertIn("Standby of 10.1.0.1:6379", page.text("#standby"))
+        self.assertIn("Standby: ", page.run("document.title"))
         self.assertEqual(page.complaints(), [])
+
+    def test_one_partition_shows_roles_instead_of_the_ring(self):
+        page = self.open("unsplit")
+        self.wait_for(page, "#topology", "node1")
+        self.assertEqual(page.text("#topology").splitlines(), [
+            "Primary", "node1", "10.0.0.1:7001",
+            "Replicas", "node2", "in sync", "node3", "412 changes behind (1.4 s)",
+            "Spares", "node4", "holds no data", "Standbys and backups",
+            "Standby 10.1.0.1:6379", "in sync", "Backup on 10.0.0.9", "2 kB behind"])
+        self.assertRegex(page.text("#findings li"), r"1400 ms behind.\s+made-up: Run NODES.")
+        self.assertEqual(page.text("#disk-total"), "2 GB used · 8.79 GB free")
+        self.assertEqual(page.text("#ring") + page.text("#standby"), "")
 
     def test_the_first_line_tells_what_is_the_matter(self):
         self.assertEqual(set(FIRST_LINES), set(HISTORIES))
@@ -113,7 +128,7 @@ class MadeUp(BrowserTest):
                 self.assertLessEqual(page.run(wider), 0, "it has to be scrolled sideways")
         self.assertIn("The 171 partitions of node2 have other primaries. "
                       "One more failure stops the cluster.", dying.text("#findings"))
-        self.assertIn("made-up: Run NODES.", dying.text("#findings"))
+        self.assertIn("made-up: Run NODES.", dying.text("#remedy"))
 
     def test_an_hour_of_history_is_there_when_the_page_opens(self):
         page = self.open("healthy", dark=True)
@@ -481,6 +496,34 @@ class OneNode(BrowserTest):
         self.assertEqual(self.client.call("EXISTS", "ann:1", "ann:n"), 1)
 
 
+class TwoSites(BrowserTest):
+    def open_site(self):
+        port = steady_port()
+        server = start_quoris("--http-port", str(port))
+        self.addCleanup(server.stop)
+        page = self.browser.open(f"http://127.0.0.1:{port}/")
+        self.addCleanup(page.close)
+        return server, page
+
+    def test_a_standby_attaches_and_is_promoted(self):
+        source, source_page = self.open_site()
+        standby, page = self.open_site()
+        with standby.client(2) as client:
+            client.call("REPLICAOF", "127.0.0.1", source.port)
+            self.wait_for(page, "#standby", f"Standby of 127.0.0.1:{source.port}")
+            for event in ("is now a standby of", "1 full sync from the source"):
+                self.wait_for(page, "#event-rows", event)
+            source_page.ask("Page.bringToFront")
+            self.wait_for(source_page, "#group-followers", f"Standby 127.0.0.1:{standby.port}")
+            for event in (f":{standby.port} connected", "1 full sync for followers"):
+                self.wait_for(source_page, "#event-rows", event)
+            client.call("REPLICAOF", "NO", "ONE")
+        self.wait_for(source_page, "#event-rows", f":{standby.port} disconnected")
+        page.ask("Page.bringToFront")
+        self.wait_for(page, "#event-rows", "is no longer a standby of")
+        self.assertEqual(page.text("#standby"), "")
+
+
 class ThreeNodes(BrowserTest):
     def start(self, *arguments):
         """Returns the cluster and its HTTP ports."""
@@ -497,12 +540,16 @@ class ThreeNodes(BrowserTest):
         cluster, ports = self.start("--auto-split", "no")
         primary, node, _ = cluster.primary_first()
         page = self.browser.open(f"http://127.0.0.1:{ports[cluster.nodes.index(node)]}/")
-        self.wait_for(page, "#ring-text", f"all keys, and its primary is {primary.name}.")
+        self.wait_for(page, "#group-primary", primary.name)
+        self.wait_for(page, "#group-replicas", f"{node.name}\nin sync")
+        self.wait_for(page, "#disk", "B free")
         self.find(page, "foo")
         self.wait_for(page, "#found-place", "The only partition, slot 12182.")
         primary.kill()
         self.wait_for(page, "#headline", f"{primary.name} is DOWN.")
         self.wait_for(page, "#findings", "The primary is n")
+        self.wait_for(page, "#group-replicas", f"{primary.name}\nDOWN")
+        self.wait_for(page, "#event-rows", "became the primary.")
         primary.begin()
         cluster.wait_agreed(3)
 
@@ -516,6 +563,7 @@ class ThreeNodes(BrowserTest):
         node.call("CLUSTER", "REBALANCE", "RESUME")
         self.wait_for(page, "#ring-text", "512 partitions")
         self.assertNotIn("spare", page.text("#node-rows"))
+        self.assertEqual(page.text("#topology"), "")
         self.assertEqual(page.complaints(), [])
 
     def test_a_sharded_cluster_that_loses_a_node(self):

@@ -2,7 +2,7 @@
 
 /**
  * @typedef {"bad" | "warn" | "note" | "good"} Grade
- * @typedef {{grade: Grade, text: string}} Finding
+ * @typedef {{grade: Grade, text: string, remedy?: string}} Finding
  * @typedef {Record<string, any>} Status an answer of STATUS; any value may be null
  * @typedef {object} Past
  * @property {Status} [earlier] what the same node said some seconds ago
@@ -33,8 +33,10 @@ function* conditionFindings({ conditions, nodes }) {
   for (const { name, severity, text, remedy } of conditions ?? []) {
     const isName = nodes.some((node) => node.id === text.split(/[ :]/)[0]);
     const start = isName ? text[0] : text[0].toUpperCase();
-    yield GRADES[severity](`${visible(start + text.slice(1), 400)}.`);
-    if (!advised.has(name)) yield note(visible(`${name}: ${remedy.replaceAll("`", "")}`, 400));
+    yield {
+      ...GRADES[severity](`${visible(start + text.slice(1), 400)}.`),
+      remedy: advised.has(name) ? "" : visible(`${name}: ${remedy.replaceAll("`", "")}`, 400),
+    };
     advised.add(name);
   }
 }
@@ -142,7 +144,7 @@ function summary({ health, cluster, nodes, node }) {
  */
 function diagnose(status, past = {}) {
   const shared = status.cluster ? [takeovers, spares, moves, failureDomains] : [];
-  const looks = [conditionFindings, ...shared, answers, standbyNote, summary];
+  const looks = [conditionFindings, ...shared, answers, summary];
   const found = looks.flatMap((look) => [...look(status, past)]);
   if (found.length === 0) found.push(note("No status is available yet."));
   return found.sort((one, other) => ORDER.indexOf(one.grade) - ORDER.indexOf(other.grade));

@@ -64,7 +64,7 @@ const BANDS_MAX = 5;
  * copies. What stands on lost nodes is hatched.
  * @param {SVGSVGElement} svg
  * @param {number[][]} partitions
- * @param {any[]} nodes each is labelled by its place in here, from 1 on
+ * @param {any[]} nodes in the order of their colours
  */
 function drawRing(svg, partitions, nodes) {
   const order = new Map(nodes.map((node, index) => [node.number, index]));
@@ -94,7 +94,7 @@ function drawRing(svg, partitions, nodes) {
       });
       if (!isLost) paint(part, place(number));
       const what = band === 0 ? "is primary of" : "has replicas of";
-      const share = sorted.length === 1 ? "all keys" : `${end - begin} of these partitions`;
+      const share = `${end - begin} of these partitions`;
       part.append(shape("title", {}, `${visible(node?.id)} ${what} ${share}`));
       shapes.push(part);
       if (band === 0 && to - from > 0.025) {
@@ -108,7 +108,7 @@ function drawRing(svg, partitions, nodes) {
               y: (-middle * Math.cos(angle)).toFixed(2),
               class: isLost ? "number lost" : "number",
             },
-            String(place(number) + 1),
+            String(number),
           ),
         );
       }

@@ -1,25 +1,37 @@
 // The source that this node or cluster follows, and its own followers.
 
 /** @param {Status} status */
-function* standbyNote({ source }) {
-  if (source) yield note(`This is a standby of ${visible(source.address)}.`);
+function showStandby({ source }) {
+  document.body.dataset.standby = source ? "yes" : "no";
+  $("standby").hidden = !source;
+  if (source) put($("standby-source"), visible(source.address));
 }
 
-/** @type {Record<string, string>} */
-const LINK_STATES = { connected: "link up", sync: "full sync" };
+/** @type {Record<string, Finding>} */
+const LINK_STATES = { connected: good("link up"), sync: warn("full sync") };
 
-/** @param {{source?: Status, followers?: Status[]}} status */
-function showFollowing({ source, followers }) {
-  /** @type {[string, string][]} */
-  const pairs = (followers ?? []).map(({ address, state, lag_bytes }) => [
-    `Follower ${visible(address)}`,
-    state === "online" ? `${bytes(lag_bytes)} behind` : "full sync",
-  ]);
-  if (source) {
-    const state = LINK_STATES[source.state] ?? "link down";
-    const lag = Number.isFinite(source.lag_ms) ? `, ${time(source.lag_ms * 1000)} behind` : "";
-    pairs.unshift([`Source ${visible(source.address)}`, state + lag]);
-  }
-  $("following").hidden = pairs.length === 0;
-  fillPairs("following-rows", pairs);
+/**
+ * @param {Status} source
+ * @returns {Card}
+ */
+function sourceCard({ address, state, lag_ms }) {
+  const { grade, text } = LINK_STATES[state] ?? bad("link down");
+  const lag = Number.isFinite(lag_ms) ? `, ${time(lag_ms * 1000)} behind` : "";
+  return { name: visible(address), grade, text: text + lag };
+}
+
+const FOLLOWER_SILENT_S = 10;
+
+/**
+ * A follower without a port is a tool, which is usually a continuous backup.
+ * @param {Status} follower
+ * @returns {Card}
+ */
+function followerCard({ address, state, lag_bytes, silent_s }) {
+  const isTool = address.endsWith(":0");
+  const name = visible(isTool ? `Backup on ${address.slice(0, -2)}` : `Standby ${address}`);
+  if (state !== "online") return { name, ...warn("full sync") };
+  const lag = lag_bytes > 0 ? `${bytes(lag_bytes)} behind` : "in sync";
+  const isSilent = silent_s > FOLLOWER_SILENT_S;
+  return { name, ...(isSilent ? warn(`${lag}, silent for ${seconds(silent_s)}`) : good(lag)) };
 }

@@ -18,6 +18,9 @@ function totalKeys({ nodes, partitions }) {
   return `about ${count(keys)}`; // the other nodes' counts are some seconds old
 }
 
+/** @param {Status} status */
+const hasOnePartition = ({ cluster }) => Boolean(cluster) && cluster.partitions === 1;
+
 /**
  * A node's role in a cluster with one partition.
  * @param {NodeStatus} node

@@ -27,12 +27,13 @@ function showVerdict([first, ...others]) {
   const { grade, text } = first;
   $("verdict").dataset.grade = grade;
   put($("headline"), text);
+  put($("remedy"), first.remedy ?? "");
   fill($("findings"), "finding", others, (finding, row) => {
     row.dataset.grade = finding.grade;
-    return { text: finding.text };
+    return { text: finding.text, remedy: finding.remedy ?? "" };
   });
   const sign = { good: "✓", bad: "✕", warn: "!", note: "…" }[grade];
-  document.title = `${sign} ${text}`;
+  document.title = `${sign} ${known.status?.source ? "Standby: " : ""}${text}`;
 }
 
 /** Links to the consoles of the other nodes. */
@@ -108,14 +109,14 @@ function showNodes({ cluster, nodes }) {
     if (!meter.hidden) meter.value = node.memory / node.maxmemory;
     const slots = node.slots_address ? `slots port ${node.slots_address.split(":").pop()}` : "";
     const where = [node.address, slots, node.rack, node.is_self ? "this page" : ""].filter(Boolean);
-    if (cluster?.partitions === 1) where.unshift(dataRole(node));
+    if (cluster && node.state !== "down" && node.role === "leader") where.push("Raft leader");
     if (node.degraded) where.push(`degraded: ${node.degraded}`);
     return {
       number: String(node.number),
       name: visible(node.id),
       where: where.map((part) => visible(part)).join(" · "),
       state: visible(node.state).toUpperCase(),
-      role: cluster && node.state !== "down" && node.role === "leader" ? "leader" : "",
+      role: hasOnePartition({ cluster }) ? dataRole(node) : "",
       pace: count(node.ops_per_s),
       memory: bytes(node.memory) + (meter.hidden ? "" : ` of ${bytes(node.maxmemory)}`),
       keys: count(node.keys),
@@ -128,21 +129,16 @@ function showNodes({ cluster, nodes }) {
 let drawn = "";
 
 /** @param {Status} status */
-function showRing({ cluster, nodes, partitions }) {
-  $("ring").hidden = !partitions?.length;
-  if (!partitions?.length) return;
+function showRing({ nodes, partitions }) {
+  $("ring").hidden = !(partitions?.length > 1);
+  if ($("ring").hidden) return;
   const wanted = JSON.stringify([partitions, nodes.map((node) => [node.number, node.is_lost])]);
   if (wanted !== drawn) drawRing($("ring").querySelector("svg"), partitions, nodes);
   drawn = wanted;
-  put($("ring-leader"), cluster?.leader ? visible(cluster.leader, 12) : "none");
+  put($("ring-count"), count(partitions.length));
   const most = Math.max(...partitions.map((copies) => copies.length));
   const inner = most > 1 ? " Inner bands: the other replicas." : "";
-  const primary = nodes.find((node) => node.number === partitions[0][0]);
-  const outer =
-    partitions.length === 1
-      ? `One partition holds all keys, and its primary is ${visible(primary?.id, 40)}.`
-      : `${count(partitions.length)} partitions, grouped by their primary.`;
-  put($("ring-text"), outer + inner);
+  put($("ring-text"), `${count(partitions.length)} partitions, grouped by their primary.${inner}`);
 }
 
 /** @param {Status} status */
@@ -209,7 +205,6 @@ function showData({ cluster, stats }) {
   ];
   if (cluster) {
     pairs.unshift(
-      ["Replicas", !lag ? UNKNOWN : behind.length > 0 ? behind.join("; ") : "in sync"],
       ["Pending hints", count(stats?.hints_pending)],
       ["Conflicts", count(stats?.conflicts)],
       [
@@ -219,7 +214,29 @@ function showData({ cluster, stats }) {
       ],
     );
   }
+  if (cluster?.partitions > 1) {
+    pairs.unshift(["Replicas", !lag ? UNKNOWN : behind.join("; ") || "in sync"]);
+  }
   fillPairs("data-rows", pairs);
+}
+
+const DISK_USES = {
+  snapshots: "Snapshots",
+  log: "Append-only log",
+  retained: "Retained older files",
+  backlog: "Backlog for followers",
+};
+
+/** @param {Status} status */
+function showDisk({ stats }) {
+  const disk = stats?.disk;
+  $("disk").hidden = !disk;
+  if (!disk) return;
+  const uses = Object.keys(DISK_USES).filter((use) => disk[use] > 0);
+  const used = uses.reduce((sum, use) => sum + disk[use], 0);
+  put($("disk-total"), `${bytes(used)} used · ${bytes(disk.available)} free`);
+  $("disk").querySelector("meter").value = used / Math.max(used + disk.available, 1);
+  fillPairs("disk-rows", uses.map((use) => [DISK_USES[use], bytes(disk[use])]));
 }
 
 /** @param {Status} status */
@@ -256,6 +273,7 @@ function showFaults({ cluster, nodes }) {
 function show(status) {
   const self = visible(status.node, 40);
   document.body.dataset.alone = status.cluster ? "no" : "yes";
+  document.body.dataset.sharded = status.cluster?.partitions > 1 ? "yes" : "no";
   for (const element of document.querySelectorAll(".self")) put(element, self);
   const name = status.cluster?.name ?? "quoris"; // that is what clusters are called by default
   put($("cluster-name"), name === "quoris" ? "" : visible(name, 40));
@@ -270,7 +288,9 @@ function show(status) {
     showTotals,
     showClients,
     showData,
-    showFollowing,
+    showDisk,
+    showStandby,
+    showTopology,
     showHotKeys,
     showSlowCommands,
     showFaults,

@@ -48,6 +48,8 @@ def figures(second: float, nodes: list[Status]) -> Status:
             "latency_us": {"p50": 61, "p99": 340, "p999": 1900},
             "lag": [{"node": each["id"], "changes": 0, "bytes": 0, "ms": 0} for each in others],
             "hints_pending": 0, "conflicts": 0, "repairs": 0, "keys_repaired": 0,
+            "disk": {"available": 9000 * MB, "snapshots": 1200 * MB, "log": 336 * MB,
+                     "retained": 0, "backlog": 512 * MB},
             "log": {"appendonly": True, "fsync": "everysec", "last_write_ok": True,
                     "last_snapshot_ok": True}}
 
@@ -125,6 +127,16 @@ def alone(second: float) -> Status:
 
 def healthy(second: float) -> Status:
     return cluster(second, [node(1), node(2), node(3)])
+
+
+def unsplit(second: float) -> Status:
+    """One partition, seen by its primary, with a slow replica, a spare and two followers."""
+    nodes = [node(1), node(2), node(3), node(4, keys=0, memory=9 * MB)]
+    status = cluster(second, nodes, places=[[1, 2, 3]])
+    status["stats"]["lag"][1].update(changes=412, bytes=61_000, ms=1400)
+    status["followers"] = [{"address": address, "state": "online", "silent_s": 0, "lag_bytes": lag}
+                           for address, lag in (("10.1.0.1:6379", 0), ("10.0.0.9:0", 2048))]
+    return judged(status, "notice", "the replicas on node3 are 1400 ms behind")
 
 
 def two(second: float) -> Status:
@@ -264,7 +276,8 @@ def standby(second: float) -> Status:
     followers = [{"address": "10.0.0.9:0", "state": "online", "silent_s": 30, "lag_bytes": 3 * MB},
                  {"address": "10.0.0.8:6379", "state": "send_bulk", "silent_s": 0,
                   "lag_bytes": None}]
-    status = {**healthy(second), "source": source, "followers": followers}
+    status = cluster(second, [node(1), node(2), node(3)], places=[[1, 2, 3]])
+    status.update(source=source, followers=followers)
     judged(status, "warning", "the standby is 42 s behind")
     return judged(status, "notice", "the follower 10.0.0.9:0 has been silent for 30 s")
 
@@ -304,5 +317,5 @@ def simulation(second: float) -> Status:
 HISTORIES: dict[str, Callable[[float], Status]] = {
     case.__name__: case
     for case in (alone, healthy, two, dead, two_dead, split, moving, paused, twelve, names, nulls,
-                 fault, test_cluster, full, standby, outside, simulation)
+                 fault, test_cluster, full, standby, outside, simulation, unsplit)
 }

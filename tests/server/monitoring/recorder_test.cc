@@ -143,13 +143,17 @@ TEST_CASE("events: roles change as a cluster with one partition heals", "[histor
   dead.state = topology::MemberState::down;
   cluster.view.statuses[0].state = member::DisplayState::down;
   cluster.map.partitions[0].primary.node = NodeNumber{2};
-  CHECK(cluster.after_ms(1) == Sentences{"a is down.", "Failover: 1 partition of a got a new primary.", "b became the primary."});
-  const auto mark = std::get<topology::ReplaceSetting>(topology::mark_vacated(cluster.map, dead.number));
+  CHECK(cluster.after_ms(1) == Sentences{"a is down.",
+                                         "Failover: 1 partition of a got a new primary.",
+                                         "b became the primary."});
+  const auto mark =
+      std::get<topology::ReplaceSetting>(topology::mark_vacated(cluster.map, dead.number));
   cluster.map.settings.push_back({.name = mark.name, .value = mark.value.value_or("")});
   dead.departs = true;
   CHECK(cluster.after_ms(1) == Sentences{"Healing: other nodes take the place of a."});
   cluster.map.partitions[0].replicas = {NodeNumber{2}, NodeNumber{3}};
-  CHECK(cluster.after_ms(1) == Sentences{"Healing: all replicas of a have been replaced.", "c became a replica.", "Rebalancing started."});
+  CHECK(cluster.after_ms(1) == Sentences{"Healing: all replicas of a have been replaced.",
+                                         "c became a replica.", "Rebalancing started."});
   dead.state = topology::MemberState::up;
   dead.departs = false;
   CHECK(cluster.after_ms(1) == Sentences{"a became a spare."});

@@ -36,17 +36,21 @@ std::optional<EventKind> event_of_state(member::DisplayState state) {
   return std::nullopt;
 }
 
-std::optional<EventKind> event_of_role(const topology::ClusterMap& map, const topology::Member& member) {
+std::optional<EventKind> event_of_role(const topology::ClusterMap& map,
+                                       const topology::Member& member) {
   if (map.partitions.size() != 1) return std::nullopt;
   const topology::Partition& partition = map.partitions.front();
   if (partition.primary.node == member.number) return EventKind::primary_changed;
   if (member.departs || member.state == topology::MemberState::down) return std::nullopt;
-  return topology::contains(partition.replicas, member.number) ? EventKind::replica_added : EventKind::replica_removed;
+  return topology::contains(partition.replicas, member.number) ? EventKind::replica_added
+                                                               : EventKind::replica_removed;
 }
 
-std::optional<EventKind> event_of_healing(const topology::ClusterMap& map, const topology::Member& member) {
+std::optional<EventKind> event_of_healing(const topology::ClusterMap& map,
+                                          const topology::Member& member) {
   if (!topology::is_vacated(map, member)) return std::nullopt;
-  return topology::holds_replicas(map, member.number) ? EventKind::node_vacated : EventKind::node_replaced;
+  return topology::holds_replicas(map, member.number) ? EventKind::node_vacated
+                                                      : EventKind::node_replaced;
 }
 
 }  // namespace
@@ -56,8 +60,11 @@ void ClusterEvents::observe(const member::ClusterView& view, int64_t now_ms, Eve
   SeenMembers members;
   for (size_t i = 0; i < map.members.size(); ++i) {
     const topology::Member& member = map.members[i];
-    members[member.number] = {
-        .name = member.name, .state = view.statuses[i].state, .boot = member.boot, .role = event_of_role(map, member), .healing = event_of_healing(map, member)};
+    members[member.number] = {.name = member.name,
+                              .state = view.statuses[i].state,
+                              .boot = member.boot,
+                              .role = event_of_role(map, member),
+                              .healing = event_of_healing(map, member)};
   }
   const topology::Member* const leader = map.find(view.leader);
   const bool is_new_map = !has_baseline() || map.version != map_version_;
@@ -101,7 +108,8 @@ void ClusterEvents::observe_following(FollowingView view, int64_t now_ms, EventL
   }
   add_growth(EventKind::full_sync_served, following_.full_syncs_served, view.full_syncs_served);
   if (!view.full_syncs_received) view.full_syncs_received = following_.full_syncs_received;
-  add_growth(EventKind::full_sync_received, following_.full_syncs_received.value_or(0), view.full_syncs_received.value_or(0));
+  add_growth(EventKind::full_sync_received, following_.full_syncs_received.value_or(0),
+             view.full_syncs_received.value_or(0));
   following_ = std::move(view);
 }
 

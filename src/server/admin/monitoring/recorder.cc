@@ -46,7 +46,8 @@ float remote_ops_per_s(const member::Member& cluster) {
 }
 
 FollowingView following_view(Modules& node) {
-  FollowingView view{.self = shown_name(node), .full_syncs_served = node.followers->stats().full_syncs};
+  FollowingView view{.self = shown_name(node),
+                     .full_syncs_served = node.followers->stats().full_syncs};
   for (const FollowerStatus& follower : node.followers->list()) {
     view.followers.insert(format_host_port({.host = follower.host, .port = follower.port}));
   }

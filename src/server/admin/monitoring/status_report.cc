@@ -278,7 +278,8 @@ void write_disk_use(Modules& node, JsonWriter& out) {
   const Durability& durability = node.storage.durability();
   out.name("disk");
   // If it can't be measured, the free space is counted down from UINT64_MAX.
-  if (!durability.is_ready() || durability.space().available_bytes() > UINT64_MAX / 2) return out.null();
+  if (!durability.is_ready() || durability.space().available_bytes() > UINT64_MAX / 2)
+    return out.null();
   const persistence::AppendLog* const log = durability.log();
   out.begin_object();
   out.number("available", durability.space().available_bytes());

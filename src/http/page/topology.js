@@ -1,0 +1,103 @@
+// Where writes flow: from a standby's source to the primary, its replicas, and the followers.
+
+/**
+ * @typedef {Finding & {name: string}} Card
+ * @typedef {{node: string, changes: number | null, ms?: number, in_sync?: boolean}} Lag
+ */
+
+const LAG_POLL_MS = 2000;
+const LAG_WARNING_MS = 1000;
+
+/** Only the primary has the lag in STATUS. On other nodes, EXPLAIN asks the replicas. */
+const explainedLag = { replicas: /** @type {Lag[]} */ ([]), due_ms: 0 };
+
+async function fetchLag() {
+  explainedLag.due_ms = Infinity;
+  try {
+    /** @type {{replicas: Record<string, any>[]}} */
+    const { replicas } = await run(["EXPLAIN", ""]);
+    explainedLag.replicas = replicas
+      .filter((replica) => replica.answered)
+      .map((each) => ({ node: each.name, changes: each.lag, in_sync: each["in-sync"] === 1 }));
+  } catch (error) {
+    explainedLag.replicas = [];
+    if (messageOf(error).startsWith("NOPERM ")) return; // retries would fill the ACL log
+  }
+  explainedLag.due_ms = Date.now() + LAG_POLL_MS;
+}
+
+/**
+ * @param {Status} status
+ * @returns {Lag[]}
+ */
+function replicaLags({ cluster, nodes, stats }) {
+  const isPrimary = nodes.some((/** @type {NodeStatus} */ node) => node.is_self && node.primaries);
+  // In a simulation, the request would become part of the run.
+  const mayAsk = !isPrimary && cluster.in_touch && !simulation;
+  if (!mayAsk || document.hidden || $("overview").hidden) explainedLag.replicas = [];
+  else if (Date.now() >= explainedLag.due_ms) fetchLag();
+  return isPrimary ? stats.lag : explainedLag.replicas;
+}
+
+/**
+ * @param {Lag | undefined} lag
+ * @returns {Finding}
+ */
+function lagFinding(lag) {
+  if (lag && lag.in_sync === false) return warn("catching up");
+  if (!lag || lag.changes === null) return note("lag unknown");
+  const { changes, ms = 0 } = lag;
+  if (changes === 0) return good("in sync");
+  const age = ms > 0 ? ` (${time(ms * 1000)})` : "";
+  const text = `${count(changes)} change${changes === 1 ? "" : "s"} behind${age}`;
+  return ms < LAG_WARNING_MS ? good(text) : warn(text);
+}
+
+/**
+ * @param {NodeStatus} node
+ * @param {Lag[]} lags
+ * @returns {Finding}
+ */
+function memberFinding(node, lags) {
+  if (node.state !== "alive") return (node.is_lost ? bad : warn)(visible(node.state).toUpperCase());
+  switch (dataRole(node)) {
+    case "primary":
+      return good(visible(node.address));
+    case "replica":
+      return lagFinding(lags.find((lag) => lag.node === node.id));
+    case "future replica":
+      return warn("full sync");
+    default:
+      return note("holds no data");
+  }
+}
+
+/** @param {Status} status */
+function showTopology(status) {
+  /** @type {NodeStatus[]} */
+  const members = hasOnePartition(status) ? status.nodes : [];
+  const lags = members.length > 0 ? replicaLags(status) : [];
+  /** @param {string[]} roles */
+  const cardsOf = (...roles) =>
+    members
+      .filter((node) => roles.includes(dataRole(node)))
+      .map((node) => ({ name: visible(node.id, 40), ...memberFinding(node, lags) }));
+  /** @type {[string, Card[]][]} */
+  const groups = [
+    ["source", status.source ? [sourceCard(status.source)] : []],
+    ["primary", cardsOf("primary")],
+    ["replicas", cardsOf("replica", "future replica")],
+    ["spares", cardsOf("spare")],
+    ["followers", (status.followers || []).map(followerCard)],
+  ];
+  for (const [id, cards] of groups) {
+    const group = $(`group-${id}`);
+    group.hidden = cards.length === 0;
+    group.style.setProperty("--cards", cards.length);
+    fill(group.querySelector("ul"), "card", cards, ({ name, text, grade }, row) => {
+      row.dataset.grade = grade;
+      return { name, text };
+    });
+  }
+  $("topology").hidden = groups.every(([, cards]) => cards.length === 0);
+}
