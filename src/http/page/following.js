@@ -1,5 +1,7 @@
 // The source that this node or cluster follows, and its own followers.
 
+const FOLLOWING_LATE_S = 10;
+
 /** @param {Status} status */
 function showStandby({ source }) {
   document.body.dataset.standby = source ? "yes" : "no";
@@ -17,10 +19,9 @@ const LINK_STATES = { connected: good("link up"), sync: warn("full sync") };
 function sourceCard({ address, state, lag_ms }) {
   const { grade, text } = LINK_STATES[state] ?? bad("link down");
   const lag = Number.isFinite(lag_ms) ? `, ${time(lag_ms * 1000)} behind` : "";
-  return { name: visible(address), grade, text: text + lag };
+  const isLate = grade === "good" && lag_ms > FOLLOWING_LATE_S * 1000;
+  return { name: visible(address), grade: isLate ? "warn" : grade, text: text + lag };
 }
-
-const FOLLOWER_SILENT_S = 10;
 
 /**
  * A follower without a port is a tool, which is usually a continuous backup.
@@ -32,6 +33,6 @@ function followerCard({ address, state, lag_bytes, silent_s }) {
   const name = visible(isTool ? `Backup on ${address.slice(0, -2)}` : `Standby ${address}`);
   if (state !== "online") return { name, ...warn("full sync") };
   const lag = lag_bytes > 0 ? `${bytes(lag_bytes)} behind` : "in sync";
-  const isSilent = silent_s > FOLLOWER_SILENT_S;
+  const isSilent = silent_s > FOLLOWING_LATE_S;
   return { name, ...(isSilent ? warn(`${lag}, silent for ${seconds(silent_s)}`) : good(lag)) };
 }

@@ -15,7 +15,7 @@ async function fetchLag() {
   explainedLag.due_ms = Infinity;
   try {
     /** @type {{replicas: Record<string, any>[]}} */
-    const { replicas } = await run(["EXPLAIN", ""]);
+    const { replicas } = await query(["EXPLAIN", ""], {});
     explainedLag.replicas = replicas
       .filter((replica) => replica.answered)
       .map((each) => ({ node: each.name, changes: each.lag, in_sync: each["in-sync"] === 1 }));
@@ -56,13 +56,14 @@ function lagFinding(lag) {
 /**
  * @param {NodeStatus} node
  * @param {Lag[]} lags
+ * @param {Status} status
  * @returns {Finding}
  */
-function memberFinding(node, lags) {
+function memberFinding(node, lags, { cluster }) {
   if (node.state !== "alive") return (node.is_lost ? bad : warn)(visible(node.state).toUpperCase());
   switch (dataRole(node)) {
     case "primary":
-      return good(visible(node.address));
+      return cluster.in_touch ? good(visible(node.address)) : warn("last known primary");
     case "replica":
       return lagFinding(lags.find((lag) => lag.node === node.id));
     case "future replica":
@@ -81,7 +82,7 @@ function showTopology(status) {
   const cardsOf = (...roles) =>
     members
       .filter((node) => roles.includes(dataRole(node)))
-      .map((node) => ({ name: visible(node.id, 40), ...memberFinding(node, lags) }));
+      .map((node) => ({ name: visible(node.id, 40), ...memberFinding(node, lags, status) }));
   /** @type {[string, Card[]][]} */
   const groups = [
     ["source", status.source ? [sourceCard(status.source)] : []],
