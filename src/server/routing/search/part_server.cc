@@ -108,12 +108,16 @@ SearchPartAnswer PartServer::run(const JobName& name, PartJob job,
   const auto is_newer = [&](const PartJob::Query& query) {
     return batches_.newest(query.request.schema, job.partitions()) > request.known_batch;
   };
-  if (request.partition_count > 1 && !request.wants_statistics &&
-      std::ranges::any_of(job.queries(), is_newer) &&
-      !QUORIS_PLANTED("search: a part ignores newer batches")) {
+  const bool has_conflict = request.partition_count > 1 && !request.wants_statistics &&
+                            std::ranges::any_of(job.queries(), is_newer) &&
+                            !QUORIS_PLANTED("search: a part ignores newer batches");
+  if (has_conflict && request.sequencer_pause_us != 0)
+    return {.state = SearchPartState::newer_batch};
+  // Otherwise the job runs to its end, so that the sender learns of a long query or a build.
+  SearchPartAnswer result{.state = job.run()};
+  if (has_conflict && result.state == SearchPartState::done) {
     return {.state = SearchPartState::newer_batch};
   }
-  SearchPartAnswer result{.state = job.run()};
   if (result.state == SearchPartState::running || result.state == SearchPartState::building) {
     if (parked_.size() >= kParkedJobsMax) return {.state = SearchPartState::crowded};
     parked_.emplace(name, Parked{std::move(job), node_.runtime.env().clock.monotonic_ns()});

@@ -32,6 +32,12 @@ constexpr uint64_t kSearchPollUs = 1'000;
 constexpr uint32_t kSearchConflictsMax = 24;
 constexpr uint32_t kConflictsPerRestart = 8;
 constexpr uint32_t kSlicesOfLongQuery = 16;
+// The share of `request-timeout` for which a query may delay transactions.
+constexpr uint64_t kSequencerPausePercentMax = 80;
+
+constexpr std::string_view kQueryOutrunByTransactions =
+    "TRYAGAIN transactions across partitions keep changing the index, and can't "
+    "wait longer than request-timeout for a query";
 
 std::string search_error_reply(std::string_view message) {
   ByteChain bytes;
@@ -191,6 +197,7 @@ void SearchRun::start_over() {
 
 void SearchRun::begin_stage(Stage stage) {
   stage_ = stage;
+  has_newer_batch_ = false;
   part_.boot = node_.runtime.cluster()->boot();
   part_.token = ++last_token_;
   part_.catalog = catalog_->version();
@@ -224,49 +231,58 @@ Step SearchRun::send(const PlanContext& context) {
   }
   if (part_.partition_count != node_.runtime.partitions()) start_over();
   std::ranges::sort(pending_);
+  const bool asks_sequencers_node = std::ranges::binary_search(pending_, PartitionIndex{0});
   std::map<NodeNumber, std::vector<PartitionIndex>> by_primary;
   for (const PartitionIndex partition : std::exchange(pending_, {})) {
     by_primary[context.map.partitions[raw(partition)].primary.node].push_back(partition);
   }
+  part_.sequencer_pause_us = sequencer_pause_us();
   const std::string content = encode_search_part(part_);
-  part_.sequencer_pause_us = 0;
   sent_.clear();
   step::Send round;
-  for (auto& [primary, partitions] : by_primary) {
-    Request request = Request::of(context.levels, partitions.front(), true, content);
+  const auto add = [&](const std::vector<PartitionIndex>& partitions, const std::string& bytes) {
+    Request request = Request::of(context.levels, partitions.front(), true, bytes);
     request.counted.reset();
     if (part_.partition_count > 1) {
       request.command.batched = partitions;
       request.command.write = member::kKeylessRead;
     }
     round.requests.push_back(std::move(request));
+  };
+  for (auto& [primary, partitions] : by_primary) {
+    add(partitions, content);
     sent_.push_back(std::move(partitions));
   }
+  // This request only renews the pause, and its answer is ignored.
+  if (part_.sequencer_pause_us != 0 && !asks_sequencers_node) {
+    add({PartitionIndex{0}}, encode_search_part({.sequencer_pause_us = part_.sequencer_pause_us}));
+  }
   return round;
+}
+
+// A pause must last until the next round, but it also outlasts the query.
+uint64_t SearchRun::sequencer_pause_us() const {
+  const uint64_t at_ns = now_ns();
+  if (at_ns >= pause_end_ns_) return 0;
+  return std::min((at_ns - began_ns_) / 2, pause_end_ns_ - at_ns) / kNsPerUs + 1;
 }
 
 Step SearchRun::collect(const PlanContext& context, Responses responses) {
   if (std::ranges::none_of(responses, is_unanswered_part)) answered_ns_ = now_ns();
   Verdict verdict;
-  for (size_t i = 0; i < responses.size(); ++i) {
+  for (size_t i = 0; i < sent_.size(); ++i) {
     if (judge(context, responses[i], verdict)) continue;
     pending_.insert(pending_.end(), sent_[i].begin(), sent_[i].end());
   }
-  if (verdict.error.empty() && !pending_.empty() && is_overdue()) {
+  if (verdict.error.empty() && (!pending_.empty() || has_newer_batch_) && is_overdue()) {
     verdict.error = search_error_reply(search::engine_errors::kTimeout);
   }
   if (!verdict.error.empty()) return fail(context, responses, std::move(verdict.error));
-  conflicts_ += verdict.conflicts;
-  if (verdict.conflicts > 0 && conflicts_ >= kSearchConflictsMax) {
-    const auto has_cursor = [](const Query& query) { return query.request.cursor.has_value(); };
-    if (slices_ < kSlicesOfLongQuery && std::ranges::none_of(queries_, has_cursor))
-      return ask_sequencer(context);
-    // There a long query would stop all writers, and a cursor would be on the wrong node.
-    part_.sequencer_pause_us = (now_ns() - began_ns_) / kNsPerUs;
-    verdict.starts_over = true;
-  }
   if (verdict.starts_over) {
     start_over();
+  } else if ((has_newer_batch_ || verdict.is_prepared) &&
+             (!verdict.is_working || pause_end_ns_ != 0)) {
+    if (auto last = resolve_conflict(context, responses)) return *std::move(last);
   } else if (pending_.empty() && stage_ == Stage::statistics) {
     begin_stage(Stage::parts);
   } else if (pending_.empty()) {
@@ -278,6 +294,30 @@ Step SearchRun::collect(const PlanContext& context, Responses responses) {
   return send(context);
 }
 
+std::optional<Step> SearchRun::resolve_conflict(const PlanContext& context, Responses responses) {
+  // A part that has yet to begin may be the long one, so it gets its turn first.
+  const bool restarts = has_newer_batch_ && (pending_.empty() || pause_end_ns_ != 0);
+  conflicts_ += restarts ? kConflictsPerRestart : 1;
+  const bool is_long = slices_ >= kSlicesOfLongQuery;
+  if (pause_end_ns_ != 0) {
+    if (restarts && now_ns() >= pause_end_ns_) {
+      return fail(context, responses, search_error_reply(kQueryOutrunByTransactions));
+    }
+  } else if (conflicts_ >= (is_long ? kConflictsPerRestart : kSearchConflictsMax)) {
+    const auto has_cursor = [](const Query& query) { return query.request.cursor.has_value(); };
+    if (!is_long && std::ranges::none_of(queries_, has_cursor)) return ask_sequencer(context);
+    // There a long query would stop all writers, and a cursor would be on the wrong node.
+    const uint64_t timeout_ns =
+        static_cast<uint64_t>(node_.runtime.values().request_timeout_ms) * kNsPerMs;
+    pause_end_ns_ = now_ns() + timeout_ns * kSequencerPausePercentMax / 100;
+  }
+  if (restarts) {
+    for (Query& query : queries_) query.partials.clear();
+    begin_stage(Stage::parts);
+  }
+  return std::nullopt;
+}
+
 bool SearchRun::judge(const PlanContext& context, const Response& response, Verdict& verdict) {
   const auto pause = [&](uint64_t us) { verdict.pause_us = std::max(verdict.pause_us, us); };
   if (is_unanswered_part(response)) {
@@ -287,6 +327,7 @@ bool SearchRun::judge(const PlanContext& context, const Response& response, Verd
         is_overdue() || (now_ns() - answered_ns_) / kNsPerUs > timeouts.transaction_us()) {
       verdict.error = response.reply;
     }
+    pause_end_ns_ = 0;  // transactions need not wait for a failover
     pause(member::timing().retry_delay_us);
     return false;
   }
@@ -304,8 +345,10 @@ bool SearchRun::judge(const PlanContext& context, const Response& response, Verd
       return true;
     case SearchPartState::running:
       ++slices_;
+      verdict.is_working = true;
       break;
     case SearchPartState::building:
+      verdict.is_working = true;
       if (is_overdue()) verdict.error = search_error_reply(search::engine_errors::kBuilding);
       pause(kSearchPollUs);
       break;
@@ -313,13 +356,12 @@ bool SearchRun::judge(const PlanContext& context, const Response& response, Verd
       pause(member::timing().retry_delay_us);
       break;
     case SearchPartState::prepared:
-      verdict.conflicts = std::max(verdict.conflicts, 1U);
+      verdict.is_prepared = true;
       pause(kSearchPollUs);
       break;
     case SearchPartState::newer_batch:
-      verdict.conflicts = kConflictsPerRestart;
-      verdict.starts_over = true;
-      break;
+      has_newer_batch_ = true;
+      return true;
     case SearchPartState::other_catalog:
       if (auto catalog = catalog_in(*answer)) catalog_ = std::move(catalog);
       context.levels.read >= Level::quorum ? catalogs_.offer(catalog_) : catalogs_.refresh();

@@ -56,7 +56,8 @@ class SearchRun {
     std::string error{};  // in RESP
     bool starts_over = false;
     uint64_t pause_us = 0;
-    uint32_t conflicts = 0;
+    bool is_working = false;   // a part is running or building
+    bool is_prepared = false;  // a part waits for a transaction
   };
 
   [[nodiscard]] uint64_t now_ns() const;
@@ -72,6 +73,10 @@ class SearchRun {
   void begin_stage(Stage stage);
   [[nodiscard]] Step send(const PlanContext& context);
   [[nodiscard]] Step collect(const PlanContext& context, Responses responses);
+  // Returns a step if the query gives up asking the primaries.
+  [[nodiscard]] std::optional<Step> resolve_conflict(const PlanContext& context,
+                                                     Responses responses);
+  [[nodiscard]] uint64_t sequencer_pause_us() const;
   // Returns true if the response completes its partitions.
   [[nodiscard]] bool judge(const PlanContext& context, const Response& response, Verdict& verdict);
   void add_results(const SearchPartAnswer& answer);
@@ -109,6 +114,8 @@ class SearchRun {
   uint64_t answered_ns_ = 0;                       // when a round last had no refusal
   uint32_t conflicts_ = 0;                         // with transactions
   uint32_t slices_ = 0;                            // after which a part was still running
+  bool has_newer_batch_ = false;  // a part has met one, so the stage must be repeated
+  uint64_t pause_end_ns_ = 0;     // if not 0, each round until then pauses the sequencer
 
   size_t merged_ = 0;
   std::unique_ptr<search::Answer> answer_;
