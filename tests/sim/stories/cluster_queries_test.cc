@@ -56,6 +56,18 @@ TEST_CASE("cluster queries: a replica leaves an expired hit to the primary", "[s
   });
 }
 
+TEST_CASE("cluster queries: a query follows its client's deferred writes", "[sim][stories]") {
+  tell("search: a query overtakes a deferred write", [] {
+    Fixture f({.is_unsplit = true});
+    f.cluster.with_fault_point("data: a request waits for room for its reply", [&] {
+      f.spare.send("HSET x t new");
+      f.spare.send("HSET y t new");
+      f.spare.send(kCountOld);
+    });
+    return f.spare.replies() == "0, 0, 0";
+  });
+}
+
 // --- several partitions -------------------------------------------------------------------------
 
 TEST_CASE("cluster queries: an answered transaction is seen before it is applied",

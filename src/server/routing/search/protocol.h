@@ -79,9 +79,11 @@ struct SearchPartAnswer {
       kFields{};
 };
 
-// The request names no client, because rights and statistics belong to the client's node.
-[[nodiscard]] inline std::string encode_search_part(const SearchPartRequest& part) {
-  RemoteRequestWriter request(RemoteRequestKind::search_part, ForwardedCaller("", ""));
+// A primary that defers requests keeps their order by the client's address. The request names no
+// user, because rights and statistics belong to the client's node.
+[[nodiscard]] inline std::string encode_search_part(const SearchPartRequest& part,
+                                                    std::string_view client_address = {}) {
+  RemoteRequestWriter request(RemoteRequestKind::search_part, ForwardedCaller(client_address, ""));
   request.word(encode_fields(part));
   return request.take();
 }

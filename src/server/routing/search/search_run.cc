@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "access/user.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/contract/keyless_read.h"
 #include "cluster/member/contract/timing.h"
@@ -237,7 +238,9 @@ Step SearchRun::send(const PlanContext& context) {
     by_primary[context.map.partitions[raw(partition)].primary.node].push_back(partition);
   }
   part_.sequencer_pause_us = sequencer_pause_us();
-  const std::string content = encode_search_part(part_);
+  const bool is_anonymous = QUORIS_PLANTED("search: a query overtakes a deferred write");
+  const std::string content =
+      is_anonymous ? encode_search_part(part_) : encode_search_part(part_, session_.address());
   sent_.clear();
   step::Send round;
   const auto add = [&](const std::vector<PartitionIndex>& partitions, const std::string& bytes) {
