@@ -63,7 +63,7 @@ void Indexing::end_turn() {
 
 void Indexing::on_second() {
   if (storage_.is_loading()) return;
-  engine_.tick(static_cast<int64_t>(runtime_.env().clock.monotonic_ns() / kNsPerMs));
+  engine_.tick(static_cast<int64_t>(runtime_.turn_began_ns() / kNsPerMs));
   schedule_work();
 }
 
