@@ -61,9 +61,9 @@ void Indexing::end_turn() {
   if (std::exchange(has_news_, false)) schedule_work();
 }
 
-void Indexing::on_second() {
+void Indexing::on_second(uint64_t now_ns) {
   if (storage_.is_loading()) return;
-  engine_.tick(static_cast<int64_t>(runtime_.turn_began_ns() / kNsPerMs));
+  engine_.tick(static_cast<int64_t>(now_ns / kNsPerMs));
   schedule_work();
 }
 

@@ -35,7 +35,7 @@ class Indexing final : private search::EngineOwner {
 
   [[nodiscard]] bool wants_turn() const;
   void end_turn();
-  void on_second();
+  void on_second(uint64_t now_ns);
 
   // Makes is_starting() true until no index is building. Called once the data is loaded.
   void await_builds();
