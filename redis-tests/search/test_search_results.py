@@ -91,6 +91,7 @@ class Results(unittest.TestCase):
     def test_what_is_unsupported_is_refused_by_name(self):
         for line, name in (("FT.SEARCH ships * HIGHLIGHT", b"HIGHLIGHT"),
                            ("FT.SEARCH ships * DIALECT 3", b"DIALECT 3"),
+                           ("FT.SEARCH ships @port:{$p} PARAMS 2 p x", b"need DIALECT 2"),
                            ("FT.SEARCH ships * LIMIT 0 1000001", b"LIMIT"),
                            ("FT.AGGREGATE ships * GROUPBY 0 REDUCE HLL 1 @port", b"HLL"),
                            ("FT.AGGREGATE ships * GROUPBY 1 @port SORTBY 1 @tons", b"tons")):

@@ -7,6 +7,7 @@
 
 namespace quoris::search::matching::errors {
 
+inline constexpr std::string_view kDialectHint = " (parameters and vectors need DIALECT 2)";
 inline constexpr std::string_view kGeoPlace = "Invalid GeoFilter lat/lon";
 inline constexpr std::string_view kGeoRadius = "Invalid GeoFilter radius";
 inline constexpr std::string_view kGeoUnit = "Invalid GeoFilter unit";

@@ -290,7 +290,11 @@ class Parser {
 
 Result<Query> parse_query(std::string_view text, const QueryOptions& options,
                           const Schema& schema) {
-  return matching::Parser(text, options, schema).parse();
+  Result<Query> query = matching::Parser(text, options, schema).parse();
+  const bool uses_parameters = !options.params.empty() && text.find('$') != std::string_view::npos;
+  if (query || options.dialect != 1 || !uses_parameters) return query;
+  return Error{query.error().code,
+               query.error().message + std::string(matching::errors::kDialectHint)};
 }
 
 }  // namespace quoris::search
