@@ -127,6 +127,8 @@ class Texts(Corpus):
 
     def draw_queries(self, rng, documents):
         words = self.draw(rng, 4)
+        while words[0] == words[1]:  # RediSearch 1.2 finds the phrase "x x" wherever x occurs
+            words = self.draw(rng, 4)
         return {"a word": [words[0]], "both of two words": [" ".join(words[:2])],
                 "any of four words": ["|".join(words)], "a phrase": [f'"{words[0]} {words[1]}"'],
                 "a prefix": [words[0][:4] + "*"]}
