@@ -7,6 +7,7 @@ namespace {
 
 constexpr size_t kStepsPerFrame = 10;
 constexpr size_t kStepsToQueueMember = 4;
+constexpr size_t kDeferredMatchesMax = 256;
 
 }  // namespace
 
@@ -20,7 +21,7 @@ Result<bool> Evaluator::run(const Slice& slice, std::vector<Hit>& hits) {
   do {
     while (depth_ > 0) {
       if (slice.work.is_spent()) return false;
-      if (advance(slice, *frames_[depth_ - 1])) pop(slice.work);
+      if (advance(slice, *frames_[depth_ - 1])) pop(slice);
       if (error_) return *error_;
     }
     if (emitted_ < kWindowSize && !emit(slice, hits)) return false;
@@ -30,8 +31,10 @@ Result<bool> Evaluator::run(const Slice& slice, std::vector<Hit>& hits) {
 
 size_t Evaluator::memory() const {
   size_t bytes = proximity_.memory();
-  for (const auto& frame : frames_)
+  for (const auto& frame : frames_) {
     bytes += sizeof(Frame) + (frame->points ? sizeof(WindowPoints) : 0);
+    bytes += frame->deferred.capacity() * sizeof(TermMatch);
+  }
   return bytes;
 }
 
@@ -52,6 +55,7 @@ Evaluator::Frame& Evaluator::push(NodeIndex node, const WindowBits& wanted) {
   frame.step = 0;
   frame.offset = 0;
   frame.wanted = wanted;
+  frame.deferred.clear();
   if (ranking_ != nullptr) frame.scored = {};
   const NodeKind kind = node_of(frame).kind;
   // These begin with all wanted documents, and the others with none.
@@ -63,14 +67,14 @@ Evaluator::Frame& Evaluator::push(NodeIndex node, const WindowBits& wanted) {
 }
 
 // Hands the finished frame's result to its parent.
-void Evaluator::pop(Work& work) {
-  work.spend(kStepsPerFrame);
-  const Frame& frame = *frames_[--depth_];
+void Evaluator::pop(const Slice& slice) {
+  slice.work.spend(kStepsPerFrame);
+  Frame& frame = *frames_[--depth_];
   Source& source = sources_[frame.node];
   source.next = std::max(source.next, frame.next);
   if (source.matches) *source.matches = frame.found;
   source.window = begin_;
-  if (depth_ == 0) return;
+  if (depth_ == 0) return score_deferred(slice, frame);
   Frame& parent = *frames_[depth_ - 1];
   const NodeKind kind = node_of(parent).kind;
   if (kind == NodeKind::all_of) {
@@ -83,10 +87,40 @@ void Evaluator::pop(Work& work) {
     parent.found.remove(frame.found);
   }
   if (!is_scored(node_of(frame))) return;
-  for (size_t at = frame.found.next(0); at < kWindowSize; at = frame.found.next(at + 1)) {
-    if (frame.scored.has(at)) parent.add_points(at, (*frame.points)[at]);
-    work.spend(1);
+  for (size_t at = frame.scored.next(0); at < kWindowSize; at = frame.scored.next(at + 1)) {
+    if (frame.found.has(at)) parent.add_points(at, (*frame.points)[at]);
+    slice.work.spend(1);
   }
+  slice.work.spend(frame.deferred.size());
+  for (const TermMatch& match : frame.deferred) {
+    if (frame.found.has(match.doc - begin_)) defer(slice, parent, match);
+  }
+}
+
+// Reading a document's length misses the cache. So scoring waits until intersections have dropped
+// most matches, and then takes a batch, whose misses overlap.
+void Evaluator::defer(const Slice& slice, Frame& frame, const TermMatch& match) const {
+  frame.deferred.push_back(match);
+  if (frame.deferred.size() == kDeferredMatchesMax) score_deferred(slice, frame);
+}
+
+void Evaluator::score_deferred(const Slice& slice, Frame& frame) const {
+  std::vector<TermMatch>& matches = frame.deferred;
+  std::erase_if(matches,
+                [&](const TermMatch& each) { return !frame.found.has(each.doc - begin_); });
+  if (matches.empty()) return;
+  std::array<const Document*, kDeferredMatchesMax> documents{};
+  for (size_t i = 0; i < matches.size(); ++i) documents[i] = slice.documents().find(matches[i].doc);
+  for (size_t i = 0; i < matches.size(); ++i) {
+    if (documents[i] == nullptr) continue;  // removed during a pause
+    __builtin_prefetch(documents[i]);
+    __builtin_prefetch(documents[i]->key().data());  // breaks ties, and may be in the next line
+  }
+  for (size_t i = 0; i < matches.size(); ++i) {
+    if (documents[i] == nullptr) continue;
+    frame.add_points(matches[i].doc - begin_, ranking_->points(matches[i], *documents[i]));
+  }
+  matches.clear();
 }
 
 bool Evaluator::advance(const Slice& slice, Frame& frame) {
@@ -146,7 +180,7 @@ bool Evaluator::match_term(const Slice& slice, Frame& frame, TermSource& term) {
     at = doc - begin_;
     if (!frame.wanted.has(at) || !occurs_in(term.cursor, node.fields, slice.work)) continue;
     frame.found.add(at);
-    if (scores) frame.add_points(at, ranking_->points(slice, node, term, doc));
+    if (scores) defer(slice, frame, ranking_->match(slice, node, term, doc));
   }
   return true;
 }

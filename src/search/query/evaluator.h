@@ -43,6 +43,7 @@ class Evaluator {
     WindowBits found{};
     WindowBits scored{};  // the valid entries of `points`
     std::unique_ptr<WindowPoints> points{};
+    std::vector<TermMatch> deferred{};  // not yet included in `points`
 
     void add_points(size_t at, Points more);
   };
@@ -57,7 +58,9 @@ class Evaluator {
 
   [[nodiscard]] bool begin_window(const Slice& slice);
   Frame& push(NodeIndex node, const WindowBits& wanted);
-  void pop(Work& work);
+  void pop(const Slice& slice);
+  void defer(const Slice& slice, Frame& frame, const TermMatch& match) const;
+  void score_deferred(const Slice& slice, Frame& frame) const;
 
   // These return true when the frame is finished.
   [[nodiscard]] bool advance(const Slice& slice, Frame& frame);

@@ -70,16 +70,20 @@ Statistics Ranking::statistics() const {
   return all;
 }
 
-Points Ranking::points(const Slice& slice, const Node& node, TermSource& term, DocId doc) const {
+TermMatch Ranking::match(const Slice& slice, const Node& node, TermSource& term, DocId doc) const {
   slice.work.spend(kStepsPerScore);
   if (!term.factor) term.factor = factor(node, term);
-  const double frequency = frequency_of(slice, term);
+  return {.doc = doc, .frequency = frequency_of(slice, term), .factor = *term.factor};
+}
+
+Points Ranking::points(const TermMatch& matched, const Document& document) const {
+  const double frequency = matched.frequency;
   const double relative_length =
-      statistics_.length == 0 ? 1 : slice.documents().find(doc)->length() * inverse_average_length_;
+      statistics_.length == 0 ? 1 : document.length() * inverse_average_length_;
   const double share =
       frequency / (frequency + kSaturation * (1 - kLengthBias + kLengthBias * relative_length));
   // Extreme weights of fields can make it NaN.
-  return share > 0 && share <= 1 ? static_cast<Points>(*term.factor * share) : 0;
+  return share > 0 && share <= 1 ? static_cast<Points>(matched.factor * share) : 0;
 }
 
 double Ranking::score(const Schema& schema, Points points) const {

@@ -18,6 +18,13 @@ namespace quoris::search::matching {
 
 using Points = uint64_t;
 
+// A term in a document: all that its points depend on, except the document's length.
+struct TermMatch {
+  DocId doc = kNoDoc;
+  double frequency = 0;
+  double factor = 0;
+};
+
 class Ranking {
  public:
   // Statistics that are given need no counting.
@@ -28,8 +35,9 @@ class Ranking {
   [[nodiscard]] Statistics statistics() const;
 
   // REQUIRES: the term's cursor has just found the document.
-  [[nodiscard]] Points points(const Slice& slice, const Node& node, TermSource& term,
-                              DocId doc) const;
+  [[nodiscard]] TermMatch match(const Slice& slice, const Node& node, TermSource& term,
+                                DocId doc) const;
+  [[nodiscard]] Points points(const TermMatch& matched, const Document& document) const;
   [[nodiscard]] double score(const Schema& schema, Points points) const;
 
  private:

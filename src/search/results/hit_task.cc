@@ -59,6 +59,7 @@ class HitTask final : public PartTask {
   struct RankedHit {
     std::string key{};
     double score = 0;
+    uint64_t version = 0;
     SeenHit* seen = nullptr;
 
     bool operator<(const RankedHit& other) const { return key < other.key; }
@@ -136,6 +137,7 @@ class HitTask final : public PartTask {
     }
     if (plan_.window.end == 0) return;
     const bool is_full = attempt_.is_selecting && heap_.size() == capacity();
+    if (is_full && is_outscored(reader, heap_.front())) return;
     const std::string* cutoff = attempt_.cutoff ? &*attempt_.cutoff : nullptr;
     if (!rank(reader, is_full ? &heap_.front().key : cutoff)) return;
     seen_.back().is_kept = true;
@@ -152,10 +154,21 @@ class HitTask final : public PartTask {
     attempt_.key_bytes += key_.size() - ranked.key.size();
     ranked.key = key_;
     ranked.score = hit.score;
+    ranked.version = raw(reader.document().version());
     ranked.seen = &seen_.back();
     std::push_heap(heap_.begin(), heap_.end());
     context_.row.steps += 4 * std::bit_width(heap_.size());
     charge_memory();
+  }
+
+  // Rejects most hits of a query that ranks by score, without building their sort keys.
+  bool is_outscored(HitReader& reader, const RankedHit& worst) const {
+    if (!plan_.rank || plan_.rank->kind != CellSource::Kind::score || !plan_.is_descending) {
+      return false;
+    }
+    const double score = reader.read(*plan_.rank).number;
+    return score < worst.score ||
+           (score == worst.score && raw(reader.document().version()) > worst.version);
   }
 
   // Sets key_, and returns true, if the hit ranks before the cutoff.
