@@ -34,11 +34,9 @@ void CatalogCache::run() {
   if (std::exchange(map_version_, map.version) != map.version) {
     const std::string* const setting = map.find_setting(kCatalogVersionSetting);
     const uint64_t version = setting == nullptr ? 0 : parse_uint64(*setting).value_or(0);
+    // A starting node gets its lease only after it has caught up with the map.
+    if (mirrored_ == 0 && version != 0) had_catalog_at_start_ = !runtime_.cluster()->has_lease();
     if (std::exchange(mirrored_, version) != version) refresh();
-  }
-  if (!has_started_) [[unlikely]] {
-    has_started_ = runtime_.cluster()->has_lease();
-    had_catalog_at_start_ = mirrored_ != 0;
   }
   if (is_stale_) fetch();
   if (storage_.store().has_needed(store::DataFormat::search)) mirror();
