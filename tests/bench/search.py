@@ -22,10 +22,11 @@ import search_vectors
 from background import repeating
 from costs import build_previous_release
 from load import cpu_ns, heading, key_name, pipelined, row
-from search_load import (PATIENCE_S, Products, Texts, create, query_cost, ratio_row, send, serving,
-                         used_memory, wait_built)
+from search_load import (PATIENCE_S, Products, Texts, create, query_cost, ratio_row, send,
+                         send_encoded, serving, used_memory, wait_built)
 from support.cluster import Cluster  # load.py has set the path
 from support.harness import QUORIS, ROOT, Server, start_oracle, start_quoris
+from support.resp import encode
 
 REDISEARCH = os.path.join(ROOT, "build/peers/root/usr/lib/redis/modules/redisearch.so")
 VECTOR_PARTS = {"vectors", "replaced", "restart"}
@@ -40,15 +41,15 @@ def start_redisearch():
     return start_oracle("--loadmodule", REDISEARCH, "SAFEMODE", "TIMEOUT", str(PATIENCE_S * 1000))
 
 
-def index_costs(start, corpus, writes, count, queries):
+def index_costs(start, corpus, hashes, writes, count, queries):
     """Returns the figures by name, and the number of hits of each kind of query."""
-    with serving(start()) as (_, client):
-        send(client, corpus.writes(count))
+    with serving(start()) as (server, client):
+        send_encoded(server, hashes)
         unindexed = used_memory(client)
     with serving(start()) as (server, client):
         create(client, corpus.SCHEMA)
         before = cpu_ns(server.pid)
-        send(client, writes)
+        send_encoded(server, writes)
         wait_built(client)
         figures = {"µs per write": (cpu_ns(server.pid) - before) / 1000 / count,
                    INDEX_BYTES: (used_memory(client) - unindexed) / count}
@@ -61,10 +62,13 @@ def index_costs(start, corpus, writes, count, queries):
 
 def beside_redisearch(corpus, options):
     for count in options.documents:
-        ours, hits = index_costs(start_quoris, corpus, corpus.writes(count), count, options.queries)
-        adds = (("FT.ADD", "index", key, 1, "FIELDS", *fields)
-                for key, fields in corpus.documents(count))
-        theirs, their_hits = index_costs(start_redisearch, corpus, adds, count, options.queries)
+        hashes, adds = bytearray(), bytearray()
+        for key, fields in corpus.documents(count):
+            hashes += encode(("HSET", key, *fields))
+            adds += encode(("FT.ADD", "index", key, 1, "FIELDS", *fields))
+        size = count, options.queries
+        ours, hits = index_costs(start_quoris, corpus, hashes, hashes, *size)
+        theirs, their_hits = index_costs(start_redisearch, corpus, hashes, adds, *size)
         heading(f"{corpus.NAME}, {count:,} documents", "Quoris", "RediSearch", "ratio", "goal")
         for name in ours:
             ratio_row(name, ours[name], theirs[name], 0.75 if name == INDEX_BYTES else 1)

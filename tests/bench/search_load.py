@@ -2,10 +2,12 @@
 
 import contextlib
 import itertools
+import os
 import random
+import subprocess
 
 from load import SERVER_CORE, cpu_ns, info, pin, row
-from support.harness import wait_until  # load.py has set the path
+from support.harness import PEERS, wait_until  # load.py has set the path
 from support.resp import encode
 
 PATIENCE_S = 3600
@@ -38,6 +40,12 @@ def replies(client, commands):
 def send(client, commands):
     for _ in replies(client, commands):
         pass
+
+
+def send_encoded(server, commands):
+    """Much faster than send(). redis-cli fails if a reply is an error."""
+    subprocess.run([os.path.join(PEERS, "redis-cli"), "-p", str(server.port), "--pipe"],
+                   input=commands, stdout=subprocess.DEVNULL, check=True)
 
 
 def wait_built(client):
