@@ -81,7 +81,7 @@ def busiest_costs(nodes, corpus, count, queries):
     """Spreads each kind of query over the nodes; returns the busiest one's µs per query."""
     clients = [node.client() for node in nodes]
     create(clients[0], corpus.SCHEMA)
-    send(clients[0], corpus.writes(count))
+    send_encoded(nodes[0], b"".join(map(encode, corpus.writes(count))))
     for client in clients:
         wait_built(client)
     figures = {}
