@@ -16,7 +16,6 @@ import re
 import sys
 import tempfile
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import search_vectors
 from background import repeating
@@ -87,8 +86,8 @@ def busiest_costs(nodes, corpus, count, queries):
     figures = {}
     for name, commands in corpus.queries(count, queries).items():
         before = [cpu_ns(node.pid) for node in nodes]
-        with ThreadPoolExecutor(len(nodes)) as pool:
-            list(pool.map(send, clients, [commands] * len(nodes)))
+        for client in clients:  # in turn, so that the nodes don't compete for cores and caches
+            send(client, commands)
         busiest = max(cpu_ns(node.pid) - cpu for node, cpu in zip(nodes, before))
         figures[name] = busiest / 1000 / len(commands) / len(nodes)
     for client in clients:

@@ -13,8 +13,9 @@ namespace {
 
 using search::kStepsPerMs;
 
-constexpr size_t kQuerySliceSteps = 2 * kStepsPerMs;
-constexpr size_t kQueryStepsPerTurn = 4 * kStepsPerMs;
+// Steps that miss the cache take up to twice their estimate, and a request may wait for two turns.
+constexpr size_t kQuerySliceSteps = kStepsPerMs;
+constexpr size_t kQueryStepsPerTurn = 2 * kStepsPerMs;
 // A short query needs no more, so it does not wait behind long ones.
 constexpr size_t kQuerySliceStepsMin = kStepsPerMs / 10;
 
