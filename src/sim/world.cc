@@ -74,7 +74,8 @@ void World::add_machines(std::string_view subnet) {
   }
 }
 
-World::~World() = default;
+// The observers are already destroyed, and a node deletes its spill files as it ends.
+World::~World() { remove_observers(); }
 
 void World::start() {
   for (size_t i = 0; i < options_.nodes; ++i) machines_[i]->deploy();
