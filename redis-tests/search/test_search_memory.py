@@ -3,6 +3,7 @@
 import unittest
 
 from support.harness import need_quoris, start_quoris, wait_until
+from support.resp import Refused
 
 COUNT = ("FT.SEARCH", "notes", "common", "LIMIT", 0, 0, "TIMEOUT", 60000)
 
@@ -47,7 +48,11 @@ class FullNode(unittest.TestCase):
 
     def test_a_build_that_does_not_fit_returns_its_memory_and_is_retried(self):
         self.client.pipeline(notes(0, 3000))
-        self.limit_memory("noeviction", 3000000)
+        # The index takes 7.7 MB. FT.CREATE estimates 2 to 3 MB, from a random sample.
+        self.limit_memory("noeviction", 500000)
+        with self.assertRaisesRegex(Refused, "OOM the index"):
+            self.create()
+        self.limit_memory("noeviction", 5500000)
         self.create()
         self.assertIn(b"-OOM the index", self.client.raw(*COUNT))
         wait_until(lambda: figure(self.client, "search", "search_index_bytes") == 0, "it is freed")
