@@ -37,6 +37,7 @@ class Healing(ClusterTest):
         cluster.wait(lambda: readiness(port)[0] == 200, "it is ready", LEAVE_S)
         self.assertCountEqual(holders(new, "key"), [first.name, second.name, new.name])
         self.assertIn("member-vacated", new.ask("INFO", "conditions"))
+        self.assertRegex("\n".join(new.ask("NODES")), "n3 .* vacated")
         self.assertIn("nothing to cancel", new.reply("CLUSTER", "CANCEL"))
 
         dead.begin()

@@ -7,6 +7,7 @@
 
 #include "base/host_port.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/node_numbers.h"
@@ -41,16 +42,19 @@ std::string percent(uint32_t part, size_t whole) {
 }
 
 // Returns a member's role in a cluster with one partition.
-std::string_view data_role(const Holding& holding) {
+std::string_view data_role(const Holding& holding, bool is_vacated) {
   if (holding.primary > 0) return "primary";
   if (holding.replica > 0) return "replica";
+  if (is_vacated) return "vacated";
   return holding.coming > 0 ? "coming" : "spare";
 }
 
 void add_data_column(const ClusterMap& map, std::vector<std::vector<std::string>>& rows) {
   rows.front().emplace_back("DATA");
   const std::vector<Holding> holdings = topology::holdings(map);
-  for (size_t i = 0; i < holdings.size(); ++i) rows[i + 1].emplace_back(data_role(holdings[i]));
+  for (size_t i = 0; i < holdings.size(); ++i) {
+    rows[i + 1].emplace_back(data_role(holdings[i], topology::is_vacated(map, map.members[i])));
+  }
 }
 
 topology::MovingReplicas moving_replicas_of(const topology::MoveStats& moves, size_t member) {
