@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "search/excerpt.h"
 
 namespace quoris::search::pipeline_errors {
 
@@ -27,10 +28,9 @@ inline constexpr const char* kMissingValue =
 
 // Replaces the text's {} by the beginning of the client's word.
 [[nodiscard]] inline Error make(std::string_view text, std::string_view word = {}) {
-  constexpr size_t kQuotedBytesMax = 128;
   std::string message(text);
   const size_t at = message.find("{}");
-  if (at != std::string::npos) message.replace(at, 2, word.substr(0, kQuotedBytesMax));
+  if (at != std::string::npos) message.replace(at, 2, excerpt(word));
   return {Errc::invalid_argument, std::move(message)};
 }
 

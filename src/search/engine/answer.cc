@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "search/engine/errors.h"
 #include "search/engine/state.h"
+#include "search/excerpt.h"
 
 namespace quoris::search {
 
@@ -15,8 +16,7 @@ Result<std::shared_ptr<const Schema>> resolve_index(const Catalog& catalog,
   if (equals_ignoring_case(words[0], "FT.INFO") || equals_ignoring_case(words[0], "FT.TAGVALS")) {
     return Error{Errc::not_found, std::string(engine_errors::kUnknownIndex)};
   }
-  constexpr size_t kShownNameMax = 256;
-  std::string message(words[1].substr(0, kShownNameMax));
+  std::string message = excerpt(words[1]);
   message += engine_errors::kNoSuchIndexSuffix;
   return Error{Errc::not_found, std::move(message)};
 }

@@ -246,7 +246,7 @@ void handle_ft_list(command::DataContext& context) {
 void handle_ft_config(command::DataContext& context) {
   resp::ReplyWriter& reply = context.reply();
   if (!command::is(context.argument(1), "GET")) {
-    const std::string name = "FT.CONFIG " + to_upper(schema_errors::shown(context.argument(1)));
+    const std::string name = "FT.CONFIG " + to_upper(excerpt(context.argument(1)));
     return reply.error(schema_errors::unsupported(name).message);
   }
   std::vector<std::pair<std::string_view, size_t>> options = {

@@ -28,7 +28,7 @@ std::string DocumentTerms::write(DocId doc) {
   uint64_t previous = 0;
   for (auto at = drafts_.begin(); at != drafts_.end(); at = drafts_.erase(at)) {
     dictionary_.add_posting(*at->second.term, doc, at->second.payload.bytes());
-    append_own_varint(ids, at->first - previous);
+    append_fields(ids, at->first - previous);
     previous = at->first;
     spend(kStepsToAddPosting);
   }

@@ -15,7 +15,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/varint.h"
+#include "base/field_codec.h"
 #include "search/doc_id.h"
 
 namespace quoris::search {
@@ -28,11 +28,6 @@ namespace quoris::search {
     value |= uint64_t{byte & 0x7FU} << shift;
     if (byte < 0x80) return value;
   }
-}
-
-inline void append_own_varint(std::string& out, uint64_t value) {
-  char bytes[kVarintMax];
-  out.append(bytes, static_cast<size_t>(put_varint(bytes, value) - bytes));
 }
 
 // One use of a word in a document.
@@ -72,10 +67,10 @@ class PayloadWriter {
   // REQUIRES: occurrences are added in ascending order.
   void add(Occurrence occurrence) {
     if (occurrence.field != last_.field) {
-      append_own_varint(bytes_, uint64_t{occurrence.field} << 1 | 1);
+      append_fields(bytes_, uint64_t{occurrence.field} << 1 | 1);
       last_.position = 0;
     }
-    append_own_varint(bytes_, uint64_t{occurrence.position - last_.position} << 1);
+    append_fields(bytes_, uint64_t{occurrence.position - last_.position} << 1);
     last_ = occurrence;
   }
 
@@ -91,8 +86,8 @@ inline constexpr size_t kLongPayload = 3;
 // Returns the part of a posting before its payload.
 [[nodiscard]] inline std::string posting_header(uint64_t gap, size_t payload_size) {
   std::string header;
-  append_own_varint(header, gap << 2 | std::min(payload_size, kLongPayload));
-  if (payload_size >= kLongPayload) append_own_varint(header, payload_size);
+  append_fields(header, gap << 2 | std::min(payload_size, kLongPayload));
+  if (payload_size >= kLongPayload) append_fields(header, payload_size);
   return header;
 }
 

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "search/excerpt.h"
+
 namespace quoris::search::matching::errors {
 
 inline constexpr std::string_view kDialectHint = " (parameters and vectors need DIALECT 2)";
@@ -17,16 +19,6 @@ inline constexpr std::string_view kCostlyWildcard =
     "Query is too complex: a wildcard takes too long on a term of the index";
 inline constexpr std::string_view kOutpaced =
     "Query is too slow for the rate at which the index changes";
-
-// Returns the beginning of a client's text, on one line.
-[[nodiscard]] inline std::string excerpt(std::string_view text) {
-  constexpr size_t kBytesMax = 128;
-  std::string shown(text.substr(0, kBytesMax));
-  for (char& c : shown) {
-    if (static_cast<unsigned char>(c) < ' ') c = ' ';
-  }
-  return shown;
-}
 
 [[nodiscard]] inline std::string syntax(size_t offset, std::string_view near) {
   return "Syntax error at offset " + std::to_string(offset) + " near " + excerpt(near);

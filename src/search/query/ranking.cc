@@ -19,7 +19,7 @@ constexpr size_t kStepsPerHiddenKey = 30;
 
 std::string statistics_key(const TermSource& term) {
   std::string key;
-  append_own_varint(key, static_cast<uint64_t>(term.space));
+  append_fields(key, static_cast<uint64_t>(term.space));
   key += term.text;
   return key;
 }

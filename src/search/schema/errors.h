@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "search/excerpt.h"
 
 namespace quoris::search::schema_errors {
 
@@ -42,19 +43,16 @@ inline constexpr std::string_view kUnknownArgument = "Unknown argument";
 
 inline Error of(std::string_view text) { return {Errc::invalid_argument, std::string(text)}; }
 
-// Cuts a client's word to the length that an error repeats.
-inline std::string_view shown(std::string_view word) { return word.substr(0, 128); }
-
 inline Error bad_argument(std::string_view what, std::string_view reason) {
-  return of(fmt::format("Bad arguments for {}: {}", what, shown(reason)));
+  return of(fmt::format("Bad arguments for {}: {}", what, excerpt(reason)));
 }
 
 inline Error unknown_argument(std::string_view word) {
-  return of(fmt::format("Unknown argument `{}`", shown(word)));
+  return of(fmt::format("Unknown argument `{}`", excerpt(word)));
 }
 
 inline Error unsupported(std::string_view what) {
-  return {Errc::unsupported, fmt::format("ERR {} is not supported", shown(what))};
+  return {Errc::unsupported, fmt::format("ERR {} is not supported", excerpt(what))};
 }
 
 inline Error over_limit(std::string_view what, size_t limit) {
@@ -62,19 +60,19 @@ inline Error over_limit(std::string_view what, size_t limit) {
 }
 
 inline Error invalid_key_type(std::string_view word) {
-  return of(fmt::format("Invalid rule type: {}", shown(word)));
+  return of(fmt::format("Invalid rule type: {}", excerpt(word)));
 }
 
 inline Error no_field_type(std::string_view field) {
-  return of(fmt::format("Field `{}` does not have a type", shown(field)));
+  return of(fmt::format("Field `{}` does not have a type", excerpt(field)));
 }
 
 inline Error invalid_field_type(std::string_view field) {
-  return of(fmt::format("Invalid field type for field `{}`", shown(field)));
+  return of(fmt::format("Invalid field type for field `{}`", excerpt(field)));
 }
 
 inline Error duplicate_field(std::string_view field) {
-  return of(fmt::format("Duplicate field in schema - {}", shown(field)));
+  return of(fmt::format("Duplicate field in schema - {}", excerpt(field)));
 }
 
 inline Error odd_vector_parameters(size_t count) {

@@ -235,7 +235,7 @@ class DefinitionParser {
     if (count > rest_.size()) fail(schema_errors::few_vector_parameters(count, rest_.size()));
     std::vector<std::string_view> missing = {"TYPE", "DIM", "DISTANCE_METRIC"};
     for (size_t taken = 0; taken < count && !error_; taken += 2) {
-      const std::string name = to_upper(schema_errors::shown(take("VECTOR")));
+      const std::string name = to_upper(excerpt(take("VECTOR")));
       std::erase(missing, name);
       take_vector_parameter(name, options);
     }
