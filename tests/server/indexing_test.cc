@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "server/exec/search/search_calls.h"
+#include "store/catalog_key.h"
 #include "tests/fails_with.h"
 #include "tests/server/node_fixture.h"
 
@@ -103,6 +104,28 @@ TEST_CASE("indexing: only database 0 is indexed, also after SWAPDB", "[server]")
   run("SWAPDB 0 1");
   CHECK(run(kCount) == "*1 :1");
   run("SWAPDB 0 1");
+  CHECK(run(kCount) == "*1 :0");
+}
+
+TEST_CASE("indexing: a damaged catalog is an error, and only a flush replaces it", "[server]") {
+  Searcher run;
+  run(kCreate);
+  Storage& storage = run.node.node().storage();
+  const std::string damaged = fmt::format("{}?", store::stored_catalog(storage.store(), false).bytes);
+  storage.outbox().begin();
+  store::Writer writer = run.node.node().exec().writer(DbIndex{0});
+  store::write_catalog(writer, false, damaged);
+  storage.outbox().end();
+  for (const char* line :
+       {"FT.SEARCH i *", "FT.INFO i", "FT._LIST", "FT.CREATE j SCHEMA t TAG", "FT._DROPINDEXIFX i",
+        "FT.ALTER i SCHEMA ADD n TAG", "FT.ALIASADD a i", "FT.ALIASUPDATE a i", "FT.ALIASDEL a"}) {
+    CAPTURE(line);
+    CHECK_THAT(run(line), StartsWith("-ERR the stored definitions"));
+  }
+  CHECK(run("HSET d:1 t common") == ":1");
+  CHECK(std::string(store::stored_catalog(storage.store(), false).bytes) == damaged);
+  run("FLUSHALL");
+  CHECK(run(kCreate) == "+OK");
   CHECK(run(kCount) == "*1 :0");
 }
 

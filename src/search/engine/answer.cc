@@ -7,12 +7,14 @@
 #include "search/engine/errors.h"
 #include "search/engine/state.h"
 #include "search/excerpt.h"
+#include "search/schema/errors.h"
 
 namespace quoris::search {
 
 Result<std::shared_ptr<const Schema>> resolve_index(const Catalog& catalog,
                                                     std::span<const std::string_view> words) {
   if (auto schema = catalog.find(words[1])) return schema;
+  if (catalog.is_damaged()) return schema_errors::of(schema_errors::kUnreadableCatalog);
   if (equals_ignoring_case(words[0], "FT.INFO") || equals_ignoring_case(words[0], "FT.TAGVALS")) {
     return Error{Errc::not_found, std::string(engine_errors::kUnknownIndex)};
   }

@@ -32,6 +32,12 @@ Catalog catalog_in_store(command::DataContext& context) {
                        engine == nullptr ? nullptr : engine->catalog().get());
 }
 
+// Returns false after an error reply.
+bool require_intact(command::DataContext& context, const Catalog& catalog) {
+  if (catalog.is_damaged()) context.reply().error(schema_errors::kUnreadableCatalog);
+  return !catalog.is_damaged();
+}
+
 // Returns the keyspace of database 0 where the command runs.
 DbIndex indexed_keyspace(command::DataContext& context) {
   if (!context.settings().is_partition) return DbIndex{0};
@@ -127,6 +133,7 @@ bool delete_documents(command::DataContext& context, const std::shared_ptr<const
 void drop_definition(command::DataContext& context, IfDone if_done, bool deletes,
                      std::string_view option) {
   Catalog catalog = catalog_in_store(context);
+  if (!require_intact(context, catalog)) return;
   const auto schema = catalog.find(context.argument(1));
   if (!schema) return reply_already_done(context, if_done, schema_errors::kUnknownIndexToDrop);
   if (context.count() > 3) return context.reply().error(schema_errors::kUnknownArgument);
@@ -164,6 +171,7 @@ void handle_ft_create(command::DataContext& context, IfDone if_done) {
     return context.reply().error(schema_errors::kOtherDatabase);
   }
   Catalog catalog = catalog_in_store(context);
+  if (!require_intact(context, catalog)) return;
   if (catalog.indexes().contains(context.argument(1))) {
     return reply_already_done(context, if_done, schema_errors::kIndexExists);
   }
@@ -186,6 +194,7 @@ void handle_ft_create(command::DataContext& context, IfDone if_done) {
 
 void handle_ft_alter(command::DataContext& context, IfDone if_done) {
   Catalog catalog = catalog_in_store(context);
+  if (!require_intact(context, catalog)) return;
   const auto old = catalog.find(context.argument(1));
   if (!old) return context.reply().error(schema_errors::kUnknownIndex);
   if (!may_define(context, *old)) return;
@@ -207,6 +216,7 @@ void handle_ft_drop(command::DataContext& context, IfDone if_done) {
 
 void handle_ft_aliasadd(command::DataContext& context, IfDone if_done) {
   Catalog catalog = catalog_in_store(context);
+  if (!require_intact(context, catalog)) return;
   if (catalog.aliases().contains(context.argument(1))) {
     return reply_already_done(context, if_done, schema_errors::kAliasExists);
   }
@@ -215,11 +225,13 @@ void handle_ft_aliasadd(command::DataContext& context, IfDone if_done) {
 
 void handle_ft_aliasupdate(command::DataContext& context) {
   Catalog catalog = catalog_in_store(context);
+  if (!require_intact(context, catalog)) return;
   point_alias(context, catalog);
 }
 
 void handle_ft_aliasdel(command::DataContext& context, IfDone if_done) {
   Catalog catalog = catalog_in_store(context);
+  if (!require_intact(context, catalog)) return;
   const std::string alias(context.argument(1));
   const auto found = catalog.aliases().find(alias);
   if (found == catalog.aliases().end()) {
@@ -235,6 +247,7 @@ void handle_ft_list(command::DataContext& context) {
   if (context.count() > 1 && !is_encoded)
     return context.reply().error(schema_errors::kUnknownArgument);
   Catalog catalog = catalog_in_store(context);
+  if (!require_intact(context, catalog)) return;
   for (const auto& [name, schema] : Catalog::Indexes(catalog.indexes())) {
     if (context.search() != nullptr && !context.search()->may_read(*schema)) catalog.remove(name);
   }

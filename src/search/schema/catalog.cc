@@ -50,6 +50,7 @@ Result<Catalog> Catalog::decode(std::string_view bytes, store::Version version,
 }
 
 std::string Catalog::encode() const {
+  if (is_damaged()) return damaged_bytes_;
   std::map<std::string_view, std::vector<std::string>> by_index;
   for (const auto& [alias, index] : aliases_) by_index[index].push_back(alias);
   std::string bytes;
@@ -61,10 +62,18 @@ std::string Catalog::encode() const {
   return bytes;
 }
 
+Catalog Catalog::of_stored(std::string_view bytes, store::Version version,
+                           const Catalog* previous) {
+  if (Result<Catalog> decoded = decode(bytes, version, previous)) return std::move(*decoded);
+  Catalog damaged;
+  damaged.version_ = version;
+  damaged.damaged_bytes_ = bytes;
+  return damaged;
+}
+
 Catalog Catalog::load(store::Store& store, bool is_partitioned, const Catalog* previous) {
   const store::StoredCatalog stored = store::stored_catalog(store, is_partitioned);
-  Result<Catalog> catalog = decode(stored.bytes, stored.version, previous);
-  return catalog ? std::move(*catalog) : *decode({}, stored.version);
+  return of_stored(stored.bytes, stored.version, previous);
 }
 
 std::shared_ptr<const Schema> Catalog::find(std::string_view name) const {

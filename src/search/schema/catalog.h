@@ -42,9 +42,15 @@ class Catalog {
   // The bytes don't include the version.
   [[nodiscard]] std::string encode() const;
 
-  // Decodes the store's catalog. The result is empty if the key is absent or damaged.
+  // Like decode(), but bytes that can't be decoded yield a damaged catalog.
+  [[nodiscard]] static Catalog of_stored(std::string_view bytes, store::Version version,
+                                         const Catalog* previous = nullptr);
+  // Does the same for the store's catalog. The result is empty if the key is absent.
   [[nodiscard]] static Catalog load(store::Store& store, bool is_partitioned,
                                     const Catalog* previous = nullptr);
+
+  // A damaged catalog lists no index, and must not be changed. encode() returns its stored bytes.
+  [[nodiscard]] bool is_damaged() const { return !damaged_bytes_.empty(); }
 
   // kNoVersion if no index was ever defined. A version is never used again.
   [[nodiscard]] store::Version version() const { return version_; }
@@ -69,6 +75,7 @@ class Catalog {
   Indexes indexes_;
   std::map<std::string, std::string, std::less<>> encoded_;  // of each of indexes_
   Aliases aliases_;
+  std::string damaged_bytes_;
   store::Version version_ = store::kNoVersion;
 };
 

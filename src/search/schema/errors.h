@@ -25,6 +25,8 @@ inline constexpr std::string_view kOlderMembers =
 inline constexpr std::string_view kNeedsAllPartitions =
     "ERR this change of an index can't run within one partition; send it as a command of its own";
 inline constexpr std::string_view kDamagedCatalog = "the definitions of indexes are damaged";
+inline constexpr std::string_view kUnreadableCatalog =
+    "ERR the stored definitions of indexes are damaged, or were written by a newer release";
 
 inline constexpr std::string_view kNoSchema = "No schema found";
 inline constexpr std::string_view kNoFields = "Fields arguments are missing";

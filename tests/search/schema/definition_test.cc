@@ -86,6 +86,10 @@ TEST_CASE("catalog: aliases go with their index, and damage is noticed", "[searc
   CHECK(decoded.find("to two") == catalog.indexes().at("two"));
   for (size_t size = 1; size < bytes.size(); ++size) {
     CHECK_FALSE(Catalog::decode(bytes.substr(0, size)));
+    const Catalog damaged = Catalog::of_stored(bytes.substr(0, size), store::Version{7});
+    CHECK(damaged.is_damaged());
+    CHECK(damaged.version() == store::Version{7});
+    CHECK(damaged.encode() == bytes.substr(0, size));
   }
   catalog.remove("two");
   CHECK(catalog.encode().empty());

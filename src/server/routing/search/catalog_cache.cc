@@ -25,8 +25,8 @@ constexpr uint64_t kCatalogRetryNs = 20 * kNsPerMs;
 
 std::shared_ptr<const search::Catalog> catalog_in(const SearchPartAnswer& answer) {
   if (answer.state != SearchPartState::other_catalog) return nullptr;
-  auto catalog = search::Catalog::decode(answer.detail, answer.catalog);
-  return catalog ? std::make_shared<const search::Catalog>(*std::move(catalog)) : nullptr;
+  return std::make_shared<const search::Catalog>(
+      search::Catalog::of_stored(answer.detail, answer.catalog));
 }
 
 void CatalogCache::run() {
