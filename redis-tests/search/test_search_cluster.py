@@ -79,6 +79,18 @@ class AnyNode:
         for client in self.clients:
             self.assertEqual(client.call(*count(self.index)), [10])
 
+    def test_info_names_a_key_that_is_rejected_now(self):
+        info = ["FT.INFO", self.index]
+        rejected = {f"{self.index}:{i}".encode() for i in range(len(self.clients))}
+        for key in rejected:
+            run_all(self.clients[0], [["HSET", key, "n", "many"], ["EXPIRE", key, 1000]])
+        for client in self.clients:
+            failures, reason, key = client.call(*info)[-1][1::2]
+            self.assertEqual((failures, reason), (len(rejected), b"Field `n` is not a number"))
+            rejected.remove(key)
+            _, after = run_all(client, [["MULTI"], ["HSET", key, "n", 1], info, ["EXEC"]])[-1]
+            self.assertIn(after[-1][-1], rejected or {b"N/A"})
+
     def test_a_cursor_is_read_at_the_clients_node(self):
         for client in self.clients:
             first, cursor = client.call("FT.AGGREGATE", self.index, "*", "LOAD", 1, "@n",

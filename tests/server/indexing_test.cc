@@ -129,6 +129,19 @@ TEST_CASE("indexing: a damaged catalog is an error, and only a flush replaces it
   CHECK(run(kCount) == "*1 :0");
 }
 
+TEST_CASE("indexing: FT.INFO says why a key is not indexed", "[server]") {
+  Searcher run;
+  run("FT.CREATE i SCHEMA t TAG g GEO v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2");
+  run("FT.CREATE j ON JSON SCHEMA $.t AS t TEXT");
+  CHECK_THAT(run("HSET k v abc\nFT.INFO i"), Contains("`v` is not a vector"));
+  CHECK_THAT(run("HSET k g 0,99\nFT.INFO i"), Contains("`g` is not a valid longitude"));
+  run.client.ask({"HSET", "k", "t", std::string(size_t{9} << 20, 'x')});
+  CHECK_THAT(run("FT.INFO i"), Contains("`t` makes the document too large"));
+  CHECK_THAT(run("DEL k\nFT.INFO i"), Contains("error $3 N/A +last indexing error key $3 N/A"));
+  run.client.ask({"JSON.SET", "k", "$", R"({"t": 1})"});
+  CHECK_THAT(run("FT.INFO j"), Contains("`$.t` is not a string +last indexing error key $1 k"));
+}
+
 TEST_CASE("indexing: an undone change leaves the index as it was", "[server]") {
   fails_with("search: a restored key is not indexed");
   Searcher run;

@@ -157,24 +157,27 @@ std::optional<DueTimes> DocumentReader::due_times(const store::Entry& entry, int
   return due.field_ms == kBeforeAllExpiry ? std::nullopt : std::optional(due);
 }
 
-std::optional<std::vector<FieldContent>> DocumentReader::read(const store::Entry& entry,
+Result<std::vector<FieldContent>, RejectedField> DocumentReader::read(const store::Entry& entry,
                                                               int64_t over_ms, Work& work) const {
   constexpr size_t kStepsPerField = 10;
   std::vector<FieldContent> contents(schema_.fields.size());
   size_t bytes = 0;
   for (size_t i = 0; i < contents.size(); ++i) {
     const Field& field = schema_.fields[i];
+    const RejectedField invalid{.position = static_cast<uint16_t>(i)};
+    const RejectedField too_large{.position = invalid.position, .is_too_large = true};
     ContentBuilder builder(field, contents[i]);
     if (entry.type() == store::Type::json) {
       const auto matches = paths_[i].find(entry, work, breath_);
-      if (!matches || !builder.add_matches(*matches)) return std::nullopt;
+      if (!matches) return too_large;
+      if (!builder.add_matches(*matches)) return invalid;
       work.spend(contents[i].vectors.size() / 4);
     } else if (const auto value = store::HashView(entry, over_ms).find(field.identifier)) {
-      if (!builder.add_hash_value(*value)) return std::nullopt;
+      if (!builder.add_hash_value(*value)) return invalid;
     }
     work.spend(kStepsPerField + contents[i].texts.size() + contents[i].numbers.size());
     if (!field.no_index) bytes += indexed_bytes(contents[i]);
-    if (bytes > kIndexedBytesMax) return std::nullopt;
+    if (bytes > kIndexedBytesMax) return too_large;
   }
   return contents;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/breath.h"
+#include "base/result.h"
 #include "search/index/document_table.h"
 #include "search/index/field_values.h"
 #include "search/schema/schema.h"
@@ -34,9 +35,9 @@ class DocumentReader {
   [[nodiscard]] std::optional<DueTimes> due_times(const store::Entry& entry, int64_t over_ms,
                                                   Work& work) const;
 
-  // Returns one content for each field, or nothing if a value has the wrong type or size.
+  // Returns one content for each field, or the first field whose value has the wrong type or size.
   // REQUIRES: due_times() accepts the entry.
-  [[nodiscard]] std::optional<std::vector<FieldContent>> read(const store::Entry& entry,
+  [[nodiscard]] Result<std::vector<FieldContent>, RejectedField> read(const store::Entry& entry,
                                                               int64_t over_ms, Work& work) const;
 
  private:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/key_slot.h"
 
@@ -29,9 +30,16 @@ DueTimes Document::stored_times() const {
   return times;
 }
 
+RejectedField Document::rejected_field() const {
+  QUORIS_ASSERT(is_rejected_);
+  RejectedField field;
+  std::memcpy(&field, tail() + key_size_ + terms_size_ + times_size(), sizeof field);
+  return field;
+}
+
 size_t Document::memory() const {
-  const size_t times = has_times_ ? sizeof(DueTimes) : 0;
-  return footprint::of_bytes(sizeof(Document) + key_size_ + terms_size_ + times);
+  return footprint::of_bytes(sizeof(Document) + key_size_ + terms_size_ + times_size() +
+                             (is_rejected_ ? sizeof(RejectedField) : 0));
 }
 
 DocumentTotals DocumentTotals::of(const Document& document) {
@@ -90,6 +98,11 @@ const Document* DocumentTable::next_any(DocId from) const {
   return rejected < doc ? rejected_.at(rejected).get() : find(doc);
 }
 
+const Document* DocumentTable::next_rejected(DocId from) const {
+  const DocId doc = rejected_.next(from);
+  return doc == kEndOfDocs ? nullptr : rejected_.at(doc).get();
+}
+
 DocumentTotals DocumentTable::totals(size_t first, size_t end) const {
   if (first == 0 && end == key_slot::kSlots) return totals_;
   DocumentTotals sum;
@@ -105,9 +118,9 @@ DocumentTotals DocumentTable::totals(size_t first, size_t end) const {
 
 void DocumentTable::add(const NewDocument& added) {
   const size_t times_size = added.due == DueTimes() ? 0 : sizeof(DueTimes);
-  auto& owner = (added.is_rejected ? rejected_ : by_id_)[++last_id_];
+  auto& owner = (added.rejected ? rejected_ : by_id_)[++last_id_];
   owner =
-      footprint::make_with_tail<Document>(added.key.size() + added.term_ids.size() + times_size);
+      footprint::make_with_tail<Document>(added.key.size() + added.term_ids.size() + times_size + (added.rejected ? sizeof(RejectedField) : 0));
   Document& document = *owner;
   document.id_ = last_id_;
   document.version_ = added.version;
@@ -117,11 +130,12 @@ void DocumentTable::add(const NewDocument& added) {
   document.terms_size_ = static_cast<uint32_t>(added.term_ids.size());
   document.slot_ = key_slot::slot_of(added.key);
   document.has_times_ = times_size != 0;
-  document.is_rejected_ = added.is_rejected;
+  document.is_rejected_ = added.rejected.has_value();
   char* tail = reinterpret_cast<char*>(&document + 1);
   tail += added.key.copy(tail, added.key.size());
   tail += added.term_ids.copy(tail, added.term_ids.size());
   std::memcpy(tail, &added.due, times_size);
+  if (added.rejected) std::memcpy(tail + times_size, &*added.rejected, sizeof(RejectedField));
   memory_ += document.memory();
 
   const uint64_t hash = hash_bytes(added.key, {});

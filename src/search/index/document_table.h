@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string_view>
 
 #include "base/ids.h"
@@ -29,7 +30,14 @@ struct DueTimes {
   bool operator==(const DueTimes&) const = default;
 };
 
-// The key, the term ids and the times follow in the same allocation, so it can't be copied.
+// Why a key is no document.
+struct RejectedField {
+  uint16_t position = 0;      // in Schema::fields
+  bool is_too_large = false;  // otherwise its value is invalid
+};
+
+// The key, the term ids, the times and a RejectedField follow in the same allocation, so it can't
+// be copied.
 class Document {
  public:
   Document() = default;
@@ -49,6 +57,9 @@ class Document {
 
   [[nodiscard]] bool is_rejected() const { return is_rejected_; }
 
+  // REQUIRES: is_rejected().
+  [[nodiscard]] RejectedField rejected_field() const;
+
   [[nodiscard]] DueTimes due() const { return has_times_ ? stored_times() : DueTimes(); }
 
   // The gaps between the ids of its terms, as varints.
@@ -58,6 +69,8 @@ class Document {
   friend class DocumentTable;
 
   [[nodiscard]] const char* tail() const { return reinterpret_cast<const char*>(this + 1); }
+
+  [[nodiscard]] size_t times_size() const { return has_times_ ? sizeof(DueTimes) : 0; }
 
   [[nodiscard]] DueTimes stored_times() const;
   [[nodiscard]] size_t memory() const;
@@ -123,7 +136,7 @@ class DocumentTable {
     DueTimes due{};
     double length = 0;
     std::string_view term_ids{};
-    bool is_rejected = false;
+    std::optional<RejectedField> rejected{};
   };
 
   // Both return null if there is no such document. A pointer is valid until its key changes.
@@ -141,6 +154,7 @@ class DocumentTable {
 
   // Likewise, but includes rejected keys, and returns null at the end.
   [[nodiscard]] const Document* next_any(DocId from) const;
+  [[nodiscard]] const Document* next_rejected(DocId from) const;
 
   // The highest id that was ever assigned.
   [[nodiscard]] DocId last_id() const { return last_id_; }

@@ -78,8 +78,10 @@ void Index::add(const store::Entry& entry, const DueTimes& due, int64_t over_ms,
   work.spend(kStepsToChangeDocument + entry.key().size() / kIndexedBytesPerStep);
   DocumentTable::NewDocument added{.key = entry.key(), .version = entry.version(), .due = due};
   const auto contents = readers_->fields.read(entry, over_ms, work);
-  added.is_rejected = !contents;
-  if (!contents) return documents_.add(added);
+  if (!contents) {
+    added.rejected = contents.error();
+    return documents_.add(added);
+  }
 
   const DocId doc = documents_.last_id() + 1;
   DocumentTerms terms(*schema_, dictionary_, readers_->stemmer, work, breath_);

@@ -44,4 +44,11 @@ inline constexpr const char* kNoCursorToDelete = "Cursor does not exist";
 inline constexpr const char* kTooManyCursors =
     "ERR this node has 1024 open cursors; read them to the end, or use FT.CURSOR DEL";
 
+// FT.INFO gives these reasons for a key that is not indexed.
+inline constexpr const char* kFieldTooLarge = "Field `{}` makes the document too large to index";
+inline constexpr const char* kFieldNoNumber = "Field `{}` is not a number";
+inline constexpr const char* kFieldNoPlace = "Field `{}` is not a valid longitude,latitude";
+inline constexpr const char* kFieldNoVector = "Field `{}` is not a vector of its TYPE and DIM";
+inline constexpr const char* kFieldNoString = "Field `{}` is not a string";
+
 }  // namespace quoris::search::request_errors

@@ -23,9 +23,7 @@ class IndexInfoWriter {
       pair("stopwords_list").array(schema.stop_words->size());
       for (const std::string& word : *schema.stop_words) reply_.bulk(word);
     }
-    pair("Index Errors").map(1);
-    reply_.simple("indexing failures");
-    reply_.integer(static_cast<int64_t>(sum(&IndexCounts::failures)));
+    write_errors();
     reply_.close_map(map, pairs_);
   }
 
@@ -72,6 +70,24 @@ class IndexInfoWriter {
     count("cleaning", 0);
     pair("gc_stats").map(0);
     pair("cursor_stats").map(0);
+  }
+
+  // FT.INFO needs read access to all of the index's prefixes, so it may name a key.
+  void write_errors() {
+    std::string_view failure = "N/A";
+    std::string_view key = "N/A";
+    for (const Partial& partial : partials_) {
+      if (partial.failure.empty()) continue;
+      failure = partial.failure;
+      key = partial.failed_key;
+    }
+    pair("Index Errors").map(3);
+    reply_.simple("indexing failures");
+    reply_.integer(static_cast<int64_t>(sum(&IndexCounts::failures)));
+    reply_.simple("last indexing error");
+    reply_.bulk(failure);
+    reply_.simple("last indexing error key");
+    reply_.bulk(key);
   }
 
   [[nodiscard]] uint64_t sum(uint64_t IndexCounts::*member) const {

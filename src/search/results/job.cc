@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "search/index/index.h"
+#include "search/results/errors.h"
 #include "search/results/part_task.h"
 #include "search/results/request_plan.h"
 #include "search/vector/vector_index.h"
@@ -27,9 +28,20 @@ class StatisticsTask final : public PartTask {
   std::optional<Matcher> matcher_;
 };
 
+std::string describe_rejected_field(const Schema& schema, RejectedField rejected) {
+  const Field& field = schema.fields[rejected.position];
+  const char* text = request_errors::kFieldNoString;
+  if (field.type == FieldType::numeric) text = request_errors::kFieldNoNumber;
+  if (field.type == FieldType::geo) text = request_errors::kFieldNoPlace;
+  if (field.type == FieldType::vector) text = request_errors::kFieldNoVector;
+  if (rejected.is_too_large) text = request_errors::kFieldTooLarge;
+  return request_errors::make(text, field.identifier).message;
+}
+
 class InfoTask final : public PartTask {
  public:
   Result<bool> run(const PartView& view, Work& work) override {
+    if (!find_failure(view, work)) return false;
     const Index& index = view.index;
     const DocumentTotals totals = visible_totals(index.documents(), view.scope, work);
     answer.total = totals.documents;
@@ -49,13 +61,34 @@ class InfoTask final : public PartTask {
   }
 
  private:
+  static bool has_slot_of(const Scope& scope, const Document& document) {
+    return scope.slots.empty() || scope.slots[raw(document.slot())];
+  }
+
+  // Reports the first rejected key in the scope, if any. Returns false if it needs another slice.
+  bool find_failure(const PartView& view, Work& work) {
+    constexpr size_t kStepsPerRejectedKey = 5;
+    constexpr size_t kReportedKeyBytesMax = 1024;
+    while (const Document* rejected = view.index.documents().next_rejected(last_hidden_ + 1)) {
+      if (has_slot_of(view.scope, *rejected) && rejected->due().key_ms > view.scope.now_ms &&
+          !view.scope.excluded_keys.contains(rejected->key())) {
+        answer.failed_key = rejected->key().substr(0, kReportedKeyBytesMax);
+        answer.failure = describe_rejected_field(view.index.schema(), rejected->rejected_field());
+        break;
+      }
+      last_hidden_ = rejected->id();
+      work.spend(kStepsPerRejectedKey);
+      if (work.is_spent()) return false;
+    }
+    return true;
+  }
+
   DocumentTotals visible_totals(const DocumentTable& documents, const Scope& scope, Work& work) {
     constexpr size_t kStepsToUncount = 10;
     DocumentTotals totals = totals_of_slots(documents, scope, work);
     const auto hide = [&](const Document& document) {
       work.spend(kStepsToUncount);
-      if (scope.slots.empty() || scope.slots[raw(document.slot())])
-        totals -= DocumentTotals::of(document);
+      if (has_slot_of(scope, document)) totals -= DocumentTotals::of(document);
     };
     for (const std::string& key : scope.excluded_keys) {
       if (const Document* document = documents.find_any(key)) hide(*document);
@@ -69,6 +102,8 @@ class InfoTask final : public PartTask {
         std::min(due == nullptr ? kNeverDue : due->at_ms, documents.due_fields().earliest_ms());
     return totals;
   }
+
+  DocId last_hidden_ = kNoDoc;
 };
 
 // Walks the field's tags, and finds one visible document for each. A walk that meets a change has

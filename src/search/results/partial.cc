@@ -17,7 +17,7 @@ auto visit_partial_fields(AnyPartial& partial, const Visit& visit) {
   return visit(partial.total, partial.skipped, partial.earliest_expiry_ms, counts.failures,
                counts.last_id, counts.terms, counts.postings, counts.bytes, counts.term_bytes,
                counts.document_bytes, counts.vector_bytes, counts.pending_vectors,
-               counts.is_building, partial.blocks);
+               counts.is_building, partial.failed_key, partial.failure, partial.blocks);
 }
 
 }  // namespace

@@ -37,6 +37,9 @@ struct Partial {
   int64_t earliest_expiry_ms = std::numeric_limits<int64_t>::max();
   Statistics statistics{};  // for JobOptions::only_statistics
   IndexCounts counts{};
+  // For FT.INFO: one of the keys that `counts.failures` counts, and why it is no document.
+  std::string failed_key{};
+  std::string failure{};
   // Blocks of records (aggregate/records.h), in any order. The merge validates them as it reads.
   std::vector<std::string> blocks{};
 
