@@ -166,6 +166,23 @@ class Sharded(AnyNode, unittest.TestCase):
 
 
 class Changes(ClusterTest):
+    def test_a_failover_rebuilds_no_index(self):
+        cluster = self.cluster(3)
+        primary, *replicas = cluster.primary_first()
+        with primary.client() as client:
+            run_all(client, [create("trees"), *documents("trees", 200)])
+            cluster.wait(lambda: all(node.info("search")["search_documents"] == "200"
+                                     for node in replicas), "the replicas have the index", 30)
+            # This takes id 201. A new index would end at 200, and reloaded keys far above.
+            client.call("CONSISTENCY", "ALL", "HSET", "trees:0", "n", -1)
+        primary.kill()
+        for node in replicas:
+            cluster.wait(lambda node=node: node.ask("SET", "probe", 1) == "OK", "a new primary", 30)
+            self.assertEqual(node.call(*count("trees")), [200])
+            info = node.call("FT.INFO", "trees")
+            self.assertEqual(info[info.index("max_doc_id") + 1], 201)
+            self.assertEqual(node.info("search")["search_builds"], "1")
+
     def test_scores_stay_equal_through_the_split_a_join_and_a_failover(self):
         cluster = self.cluster(3)
         clients = {node: self.enterContext(node.client()) for node in cluster.up}
