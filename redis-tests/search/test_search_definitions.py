@@ -173,7 +173,10 @@ class OneNode(EachShape, DefinitionTest):
         self.quoris("verify", url(self.source), url(self.target))
 
     def test_copy_names_those_that_the_target_cannot_take(self):
-        self.quoris("copy", url(self.source), url(self.redis()), says="the target has no search")
+        copy = ("copy", url(self.source), url(self.redis()))
+        said = self.quoris(*copy, status=1, says="the target has no search")
+        self.assertRegex(said, b"(?s)status will be 1.*copied.*NOT EQUAL: all keys")
+        self.quoris(*copy, "--overwrite", "--no-indexes", says="verified")
 
 
 class OnePartition(EachShape, DefinitionTest):

@@ -82,6 +82,10 @@ class CopyRun {
     phase_ = Phase::copying;
     Status done = poll();
     if (done) done = copy_definitions();
+    if (done && !indexes_.left_out().empty()) {
+      for (const std::string& line : indexes_.left_out()) env_.print("WARNING: " + line);
+      env_.print("WARNING: without these indexes the exit status will be 1; see --no-indexes");
+    }
     // Otherwise the sweep copies only what differs.
     if (done && target_.census().keys() == 0) {
       done = scan(source_, std::set(databases_), [this](DbIndex db, Names& names) {
@@ -157,7 +161,8 @@ class CopyRun {
   }
 
   bool conclude() {
-    for (const std::string& line : indexes_.left_out()) env_.print("WARNING: " + line);
+    const std::vector<std::string> refused_indexes = indexes_.left_out();
+    for (const std::string& line : refused_indexes) env_.print(line);
     const std::vector<std::string> unsupported = copier_.unsupported();
     for (const std::string& line : unsupported) env_.print(line);
     for (const std::string& line : differences_) env_.print(line);
@@ -167,10 +172,14 @@ class CopyRun {
           "this again with --overwrite");
     } else if (!unsupported.empty()) {
       env_.print(fmt::format("NOT EQUAL: {} can't be copied", counted(unsupported.size(), "key")));
+    } else if (!refused_indexes.empty()) {
+      env_.print(
+          "NOT EQUAL: all keys and functions are equal, but not all search indexes. To do without "
+          "those, run this again with --overwrite --no-indexes");
     } else {
       env_.print("verified: both sides are equal, with " + counted(source_.census().keys(), "key"));
     }
-    return differences_.empty() && unsupported.empty();
+    return differences_.empty() && unsupported.empty() && refused_indexes.empty();
   }
 
   // --- finding what may differ ------------------------------------------------------------------
@@ -320,6 +329,7 @@ class CopyRun {
     const Result<std::vector<std::string>> found = repair_functions(source_, target_);
     if (!found) return found.error();
     for (const std::string& line : *found) note_difference(line);
+    if (!options_.copies_indexes) return ok();
     const Result<bool> has_differed = indexes_.repair();
     if (!has_differed) return has_differed.error();
     if (*has_differed) note_difference("search indexes: not as in the source");

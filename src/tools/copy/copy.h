@@ -13,6 +13,7 @@ struct Options {
   bool follows = false;
   bool only_checks = false;
   bool overwrites = false;
+  bool copies_indexes = true;
   bool checks_padding = true;  // see Side::take_padding()
 };
 

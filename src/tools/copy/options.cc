@@ -8,9 +8,9 @@ Syntax syntax() {
       .command = "copy",
       .usage = "SOURCE TARGET [--follow] [--check] [--overwrite] [option]...",
       .about =
-          "Copies all keys and functions, and verifies them. Each side is HOST:PORT or a\n"
-          "URL, with its own login, of a Redis, Valkey or Quoris server, or of any node of\n"
-          "a cluster. It needs neither PSYNC nor CONFIG.\n"
+          "Copies all keys, search indexes and functions, and verifies them. Each side is\n"
+          "HOST:PORT or a URL, with its own login, of a Redis, Valkey or Quoris server, or\n"
+          "of any node of a cluster. It needs neither PSYNC nor CONFIG.\n"
           "With --follow, wait for `ready`, stop the writers, and send SIGTERM or SIGINT.\n"
           "A second signal aborts. Use the target only after exit status 0.\n"
           "Exit status: 0 both sides are equal, 1 differences remain or --check has\n"
@@ -20,6 +20,7 @@ Syntax syntax() {
       .flags = {{"follow", "", "keeps copying changed keys until SIGTERM or SIGINT"},
                 {"check", "", "only says what the source uses and the target lacks"},
                 {"overwrite", "", "accepts a target with keys; deletes those the source lacks"},
+                {"no-indexes", "", "neither copies nor compares search indexes"},
                 {"no-overflow-fail", "", "no BITFIELD uses OVERFLOW FAIL; shortens the pause"}}};
 }
 
@@ -35,6 +36,7 @@ Result<Options> parse_options(const Arguments& arguments) {
                  .follows = arguments.has("follow"),
                  .only_checks = arguments.has("check"),
                  .overwrites = arguments.has("overwrite"),
+                 .copies_indexes = !arguments.has("no-indexes"),
                  .checks_padding = !arguments.has("no-overflow-fail")};
 }
 
