@@ -21,13 +21,16 @@ class Leave(clusters.ClusterTest):
         keys = [f"key:{number}" for number in range(50)]
         for key in keys:
             first.call("SET", key, key)
+        mistyped = leave(first, live.name, "nobody")
+        self.assertEqual((mistyped.returncode, first.state_of(live.name)), (1, "ALIVE"))
+        self.assertIn("no member named nobody", mistyped.stderr)
         dead.kill()
         done = leave(first, dead.name, live.name)
         self.assertEqual((done.returncode, done.stdout),
                          (0, f"{dead.name} has left\n{live.name} has left\n"), done.stderr)
         self.assertEqual(len(first.members()), 3)
         self.assertEqual(first.ask("MGET", *keys), keys)
-        again = leave(first, live.name)
+        again = leave(first, "--ignore-missing", live.name)
         self.assertEqual((again.returncode, again.stdout), (0, f"{live.name} is not a member\n"))
 
     def test_a_refusal_is_reported(self):

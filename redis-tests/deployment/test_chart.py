@@ -82,6 +82,7 @@ class Rendered(unittest.TestCase):
         self.assertNotIn("Job", self.render(nodes=5, previousNodes=3))
         script = container_of(self.render(previousNodes=5)["Job"])["command"][-1]
         self.assertEqual([word for word in script.split() if "db-" in word], ["db-4", "db-3"])
+        self.assertIn("--ignore-missing", script, "the Job may run twice")
 
     def test_the_alerts_watch_the_job_of_the_service_monitor(self):
         parts = self.render(monitoring={"enabled": True}, tls={"existingSecret": "tls"})

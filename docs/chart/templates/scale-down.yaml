@@ -20,6 +20,6 @@ spec:
       labels: {app: {{ $name }}-scale-down}
     spec:
       restartPolicy: Never
-      {{- $script := print "quoris leave --from \"$SOURCE\" $TLS_FLAGS " (join " " $surplus) }}
+      {{- $script := print "quoris leave --ignore-missing --from \"$SOURCE\" $TLS_FLAGS " (join " " $surplus) }}
       {{- include "quoris.clientPod" (dict "root" . "name" "leave" "script" $script) | nindent 6 }}
 {{- end }}

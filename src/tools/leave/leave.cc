@@ -25,6 +25,19 @@ Result<std::string> member_state(Client& server, const std::string& name) {
   return std::string();
 }
 
+Status require_members(Client& server, const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    const Result<std::string> state = member_state(server, name);
+    if (!state) return state.error();
+    if (!state->empty()) continue;
+    return Error{Errc::not_found,
+                 fmt::format("{} knows no member named {}, so nothing was changed. NODES lists the "
+                             "names, and --ignore-missing skips nodes that have left already",
+                             format_host_port(server.address()), name)};
+  }
+  return ok();
+}
+
 Status take_out(Client& server, const std::string& name, uint64_t patience_us,
                 const LineSink& print) {
   std::string last_state;
@@ -61,8 +74,8 @@ Syntax leave_syntax() {
       .about =
           "Takes the nodes out of the cluster, and waits up to an hour for each to hand off its\n"
           "data. A node that is down is removed, unless that could lose acknowledged writes.\n"
-          "Connect to a node that stays. Exit status: 0 if none of them is a member any more.\n",
-      .flags = {kFromFlag}};
+          "Connect to a node that stays. Exit status: 0 if all of them have left.\n",
+      .flags = {kFromFlag, {"ignore-missing", "", "skips names that are not members, as in a rerun"}}};
 }
 
 Result<LeaveOptions> leave_options(const Arguments& arguments) {
@@ -72,11 +85,15 @@ Result<LeaveOptions> leave_options(const Arguments& arguments) {
   return LeaveOptions{
       .server = *server,
       .nodes = arguments.operands,
-      .patience_us = arguments.has("timeout") ? server->client.patience_us : kLeavePatienceUs};
+      .patience_us = arguments.has("timeout") ? server->client.patience_us : kLeavePatienceUs,
+      .ignores_missing = arguments.has("ignore-missing")};
 }
 
 Status run_leave(const Client::Edge& edge, const LeaveOptions& options, const LineSink& print) {
   Client server(edge, options.server.client, [] {});
+  if (!options.ignores_missing) {
+    if (Status known = require_members(server, options.nodes); !known) return known;
+  }
   for (const std::string& name : options.nodes) {
     if (Status left = take_out(server, name, options.patience_us, print); !left) return left;
   }

@@ -1,6 +1,6 @@
 // `quoris leave`: takes nodes out of a cluster, one at a time, and waits until they are gone.
 //
-// It never uses FORCE, so it loses no write acknowledged at QUORUM. Repeating it is safe.
+// It never uses FORCE, so it loses no write acknowledged at QUORUM.
 #pragma once
 
 #include <string>
@@ -14,6 +14,7 @@ struct LeaveOptions {
   Endpoint server;
   std::vector<std::string> nodes;
   uint64_t patience_us = 0;  // for each node
+  bool ignores_missing = false;
 };
 
 [[nodiscard]] Syntax leave_syntax();
