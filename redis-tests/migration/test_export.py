@@ -14,6 +14,8 @@ from support.fixtures.moving import check_same
 from support.harness import (PEERS, QUORIS, free_port, need_oracle, start_oracle, start_quoris,
                              wait_until)
 
+LIBRARY = "#!lua name=shop\nredis.register_function('price', function() return 7 end)"
+
 
 class ExportTest(ClusterTest):
     def setUp(self):
@@ -24,6 +26,7 @@ class ExportTest(ClusterTest):
 
     def fill(self, server, databases=1):
         with server.client() as client:
+            client.call("FUNCTION", "LOAD", LIBRARY)
             for database in range(databases):
                 if databases > 1:
                     client.call("SELECT", database)
@@ -46,6 +49,7 @@ class ExportTest(ClusterTest):
         self.addCleanup(redis.stop)
         with redis.client() as client:
             wait_until(lambda: not client.ask("DBSIZE").is_error, "the file is loaded", 30)
+            self.assertEqual(client.call("FCALL", "price", 0), 7)
         check_same(self, source, redis, databases)
 
     def test_a_node(self):

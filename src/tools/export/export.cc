@@ -55,9 +55,9 @@ Syntax export_syntax() {
   return {.command = "export",
           .usage = "--rdb FILE --from HOST:PORT [option]...",
           .about =
-              "Writes all keys of a running server, or of its whole cluster, into a file that\n"
-              "Redis 7.0 and later load. The file holds the keys as they were when the export\n"
-              "began, with every transaction and script whole or not at all.\n",
+              "Writes all keys and functions of a running server, or of its whole cluster, into\n"
+              "a file that Redis 7.0 and later load. The file holds the keys as they were when\n"
+              "the export began, with every transaction and script whole or not at all.\n",
           .operands_max = 0,
           .flags = {{"rdb", "FILE", "the output file; an existing file is replaced"},
                     {"from", "ADDRESS", "HOST:PORT, or a redis:// or rediss:// URL"}}};

@@ -103,7 +103,7 @@ void handle_sync(NodeContext& context) {
     return session.close_after_reply();
   }
   node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,
-                                                 node.exec.exports(), session));
+                                                 node.exec.exports(), node.exec.functions(), session));
 }
 
 }  // namespace quoris::server

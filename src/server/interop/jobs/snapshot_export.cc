@@ -154,6 +154,7 @@ void SnapshotExport::on_begun(const Responses& responses) {
   has_snapshots_ = true;
   if (options_.cut) return finish_cut(responses);
   add_catalog(file_, responses.front().answer.keys);
+  sink_.add_libraries(file_);
   go_on();
 }
 

@@ -40,6 +40,9 @@ class SnapshotExport {
     // Called every few seconds once the snapshots exist.
     virtual void heartbeat() {}
 
+    // Called instead of on_cut() if there is no cut, once the snapshots exist.
+    virtual void add_libraries(rdb::FileWriter& /*file*/) {}
+
     // Called before the first write() of a full copy.
     virtual void on_cut(const CopyPoint& /*point*/) {}
 
@@ -49,8 +52,8 @@ class SnapshotExport {
 
   struct Options {
     SessionId client{0};
-    // Set for a follower's full copy, which also has the functions, the stream's database, and the
-    // expired keys that the journal has yet to remove.
+    // Set for a follower's full copy, which also has the stream's database, and the expired keys
+    // that the journal has yet to remove.
     std::unique_ptr<CopyCut> cut = {};
     rdb::Dialect dialect = rdb::Dialect::redis;
   };

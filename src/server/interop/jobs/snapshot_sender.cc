@@ -6,6 +6,7 @@
 
 #include "script/libraries.h"
 #include "server/connection/connections.h"
+#include "server/exec/scripts/functions.h"
 #include "server/runtime/random_hex.h"
 #include "server/runtime/runtime.h"
 #include "server/settings/versions.h"
@@ -16,11 +17,17 @@ namespace {
 
 constexpr size_t kMarkBytes = 20;  // as twice as many digits
 
+void add_library_code(rdb::FileWriter& file, const script::Libraries* libraries) {
+  if (libraries == nullptr) return;
+  for (const auto& [name, library] : libraries->all()) file.add_library(library->code);
+}
+
 }  // namespace
 
 SnapshotSender::SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports,
-                               Session& session)
+                               const Functions& functions, Session& session)
     : Job(runtime, connections, session),
+      functions_(functions),
       mark_(random_hex(runtime.env().rng, kMarkBytes)),
       export_(runtime, exports, *this, {.client = session.id()}) {}
 
@@ -46,6 +53,11 @@ void SnapshotSender::heartbeat() {
   connections().replies().mark(*session);
 }
 
+// Every member has all libraries, so this needs no request to a primary.
+void SnapshotSender::add_libraries(rdb::FileWriter& file) {
+  add_library_code(file, functions_.libraries_if_any());
+}
+
 void SnapshotSender::on_end(std::string_view error) {
   Session* const session = client();
   if (session == nullptr) return finish({});
@@ -64,9 +76,7 @@ void SnapshotSender::on_end(std::string_view error) {
 
 std::string functions_snapshot(const script::Libraries* libraries) {
   rdb::FileWriter file(kRedisVersion);
-  if (libraries != nullptr) {
-    for (const auto& [name, library] : libraries->all()) file.add_library(library->code);
-  }
+  add_library_code(file, libraries);
   file.end();
   const std::string bytes = file.take();
   return fmt::format("${}\r\n{}", bytes.size(), bytes);

@@ -18,19 +18,23 @@ class Libraries;
 
 namespace quoris::server {
 
+class Functions;
+
 class SnapshotSender final : public Job, private SnapshotExport::Sink {
  public:
   static constexpr size_t kUnreadMax = size_t{1} << 20;
 
   // REQUIRES: session.takes_unknown_lengths.
-  SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports, Session& session);
+  SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports, const Functions& functions, Session& session);
 
  private:
   [[nodiscard]] Demand demand() override;
   void write(std::string_view bytes) override;
   void heartbeat() override;
+  void add_libraries(rdb::FileWriter& file) override;
   void on_end(std::string_view error) override;
 
+  const Functions& functions_;
   std::string mark_;
   bool has_begun_ = false;  // the client has received bytes
   SnapshotExport export_;
