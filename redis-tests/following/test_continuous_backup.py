@@ -23,14 +23,14 @@ LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 en
 
 
 class ContinuousTest(ToolTest, FollowingTest):
-    def follow(self, source, *flags, login=""):
-        """Starts the backup, and waits until it follows."""
+    def follow(self, source, *flags, login="", until="following"):
+        """Starts the backup, and waits until it says so."""
         with open(self.folder / "output", "wb") as output:
             process = subprocess.Popen(
                 [QUORIS, "backup", "--follow", "--from", url(source, login), self.backup, *flags],
                 stdout=output, stderr=output, env=clean_environment())
         self.addCleanup(self.end, process)
-        self.wait(lambda: "following" in self.said())
+        self.wait(lambda: until in self.said())
         return process
 
     @staticmethod
@@ -190,6 +190,27 @@ class ThreeNodes(ContinuousTest):
         self.catch_up(others[0])
         self.quoris("restore", self.backup, "--before-flush", *self.to)
         self.check_books(self.target, bank.acknowledged)
+
+
+class Restarted(ContinuousTest):
+    NODES = 3
+
+    def test_it_finds_the_other_members_but_follows_no_stranger(self):
+        named, *others = self.site()
+        self.end(self.follow(named))
+        named.kill()
+        process = self.follow(named)
+        self.check_current(others[0])
+        self.assertNotIn("new base", self.said())
+        self.end(process)
+
+        for node in others:
+            node.kill()
+        stranger = start_quoris(port=others[0].port)
+        self.addCleanup(stranger.stop)
+        self.follow(named, until="not a member")
+        self.wait(lambda: named.address in self.said().partition("not a member")[2])
+        self.assertNotIn("new base", self.said())
 
 
 class BesideAStandby(ContinuousTest):

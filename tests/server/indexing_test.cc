@@ -111,7 +111,8 @@ TEST_CASE("indexing: a damaged catalog is an error, and only a flush replaces it
   Searcher run;
   run(kCreate);
   Storage& storage = run.node.node().storage();
-  const std::string damaged = fmt::format("{}?", store::stored_catalog(storage.store(), false).bytes);
+  const std::string damaged =
+      fmt::format("{}?", store::stored_catalog(storage.store(), false).bytes);
   storage.outbox().begin();
   store::Writer writer = run.node.node().exec().writer(DbIndex{0});
   store::write_catalog(writer, false, damaged);

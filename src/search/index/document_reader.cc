@@ -158,7 +158,8 @@ std::optional<DueTimes> DocumentReader::due_times(const store::Entry& entry, int
 }
 
 Result<std::vector<FieldContent>, RejectedField> DocumentReader::read(const store::Entry& entry,
-                                                              int64_t over_ms, Work& work) const {
+                                                                      int64_t over_ms,
+                                                                      Work& work) const {
   constexpr size_t kStepsPerField = 10;
   std::vector<FieldContent> contents(schema_.fields.size());
   size_t bytes = 0;

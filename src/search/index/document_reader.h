@@ -38,7 +38,8 @@ class DocumentReader {
   // Returns one content for each field, or the first field whose value has the wrong type or size.
   // REQUIRES: due_times() accepts the entry.
   [[nodiscard]] Result<std::vector<FieldContent>, RejectedField> read(const store::Entry& entry,
-                                                              int64_t over_ms, Work& work) const;
+                                                                      int64_t over_ms,
+                                                                      Work& work) const;
 
  private:
   const Schema& schema_;

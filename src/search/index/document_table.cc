@@ -120,7 +120,8 @@ void DocumentTable::add(const NewDocument& added) {
   const size_t times_size = added.due == DueTimes() ? 0 : sizeof(DueTimes);
   auto& owner = (added.rejected ? rejected_ : by_id_)[++last_id_];
   owner =
-      footprint::make_with_tail<Document>(added.key.size() + added.term_ids.size() + times_size + (added.rejected ? sizeof(RejectedField) : 0));
+      footprint::make_with_tail<Document>(added.key.size() + added.term_ids.size() + times_size +
+                                          (added.rejected ? sizeof(RejectedField) : 0));
   Document& document = *owner;
   document.id_ = last_id_;
   document.version_ = added.version;

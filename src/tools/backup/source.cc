@@ -15,12 +15,36 @@ namespace quoris::tools {
 BackupSource::BackupSource(const BackupEnvironment& environment, const BackupOptions& options)
     : client(options.server.client), env_(environment), options_(options) {
   client.patience_us = 0;  // a mistyped address fails at once
+  for (const HostPort& address : client.addresses) known_.from.push_back(format_host_port(address));
+}
+
+void BackupSource::resume(const KnownMembers& earlier) {
+  if (earlier.from != known_.from) return;
+  known_ = earlier;
+  for (const std::string& text : known_.addresses) {
+    const Result<HostPort> address = parse_host_port(text);
+    if (address && is_fallback(*address)) try_last(*address);
+  }
+}
+
+bool BackupSource::is_fallback(const HostPort& address) const {
+  return std::ranges::count(options_.server.client.addresses, address) == 0;
 }
 
 Result<HostPort> BackupSource::read_metadata(Manifest& manifest,
                                              const std::function<void()>& on_wait) {
   manifest = {.began_s = static_cast<uint64_t>(env_.edge.clock.wall_us() / 1'000'000)};
-  Client server(env_.edge, client, on_wait);
+  // An address of an earlier run may belong to another server by now, whose refusal is not final.
+  // So a resumed backup tries one address at a time, to know which one has refused.
+  const bool is_resuming = members_.empty() && !known_.ids.empty();
+  Client server(env_.edge, is_resuming ? client.at(client.addresses.front()) : client, on_wait);
+  const Status read = read_metadata_of(server, manifest);
+  if (read) return server.address();
+  if (is_resuming && is_fallback(server.address())) return Error{Errc::io, read.error().message};
+  return read.error();
+}
+
+Status BackupSource::read_metadata_of(Client& server, Manifest& manifest) {
   if (const Status whole = refuse_one_shard(server); !whole) return whole.error();
   if (const Status read = read_libraries(server, manifest); !read) return read.error();
   if (!options_.is_data_only) {
@@ -29,8 +53,7 @@ Result<HostPort> BackupSource::read_metadata(Manifest& manifest,
                    read.error().message + "\n--data-only leaves out users and settings"};
     }
   }
-  if (const Status read = read_members(server); !read) return read.error();
-  return server.address();
+  return read_members(server);
 }
 
 // Learns the fallback addresses. A standalone node, or a user without NODES, yields none.
@@ -39,9 +62,11 @@ Status BackupSource::read_members(Client& server) {
   if (!nodes) return nodes.error();
   // Behind a tunnel or a mapped port, a member's address may lead to another server.
   const auto is_known = [this](const resp::Value& node) {
-    return members_.contains(field_of(node, "id").text);
+    const std::string id = field_of(node, "id").text;
+    return members_.contains(id) || std::ranges::count(known_.ids, id) > 0;
   };
-  if (!members_.empty() && std::ranges::none_of(nodes->items, is_known)) {
+  const bool must_be_known = !members_.empty() || is_fallback(server.address());
+  if (must_be_known && std::ranges::none_of(nodes->items, is_known)) {
     return Error{Errc::invalid_argument, format_host_port(server.address()) +
                                              " is not a member of the cluster at which the backup "
                                              "began. To back it up instead, restart the backup"};
@@ -53,11 +78,15 @@ Status BackupSource::read_members(Client& server) {
       return own && *own == address;
     };
     return address != server.address() && std::ranges::none_of(nodes->items, has_address) &&
-           std::ranges::count(options_.server.client.addresses, address) == 0;
+           is_fallback(address);
   });
+  known_.ids.clear();
+  known_.addresses.clear();
   for (const resp::Value& node : nodes->items) {
-    members_.insert(field_of(node, "id").text);
-    const Result<HostPort> address = parse_host_port(field_of(node, "client-address").text);
+    known_.ids.push_back(field_of(node, "id").text);
+    known_.addresses.push_back(field_of(node, "client-address").text);
+    members_.insert(known_.ids.back());
+    const Result<HostPort> address = parse_host_port(known_.addresses.back());
     if (address && std::ranges::count(client.addresses, *address) == 0) {
       client.addresses.push_back(*address);
     }

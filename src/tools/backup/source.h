@@ -4,11 +4,25 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "base/fields.h"
 #include "tools/backup/backup.h"
 #include "tools/common/download.h"
 
 namespace quoris::tools {
+
+// The members that the source has listed last.
+struct KnownMembers {
+  std::vector<std::string> from = {};  // the addresses of --from that led to them
+  std::vector<std::string> ids = {};
+  std::vector<std::string> addresses = {};
+
+  bool operator==(const KnownMembers&) const = default;
+
+  static constexpr FieldList<&KnownMembers::from, &KnownMembers::ids, &KnownMembers::addresses>
+      kFields{};
+};
 
 class BackupSource {
  public:
@@ -20,14 +34,22 @@ class BackupSource {
 
   void try_last(HostPort address);
 
+  // Adds the members of an earlier run as fallbacks, unless --from has changed since.
+  void resume(const KnownMembers& earlier);
+
+  [[nodiscard]] const KnownMembers& known() const { return known_; }
+
   Client::Options client;
 
  private:
+  [[nodiscard]] Status read_metadata_of(Client& server, Manifest& manifest);
   [[nodiscard]] Status read_members(Client& server);
+  [[nodiscard]] bool is_fallback(const HostPort& address) const;
 
   const BackupEnvironment& env_;
   const BackupOptions& options_;
-  std::set<std::string> members_;
+  std::set<std::string> members_;  // all ids that this run has seen
+  KnownMembers known_;
 };
 
 // Fails if the download has failed, or could not be restored.

@@ -10,6 +10,7 @@
 #include "persistence/identity.h"
 #include "persistence/paths.h"
 #include "persistence/segment.h"
+#include "tools/continuous/members_file.h"
 
 namespace quoris::tools::continuous {
 
@@ -52,7 +53,7 @@ Status Catalog::load() {
     } else if (name == numbers.name() + ".part" ||
                (is_journal && name.ends_with(persistence::kTemporarySuffix))) {
       leftovers.push_back(name);
-    } else if (name != "LOCK") {
+    } else if (name != "LOCK" && name != kMembersFileName) {
       foreign.push_back(name);
     }
   }

@@ -11,6 +11,7 @@
 #include "resp/psync_reply.h"
 #include "tools/backup/source.h"
 #include "tools/continuous/catalog.h"
+#include "tools/continuous/members_file.h"
 #include "tools/continuous/pruner.h"
 #include "tools/export/export.h"
 #include "tools/restore/load.h"
@@ -41,6 +42,8 @@ class BackupFollower {
     const auto lock = env_.disk.lock(options_.directory);
     if (!lock) return lock.error();
     if (Status opened = open(); !opened) return opened;
+    saved_members_ = read_members_file(env_.disk, options_.directory);
+    if (!catalog_.bases.empty()) source_.resume(saved_members_);
     for (bool has_answered = !catalog_.bases.empty();;) {
       const Result<HostPort> address = source_.read_metadata(manifest_);
       has_answered = has_answered || address;
@@ -100,6 +103,14 @@ class BackupFollower {
     return opened;
   }
 
+  // REQUIRES: a base exists. Release 0.4.0 refuses a directory with other files but no base.
+  void save_members() {
+    if (source_.known() == saved_members_) return;
+    const Status saved = write_members_file(env_.disk, options_.directory, source_.known());
+    if (!saved) return log("WARNING: cannot save the list of members: " + saved.error().message);
+    saved_members_ = source_.known();
+  }
+
   // --- the stream -------------------------------------------------------------------------------
 
   // Always ends with an error.
@@ -108,6 +119,7 @@ class BackupFollower {
     return client.retry([&](Connection& connection) {
       Status done = synchronize(client, connection);
       if (!done) return done;
+      save_members();
       log(fmt::format("following {} from offset {}", format_host_port(address), journal_->end()));
       has_streamed_ = true;
       is_copying_ = false;
@@ -264,6 +276,7 @@ class BackupFollower {
                             std::max(pruner_.size_limit() / 4, pruner_.newest_base_bytes());
     if (!is_due || now_us < retry_base_at_us_) return;
     const Status added = add_base(address);
+    save_members();
     base_pause_us_ = added ? 0 : std::clamp(2 * base_pause_us_, kCopyPauseMaxUs, kBasePauseMaxUs);
     retry_base_at_us_ = env_.edge.monotonic_us() + base_pause_us_;
     if (added) return;
@@ -298,6 +311,7 @@ class BackupFollower {
   Catalog catalog_;
   Pruner pruner_;
   Manifest manifest_;
+  KnownMembers saved_members_;
   std::unique_ptr<JournalFiles> journal_;  // of the newest base; null: a full copy is needed
   Connection* stream_ = nullptr;
   Status disk_ = ok();

@@ -75,7 +75,8 @@ Syntax leave_syntax() {
           "Takes the nodes out of the cluster, and waits up to an hour for each to hand off its\n"
           "data. A node that is down is removed, unless that could lose acknowledged writes.\n"
           "Connect to a node that stays. Exit status: 0 if all of them have left.\n",
-      .flags = {kFromFlag, {"ignore-missing", "", "skips names that are not members, as in a rerun"}}};
+      .flags = {kFromFlag,
+                {"ignore-missing", "", "skips names that are not members, as in a rerun"}}};
 }
 
 Result<LeaveOptions> leave_options(const Arguments& arguments) {

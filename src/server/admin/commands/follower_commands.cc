@@ -102,8 +102,8 @@ void handle_sync(NodeContext& context) {
     context.reply().raw(functions_snapshot(node.exec.functions().libraries_if_any()));
     return session.close_after_reply();
   }
-  node.jobs.add(std::make_unique<SnapshotSender>(node.runtime, node.connections,
-                                                 node.exec.exports(), node.exec.functions(), session));
+  node.jobs.add(std::make_unique<SnapshotSender>(
+      node.runtime, node.connections, node.exec.exports(), node.exec.functions(), session));
 }
 
 }  // namespace quoris::server

@@ -25,7 +25,8 @@ class SnapshotSender final : public Job, private SnapshotExport::Sink {
   static constexpr size_t kUnreadMax = size_t{1} << 20;
 
   // REQUIRES: session.takes_unknown_lengths.
-  SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports, const Functions& functions, Session& session);
+  SnapshotSender(Runtime& runtime, Connections& connections, Exports& exports,
+                 const Functions& functions, Session& session);
 
  private:
   [[nodiscard]] Demand demand() override;
