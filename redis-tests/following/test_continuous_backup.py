@@ -206,7 +206,9 @@ class Restarted(ContinuousTest):
 
         for node in others:
             node.kill()
-        stranger = start_quoris(port=others[0].port)
+        stranger = start_quoris(started=False)
+        stranger.port = others[0].port
+        stranger.launch()
         self.addCleanup(stranger.stop)
         self.follow(named, until="not a member")
         self.wait(lambda: named.address in self.said().partition("not a member")[2])

@@ -178,10 +178,9 @@ class Changes(ClusterTest):
         primary.kill()
         for node in replicas:
             cluster.wait(lambda node=node: node.ask("SET", "probe", 1) == "OK", "a new primary", 30)
-            self.assertEqual(node.call(*count("trees")), [200])
-            info = node.call("FT.INFO", "trees")
-            self.assertEqual(info[info.index("max_doc_id") + 1], 201)
-            self.assertEqual(node.info("search")["search_builds"], "1")
+            info = node.ask("FT.INFO", "trees")
+            self.assertEqual((info["num_docs"], info["max_doc_id"]), (200, 201))
+            self.assertEqual(node.info("search")["search_builds_total"], "1")
 
     def test_scores_stay_equal_through_the_split_a_join_and_a_failover(self):
         cluster = self.cluster(3)
