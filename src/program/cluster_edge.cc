@@ -17,6 +17,7 @@
 #include "persistence/other_databases.h"
 #include "persistence/paths.h"
 #include "program/cluster_listener.h"
+#include "program/standalone_files.h"
 #include "server/admin/declared/declaration.h"
 #include "server/admin/failover/role_file.h"
 #include "server/admin/map/map_functions.h"
@@ -31,15 +32,6 @@ namespace {
 
 using control::NodeFile;
 using server::SettingValues;
-
-// A node that ran alone leaves some behind.
-Result<bool> holds_data(Disk& disk, const std::string& directory) {
-  const Result<std::vector<std::string>> names = disk.list(directory);
-  if (!names) return names.error();
-  return std::ranges::any_of(*names, [](const std::string& name) {
-    return name.starts_with("log-") || name.starts_with("snapshot-");
-  });
-}
 
 // Only database 0 of a single node is merged into a cluster. Refuses before anything is changed.
 Status check_databases(const ClusterEdge::Context& context) {
@@ -163,7 +155,7 @@ Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, O
   }
   bool has_own_data = false;
   if (!*kept || !(*kept)->is_member()) {
-    const Result<bool> found = holds_data(context.disk, directory);
+    const Result<bool> found = has_log_or_snapshot(context.disk, directory);
     if (!found) return found.error();
     has_own_data = *found;
   }
@@ -171,8 +163,9 @@ Result<std::unique_ptr<ClusterEdge>> ClusterEdge::open(const Context& context, O
     return Error{
         Errc::invalid_argument,
         fmt::format("the data directory {} holds the data of a standalone node, but a node must be "
-                    "empty to join a cluster: use another --data-dir. To keep this data, start the "
-                    "node with cluster-port and without seed, and let the others join it",
+                    "empty to join a cluster, without keys, functions or search indexes: use "
+                    "another --data-dir. To keep this data, start the node with cluster-port and "
+                    "without seed, and let the others join it",
                     directory)};
   }
   if (has_own_data) {

@@ -15,6 +15,7 @@
 #include "net/crash_report.h"
 #include "net/files.h"
 #include "persistence/manifest.h"
+#include "program/standalone_files.h"
 #include "server/admin/failover/failover.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/start_users.h"
@@ -158,6 +159,7 @@ Status Server::start() {
   if (Status status = make_parts(); !status) return status;
   if (Status status = find_paths(); !status) return status;
   if (Status status = server::load_users(settings_, &net::read_file); !status) return status;
+  if (Status status = set_aside_empty_standalone(*disk_, values(), *sink_); !status) return status;
   if (Status status = open_directory_or_quarantine(); !status) return status;
   const int64_t maxclients = values().maxclients;
   if (Status status = fit_maxclients(); !status) return status;
@@ -489,11 +491,8 @@ void Server::announce() {
 
 // People who move from Redis may expect to find the keys of that directory.
 void Server::warn_of_redis_files() {
-  const Result<std::vector<std::string>> names = disk_->list(values().data_dir);
-  const auto is_ours = [](const std::string& name) {
-    return name.starts_with("log-") || name.starts_with("snapshot-");
-  };
-  if (!names || std::ranges::any_of(*names, is_ours)) return;
+  const Result<bool> has_run = has_log_or_snapshot(*disk_, values().data_dir);
+  if (!has_run || *has_run) return;
   for (const char* name : {"dump.rdb", "appendonlydir", "appendonly.aof"}) {
     if (!net::exists(fmt::format("{}/{}", values().data_dir, name))) continue;
     log().write(LogLevel::warning,

@@ -67,6 +67,14 @@ Status finish_set_aside(Disk& disk, const std::string& directory) {
   // Another process may have finished the move before this one got the lock.
   std::optional<NodeFile> file = pending_set_aside(disk, directory);
   if (!file) return ok();
+  if (Status moved = move_files_aside(disk, directory); !moved) return moved;
+  file->has_old_files = false;
+  return write_node_file(disk, directory, *file);
+}
+
+}  // namespace
+
+Status move_files_aside(Disk& disk, const std::string& directory) {
   const std::string aside = persistence::join(directory, kSetAsideName);
   if (Status made = disk.make_directory(aside); !made) return made;
   const auto names = list_member_state(disk, directory);
@@ -76,12 +84,8 @@ Status finish_set_aside(Disk& disk, const std::string& directory) {
     if (!moved) return moved;
   }
   if (Status synced = disk.sync_directory(aside); !synced) return synced;
-  if (Status synced = disk.sync_directory(directory); !synced) return synced;
-  file->has_old_files = false;
-  return write_node_file(disk, directory, *file);
+  return disk.sync_directory(directory);
 }
-
-}  // namespace
 
 Result<std::unique_ptr<persistence::DataDirectory>> open_data_directory(
     Disk& disk, Rng& rng, const std::string& directory, bool is_quarantined) {

@@ -13,6 +13,9 @@ namespace quoris::control {
 
 inline constexpr std::string_view kSetAsideName = "set-aside";
 
+// Durable when it returns. REQUIRES: the caller holds the lock, and repeats the call after a crash.
+[[nodiscard]] Status move_files_aside(Disk& disk, const std::string& directory);
+
 // Opens the directory for a start, after finishing a pending move. In quarantine it is only locked.
 [[nodiscard]] Result<std::unique_ptr<persistence::DataDirectory>> open_data_directory(
     Disk& disk, Rng& rng, const std::string& directory, bool is_quarantined);
