@@ -177,11 +177,16 @@ class TestPackage(PackageTest):
             self.assertEqual(client.call("GET", "greeting"), b"hello")
         self.assertEqual(service.stop(), 0)
 
+        self.assertTrue(self.exists("/lib/systemd/system/quoris-backup@.service"))
+        backup = "/var/lib/quoris-backup/main"
+        self.machine.run("install", "-d", "-o", "quoris", "-g", "quoris", "-m", "700", backup)
+
         self.machine.run("apt-get", "-qq", "-y", "remove", "quoris")
         self.assertFalse(self.exists("/usr/bin/quoris"))
         self.assertTrue(self.exists("/var/lib/quoris/quoris.identity"))
         self.assertTrue(self.exists(CONFIG))
         self.machine.run("apt-get", "-qq", "-y", "purge", "quoris")
+        self.assertEqual(self.owner(backup), "root:root 700")
         for path in ("/etc/quoris", "/var/lib/quoris", "/var/log/quoris", "/etc/logrotate.d/quoris",
                      "/usr/share/doc/quoris", wanted):
             self.assertFalse(self.exists(path), path)

@@ -110,6 +110,7 @@ MARKS = {
         "test_cluster_values.NodeDown.*",
         "test_cluster_values.SidekiqBacklog.*",
         "test_deployment.*several_nodes*",
+        "test_services.*status_text*",
         "test_export_transactions.FiveNodes.*",
         "test_cluster_segments.Handover.*",
         "test_failover.Soak.*",

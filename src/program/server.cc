@@ -18,6 +18,7 @@
 #include "program/standalone_files.h"
 #include "server/admin/failover/failover.h"
 #include "server/admin/map/map_watch.h"
+#include "server/admin/monitoring/readiness.h"
 #include "server/admin/start_users.h"
 #include "server/settings/client_port.h"
 #include "server/settings/plausibility.h"
@@ -50,6 +51,7 @@ Result<std::unique_ptr<Server>> Server::open(server::Settings& settings,
 
 Server::~Server() {
   copies_.reset();
+  if (timers_) timers_->cancel(readiness_timer_);
   signs_of_life_.reset();
   signals_.reset();
   if (loop_) loop_->clear_turn_handler();
@@ -149,6 +151,15 @@ void Server::tell_service_manager(std::string_view news) {
   }
 }
 
+// READY=1 says only that the data is loaded, so that a boot doesn't wait for other machines. The
+// package's postinst reads this status between the restarts of a machine's nodes.
+void Server::report_readiness(std::string_view reported) {
+  const bool is_ready = is_serving_ && server::why_not_ready(node_->modules()).empty();
+  const std::string_view status = is_ready ? "STATUS=ready" : "STATUS=not ready";
+  if (status != reported) tell_service_manager(status);
+  readiness_timer_ = timers_->schedule(kUsPerSecond, [this, status] { report_readiness(status); });
+}
+
 void Server::set_busy(bool is_busy) {
   if (signs_of_life_) signs_of_life_->set_busy(is_busy);
 }
@@ -179,6 +190,7 @@ Status Server::start() {
     signs_of_life_ = std::make_unique<net::SignsOfLife>(
         clock_, *timers_, net::watchdog_of_environment(),
         [this](std::string_view news) { tell_service_manager(news); });
+    report_readiness("");
   }
   schedule_tls_reload();
   // libuv starts its threads at the first job, and aborts if their stacks no longer fit by then.

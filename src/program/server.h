@@ -105,6 +105,7 @@ class Server final : public server::NodeEdge {
   void remove_made_directories();
   [[nodiscard]] bool has_service_manager() const;
   void tell_service_manager(std::string_view news);
+  void report_readiness(std::string_view reported);
   void set_busy(bool is_busy);
 
   // --- settings that it acts on
@@ -135,6 +136,7 @@ class Server final : public server::NodeEdge {
   std::unique_ptr<net::Signals> signals_;
   std::unique_ptr<net::SignsOfLife> signs_of_life_;  // null: nobody waits for them
   std::unique_ptr<net::ProcessCopies> copies_;       // null: there was none
+  TimerId readiness_timer_{0};
   TimerId tls_reload_timer_{0};
   std::optional<control::StartMode> next_start_;
   bool has_stop_signal_ = false;

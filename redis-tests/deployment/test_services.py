@@ -1,0 +1,136 @@
+"""The package's units and its upgrade script, with stand-ins for systemd."""
+
+import os
+import pathlib
+import re
+import socket
+import subprocess
+import tempfile
+import unittest
+
+from support.cluster import FORM_S, ClusterTest
+from support.harness import QUORIS, ROOT, clean_environment, start_quoris, wait_until
+
+PARTS = pathlib.Path(ROOT, "scripts/package.d")
+
+# Each running unit is a file with its status text. A restarted one is ready after the next sleep.
+SYSTEMD = r"""
+getent() { :; }
+deb-systemd-helper() { :; }
+deb-systemd-invoke() {
+  echo "$2" >>events
+  echo 'not ready' >"$2"
+  starting=$2
+  [ "$2" != quoris@fails.service ]
+}
+sleep() {
+  case $starting in
+    '' | *@lags*) ;;
+    *@dies*) echo dead >"$starting" ;;
+    *) echo ready >"$starting" && echo ready >>events ;;
+  esac
+  starting=
+}
+systemctl() {
+  case $* in
+    list-units*) for unit in $*; do [ ! -f "$unit" ] || echo "$unit loaded active"; done ;;
+    *is-active*) read -r text <"${!#}"; [ "$text" != dead ] ;;
+    show*) read -r text <"${!#}"; echo "$text" ;;
+  esac
+}
+"""
+
+
+class PackageUpgrade(unittest.TestCase):
+    def upgrade(self, units):
+        """Returns the restarts and recoveries in their order, and the warnings."""
+        script = (PARTS / "postinst").read_text().replace("/run/systemd/system", ".")
+        script = re.sub(r"ready_timeout_s=\d+", "ready_timeout_s=3", script)
+        with tempfile.TemporaryDirectory(prefix="quoris-test-") as folder:
+            events = pathlib.Path(folder, "events")
+            events.touch()
+            for unit, status in units.items():
+                pathlib.Path(folder, f"{unit}.service").write_text(status + "\n")
+            done = subprocess.run(["bash", "-c", SYSTEMD + script, "postinst", "configure", "1"],
+                                  cwd=folder, check=True, capture_output=True, text=True)
+            return events.read_text().replace(".service", "").split(), done.stderr
+
+    def test_each_node_is_ready_before_the_next_one_stops(self):
+        self.assertEqual(self.upgrade({"quoris": "ready", "quoris@a": "", "quoris@b": "ready"}),
+                         (["quoris", "ready", "quoris@a", "ready", "quoris@b", "ready"], ""))
+
+    def test_backups_and_a_single_node_restart_at_once(self):
+        self.assertEqual(self.upgrade({"quoris": "not ready", "quoris-backup@main": ""}),
+                         (["quoris-backup@main", "quoris"], ""))
+
+    def test_no_node_stops_beside_an_unready_one(self):
+        events, warnings = self.upgrade({"quoris@a": "ready", "quoris@b": "not ready"})
+        self.assertEqual(events, [])
+        self.assertIn("quoris@b.service is not ready", warnings)
+
+    def test_a_node_that_does_not_return_ends_the_restarts(self):
+        for unit in ("quoris@fails", "quoris@lags", "quoris@dies"):
+            events, warnings = self.upgrade({unit: "ready", "quoris@z": "ready"})
+            self.assertEqual(events, [unit])
+            self.assertRegex(warnings, f"{unit}.service is not ready.*\n.*: quoris@z.service$")
+
+
+class Services(ClusterTest):
+    def test_the_status_text_follows_readiness(self):
+        cluster = self.cluster(0, "--bootstrap-expect", "3")
+        node = cluster.add("--supervised", "systemd")
+        manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
+        self.addCleanup(manager.close)
+        node.environment["NOTIFY_SOCKET"] = os.path.join(node.folder, "notify")
+        manager.bind(node.environment["NOTIFY_SOCKET"])
+
+        def receive():
+            try:
+                return re.match(r"(STATUS|READY)=.*", manager.recv(1000).decode())
+            except BlockingIOError:
+                return None
+
+        def expect(message):
+            self.assertEqual(cluster.wait(receive, message, FORM_S)[0], message)
+
+        node.begin()
+        expect("STATUS=not ready")
+        expect("READY=1")
+        peers = cluster.begin(2)
+        cluster.wait_agreed(3, FORM_S)
+        expect("STATUS=ready")
+        for peer in peers:
+            peer.kill()
+        expect("STATUS=not ready")
+
+    def test_the_backup_unit_follows_the_source_of_the_recipe(self):
+        recipe = re.search(r"^cat >(\S+) <<EOF\nOPTIONS=(.*)\nREDISCLI_AUTH=(.*)\nEOF\n.*@(\w+)$",
+                           pathlib.Path(ROOT, "docs/backup.md").read_text(), re.MULTILINE)
+        path, options, password, instance = recipe.groups()
+        unit = subprocess.check_output(["sed", "-f", "backup.sed", "quoris.service"], cwd=PARTS,
+                                       text=True)
+        fields = dict(re.findall(r"^(\w+)=(.*)", unit.replace("%i", instance), re.MULTILINE))
+        self.assertEqual(fields["EnvironmentFile"], path)
+        # The backup sends no notifications.
+        self.assertEqual((fields["Type"], fields.get("WatchdogSec")), ("exec", None))
+
+        source = start_quoris()
+        self.addCleanup(source.stop)
+        with source.client() as client:
+            client.call("SET", "key", "value")
+            client.call("CONFIG", "SET", "requirepass", password)
+        directory = os.path.join(source.folder, fields["StateDirectory"])
+        os.makedirs(directory)
+        options = re.sub(r"--from \S+", f"--from 127.0.0.1:{source.port}", options)
+        command = fields["ExecStart"].replace("/var/lib", source.folder)
+        backup = subprocess.Popen([QUORIS, *command.replace("$OPTIONS", options).split()[1:]],
+                                  env={**clean_environment(), "REDISCLI_AUTH": password},
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(backup.wait)
+        self.addCleanup(backup.kill)
+        check = [QUORIS, "check", directory]
+        wait_until(lambda: b" 1 key" in subprocess.run(check, capture_output=True).stdout,
+                   "the backup has the key")
+
+
+del ClusterTest

@@ -1,0 +1,12 @@
+# Turns quoris.service into quoris-backup@.service, which has the same user and sandbox.
+/^Description=/s/=.*/=Quoris continuous backup (%i)/
+/^Documentation=/s|README|docs/backup|
+/^Type=/c\
+Type=exec\
+EnvironmentFile=/etc/default/quoris-backup-%i
+/^ExecStart=/s| .*| backup --follow $OPTIONS /var/lib/quoris-backup/%i|
+/^\(WorkingDirectory\|StateDirectory\)=/s|$|-backup/%i|
+/^StateDirectoryMode=/s/=.*/=0700/
+# This stays below systemd's start limit, so the backup waits for a source that is down.
+/^RestartSec=/s/=.*/=10/
+/^\(#\|ExecReload\|Logs\|Runtime\|Watchdog\|LimitNOFILE\|OOMScore\|ReadWritePaths\)/d
