@@ -95,7 +95,7 @@ class MadeUp(BrowserTest):
     def test_a_standby_shows_its_source_and_its_followers(self):
         page = self.open("standby", width=390)
         self.wait_for(page, "#headline", FIRST_LINES["standby"])
-        self.assertIn("The follower 10.0.0.9:0 has been silent for 30 s.", page.text("#findings"))
+        self.assertIn("The follower 10.0.0.9 has been silent for 30 s.", page.text("#findings"))
         self.assertRegex(page.text("#topology"),
                          r"(?s)link up, 42 s behind.*10.0.0.9\s*3 MB behind, silent.*full sync")
         self.assertIn("Standby of 10.1.0.1:6379", page.text("#standby"))
@@ -106,13 +106,23 @@ class MadeUp(BrowserTest):
         page = self.open("unsplit")
         self.wait_for(page, "#topology", "node1")
         self.assertEqual(page.text("#topology").splitlines(), [
-            "Primary", "node1", "10.0.0.1:7001",
-            "Replicas", "node2", "in sync", "node3", "412 changes behind (1.4 s)",
-            "Spares", "node4", "holds no data", "Standbys and backups",
-            "Standby 10.1.0.1:6379", "in sync", "Backup on 10.0.0.9", "2 kB behind"])
+            "Primary", "node1", "10.0.0.1:7001", "in service",
+            "Replicas", "node2", "10.0.0.2:7001", "in sync",
+            "node3", "10.0.0.3:7001", "412 changes behind (1.4 s)",
+            "Spares", "node4", "10.0.0.4:7001", "holds no data", "Standbys and backups",
+            "Backup", "10.0.0.9", "2 kB behind", "Standby west", "10.1.0.1:6379", "in sync"])
+        renamed = page.run(f"known.status.followers[1].name = {json.dumps(MARKUP)};"
+                           "hear(known.status); $('group-followers').innerText")
+        self.assertIn(f"Backup {MARKUP}", renamed)
         self.assertRegex(page.text("#findings li"), r"1400 ms behind.\s+made-up: Run NODES.")
         self.assertEqual(page.text("#disk-total"), "2 GB used · 8.79 GB free")
         self.assertEqual(page.text("#ring") + page.text("#standby"), "")
+
+    def test_a_standalone_standby_is_not_called_the_only_copy(self):
+        page = self.open("alone")
+        self.wait_for(page, "#headline", FIRST_LINES["alone"])
+        self.assertEqual(page.run("diagnose({ ...known.status, source: {} })[0].text"),
+                         "quoris is up. It is standalone.")
 
     def test_the_first_line_tells_what_is_the_matter(self):
         self.assertEqual(set(FIRST_LINES), set(HISTORIES))
@@ -146,6 +156,14 @@ class MadeUp(BrowserTest):
         page = self.open("twelve")
         self.wait_for(page, "#verdict", "The loss of one rack can make keys unavailable")
         self.assertIn("Survives the loss of any one of its 12 hosts.", page.text("#verdict"))
+
+    def test_the_table_of_nodes_leaves_room_for_their_names(self):
+        page = self.open("twelve")
+        self.wait_for(page, "#node-rows", "B free")
+        for width in 660, 810, 1040, 1200:
+            page.ask("Emulation.setDeviceMetricsOverride", width=width, height=900,
+                     deviceScaleFactor=1, mobile=False)
+            self.assertGreater(page.run("$('node-rows').querySelector('th').offsetWidth"), 130)
 
     def test_a_degraded_node_is_named_with_the_reason(self):
         page = self.open("twelve")
@@ -541,14 +559,16 @@ class ThreeNodes(BrowserTest):
         primary, node, _ = cluster.primary_first()
         page = self.browser.open(f"http://127.0.0.1:{ports[cluster.nodes.index(node)]}/")
         self.wait_for(page, "#group-primary", primary.name)
-        self.wait_for(page, "#group-replicas", f"{node.name}\nin sync")
+        self.wait_for(page, "#group-replicas", f"{node.name}\n{node.address}\nin sync")
         self.wait_for(page, "#disk", "B free")
+        wait_until(lambda: page.text("#node-rows").count("B free") == 3, "all disks", HEARD_S)
         self.find(page, "foo")
         self.wait_for(page, "#found-place", "The only partition, slot 12182.")
         primary.kill()
         self.wait_for(page, "#headline", f"{primary.name} is DOWN.")
         self.wait_for(page, "#findings", "The primary is n")
-        self.wait_for(page, "#group-replicas", f"{primary.name}\nDOWN")
+        self.wait_for(page, "#group-replicas", f"{primary.name}\n{primary.address}\nDOWN")
+        wait_until(lambda: page.text("#node-rows").count("B free") == 2, "two disks", HEARD_S)
         self.wait_for(page, "#event-rows", "became the primary.")
         primary.begin()
         cluster.wait_agreed(3)

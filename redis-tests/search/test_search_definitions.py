@@ -1,7 +1,6 @@
 """The definitions of indexes go wherever the data goes."""
 
 import shutil
-import subprocess
 import unittest
 
 from support.cluster import JOIN_S, SHARDED
@@ -10,7 +9,7 @@ from support.fixtures.restoring import moment
 from support.fixtures.saving import LOG
 from support.fixtures.tools import ToolTest, url
 from support.following import PATIENCE_S, FollowingTest, call, follow, full_syncs
-from support.harness import QUORIS, clean_environment, quoris_is_oracle, wait_until
+from support.harness import quoris_is_oracle, wait_until
 from support.resp import encode
 
 
@@ -39,18 +38,6 @@ class DefinitionTest(FollowingTest, ToolTest):
         self.quoris(*words, *self.to, says="created 3 search indexes")
         self.assertEqual(indexes_of(self.target), wanted)
         self.assertEqual(call(self.target, "KEYS", "*quoris*"), [])
-
-    def start_tool(self, *words):
-        """Returns when it is following."""
-        output = self.folder / "output"
-        with open(output, "wb") as file:
-            tool = subprocess.Popen([QUORIS, *words], stdout=file, stderr=file,
-                                    env=clean_environment())
-        self.addCleanup(tool.wait)
-        self.addCleanup(tool.kill)
-        wait_until(lambda: any(word in output.read_text() for word in ("following", "ready")),
-                   "the tool follows", PATIENCE_S)
-        return tool
 
 
 class EachShape:

@@ -46,12 +46,12 @@ function risk(status) {
   const left = status.nodes.filter((node) => node.state !== "down");
   for (const [effect, what] of [
     ["the cluster stops", "the cluster"],
-    ["some keys stop", "some keys"],
+    ["some keys stop", status.cluster.partitions === 1 ? "all keys" : "some keys"],
   ]) {
     const needed = left.filter((node) => node.if_it_fails === effect);
     if (needed.length === 0) continue;
     if (needed.length === left.length) return ` One more failure stops ${what}.`;
-    return ` If ${names(needed, "or")} fails too, ${effect}.`;
+    return ` A failure of ${names(needed, "or")} stops ${what}.`;
   }
   // Null says that nothing stops; a program that doesn't know the field says nothing.
   return left.every((node) => node.if_it_fails === null) ? " Tolerates 1 more failure." : "";
@@ -60,7 +60,7 @@ function risk(status) {
 /** Who has taken over from the nodes that are down. @param {Status} status @param {Past} past */
 function takeovers(status, past) {
   const gone = inState(status, "down");
-  if (gone.length === 0) return [];
+  if (gone.length === 0 || status.health === "healthy") return [];
   const numbers = new Set(gone.map((node) => node.number));
   const places = status.partitions ?? [];
   const stuck = places.filter((place) => place.length === 0 || numbers.has(place[0])).length;
@@ -120,10 +120,11 @@ function* failureDomains({ cluster }) {
 }
 
 /** The headline of a healthy verdict. @param {Status} status */
-function summary({ health, cluster, nodes, node }) {
+function summary({ health, cluster, nodes, node, source, followers }) {
   if (health !== "healthy") return [];
   if (!cluster) {
-    return [good(`${named(node)} is up. It is standalone: its data has no replica.`)];
+    const caveat = source || followers?.length > 0 ? "" : ": its data has no replica";
+    return [good(`${named(node)} is up. It is standalone${caveat}.`)];
   }
   const up = nodes.filter((each) => each.state !== "down").length;
   const all =

@@ -28,11 +28,24 @@ function sourceCard({ address, state, lag_ms }) {
  * @param {Status} follower
  * @returns {Card}
  */
-function followerCard({ address, state, lag_bytes, silent_s }) {
+function followerCard({ name, address, state, lag_bytes, silent_s }) {
   const isTool = address.endsWith(":0");
-  const name = visible(isTool ? `Backup on ${address.slice(0, -2)}` : `Standby ${address}`);
-  if (state !== "online") return { name, ...warn("full sync") };
+  const card = {
+    name: (isTool ? "Backup" : "Standby") + (name ? ` ${visible(name)}` : ""),
+    where: visible(isTool ? address.slice(0, -2) : address),
+  };
+  if (state !== "online") return { ...card, ...warn("full sync") };
   const lag = lag_bytes > 0 ? `${bytes(lag_bytes)} behind` : "in sync";
   const isSilent = silent_s > FOLLOWING_LATE_S;
-  return { name, ...(isSilent ? warn(`${lag}, silent for ${seconds(silent_s)}`) : good(lag)) };
+  return { ...card, ...(isSilent ? warn(`${lag}, silent for ${seconds(silent_s)}`) : good(lag)) };
+}
+
+/**
+ * Sorted, because the order in STATUS changes when a follower reconnects.
+ * @param {Status} status
+ */
+function followerCards({ followers }) {
+  /** @type {Card[]} */
+  const cards = (followers || []).map(followerCard);
+  return cards.sort((a, b) => byName.compare(`${a.name} ${a.where}`, `${b.name} ${b.where}`));
 }

@@ -96,7 +96,7 @@ function showAge() {
 // --- sections -----------------------------------------------------------------------------------
 
 /** @param {Status} status */
-function showNodes({ cluster, nodes }) {
+function showNodes({ cluster, nodes, stats }) {
   const addresses = consoleAddresses(simulation ? [] : nodes);
   fill($("node-rows"), "node-row", nodes, (node, row, index) => {
     const link = row.querySelector("a");
@@ -119,6 +119,7 @@ function showNodes({ cluster, nodes }) {
       role: hasOnePartition({ cluster }) ? dataRole(node) : "",
       pace: count(node.ops_per_s),
       memory: bytes(node.memory) + (meter.hidden ? "" : ` of ${bytes(node.maxmemory)}`),
+      ...diskCells(node, stats),
       keys: count(node.keys),
       primaries: count(node.primaries),
       copies: count(node.replicas) + (node.arriving > 0 ? ` + ${count(node.arriving)}` : ""),
@@ -218,25 +219,6 @@ function showData({ cluster, stats }) {
     pairs.unshift(["Replicas", !lag ? UNKNOWN : behind.join("; ") || "in sync"]);
   }
   fillPairs("data-rows", pairs);
-}
-
-const DISK_USES = {
-  snapshots: "Snapshots",
-  log: "Append-only log",
-  retained: "Retained older files",
-  backlog: "Backlog for followers",
-};
-
-/** @param {Status} status */
-function showDisk({ stats }) {
-  const disk = stats?.disk;
-  $("disk").hidden = !disk;
-  if (!disk) return;
-  const uses = Object.keys(DISK_USES).filter((use) => disk[use] > 0);
-  const used = uses.reduce((sum, use) => sum + disk[use], 0);
-  put($("disk-total"), `${bytes(used)} used · ${bytes(disk.available)} free`);
-  $("disk").querySelector("meter").value = used / Math.max(used + disk.available, 1);
-  fillPairs("disk-rows", uses.map((use) => [DISK_USES[use], bytes(disk[use])]));
 }
 
 /** @param {Status} status */

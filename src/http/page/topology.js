@@ -1,7 +1,7 @@
 // Where writes flow: from a standby's source to the primary, its replicas, and the followers.
 
 /**
- * @typedef {Finding & {name: string}} Card
+ * @typedef {Finding & {name: string, where?: string}} Card
  * @typedef {{node: string, changes: number | null, ms?: number, in_sync?: boolean}} Lag
  */
 
@@ -63,7 +63,7 @@ function memberFinding(node, lags, { cluster }) {
   if (node.state !== "alive") return (node.is_lost ? bad : warn)(visible(node.state).toUpperCase());
   switch (dataRole(node)) {
     case "primary":
-      return cluster.in_touch ? good(visible(node.address)) : warn("last known primary");
+      return cluster.in_touch ? good("in service") : warn("last known primary");
     case "replica":
       return lagFinding(lags.find((lag) => lag.node === node.id));
     case "future replica":
@@ -82,22 +82,26 @@ function showTopology(status) {
   const cardsOf = (...roles) =>
     members
       .filter((node) => roles.includes(dataRole(node)))
-      .map((node) => ({ name: visible(node.id, 40), ...memberFinding(node, lags, status) }));
+      .map((node) => ({
+        name: visible(node.id, 40),
+        where: visible(node.address),
+        ...memberFinding(node, lags, status),
+      }));
   /** @type {[string, Card[]][]} */
   const groups = [
     ["source", status.source ? [sourceCard(status.source)] : []],
     ["primary", cardsOf("primary")],
     ["replicas", cardsOf("replica", "future replica")],
     ["spares", cardsOf("spare")],
-    ["followers", (status.followers || []).map(followerCard)],
+    ["followers", followerCards(status)],
   ];
   for (const [id, cards] of groups) {
     const group = $(`group-${id}`);
     group.hidden = cards.length === 0;
     group.style.setProperty("--cards", cards.length);
-    fill(group.querySelector("ul"), "card", cards, ({ name, text, grade }, row) => {
+    fill(group.querySelector("ul"), "card", cards, ({ name, where = "", text, grade }, row) => {
       row.dataset.grade = grade;
-      return { name, text };
+      return { name, where, text };
     });
   }
   $("topology").hidden = groups.every(([, cards]) => cards.length === 0);

@@ -21,6 +21,13 @@ DbIndex filled_database(const Notification& notification) {
   return static_cast<DbIndex>(parse_uint64(notification.text).value_or(0));
 }
 
+void on_disk_notification(Storage& storage, ClusterObserver& observer,
+                          const Notification& notification) {
+  const bool is_query = notification.subject.empty();
+  if (is_query) return observer.on_cluster_wide(notification);
+  storage.durability().space().receive(notification);
+}
+
 }  // namespace
 
 void Notifier::notify_key_ready(NodeNumber node, DbIndex database, std::string_view key) {
@@ -68,7 +75,7 @@ void Notifier::receive(ClusterObserver& observer) {
         observer.on_cluster_wide(notification);
         break;
       case Notification::Kind::disk_level:
-        storage_.durability().space().receive(notification);
+        on_disk_notification(storage_, observer, notification);
         break;
       case Notification::Kind::fsync:
         answer_fsync(runtime_, storage_, shared_, notification);

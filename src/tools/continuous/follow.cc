@@ -135,9 +135,9 @@ class BackupFollower {
     });
   }
 
-  static Result<PsyncReply> request_sync(Connection& connection, const JournalFiles* from) {
+  Result<PsyncReply> request_sync(Connection& connection, const JournalFiles* from) const {
     // Older servers refuse these, which does no harm. Valkey sends field TTLs only to version 9.
-    const auto quoris = connection.ask({"REPLCONF", "quoris", "1"});
+    const auto quoris = connection.ask({"REPLCONF", "quoris", "1", "name", options_.directory});
     if (quoris && !quoris->text.starts_with("QUORIS"))
       static_cast<void>(connection.ask({"REPLCONF", "version", "9.0.0"}));
     const auto allowed = connection.ask({"REPLCONF", "capa", "eof", "capa", "psync2"});

@@ -136,6 +136,7 @@ def unsplit(second: float) -> Status:
     status["stats"]["lag"][1].update(changes=412, bytes=61_000, ms=1400)
     status["followers"] = [{"address": address, "state": "online", "silent_s": 0, "lag_bytes": lag}
                            for address, lag in (("10.1.0.1:6379", 0), ("10.0.0.9:0", 2048))]
+    status["followers"][0]["name"] = "west"
     return judged(status, "notice", "the replicas on node3 are 1400 ms behind")
 
 
@@ -279,7 +280,7 @@ def standby(second: float) -> Status:
     status = cluster(second, [node(1), node(2), node(3)], places=[[1, 2, 3]])
     status.update(source=source, followers=followers)
     judged(status, "warning", "the standby is 42 s behind")
-    return judged(status, "notice", "the follower 10.0.0.9:0 has been silent for 30 s")
+    return judged(status, "notice", "the follower 10.0.0.9 has been silent for 30 s")
 
 
 def outside(second: float) -> Status:

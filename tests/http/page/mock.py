@@ -124,6 +124,12 @@ class Mock(BaseHTTPRequestHandler):
             found = {"keys": keys, "silent-nodes": []}
             self.answer(200, "application/json", json.dumps({"result": found}))
             return
+        if words == ["STATUS", "DISKS"]:
+            status = self.status(name)
+            disk = (status.get("stats") or {}).get("disk")
+            disks = {"nodes": [{"id": node["id"], "disk": disk} for node in status["nodes"]]}
+            self.answer(200, "application/json", json.dumps({"result": json.dumps(disks)}))
+            return
         if words[1] == "CLEAR":
             self.faults[name] = []
         else:

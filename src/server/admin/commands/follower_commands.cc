@@ -19,6 +19,8 @@ namespace quoris::server {
 
 namespace {
 
+constexpr size_t kFollowerNameBytesMax = 128;
+
 // The host is shown in INFO, whose separators it must not contain.
 bool is_announceable_host(std::string_view host) {
   constexpr size_t kHostBytesMax = 255;
@@ -74,6 +76,8 @@ void handle_replconf(NodeContext& context) {
     FollowerHandshake& handshake = followers.handshake(session);
     if (command::is(name, "quoris")) {
       handshake.knows_missing_line = parse_uint64(value).value_or(0) >= 2;
+      if (i + 3 < context.count() && command::is(context.argument(i + 2), "name"))
+        handshake.name = context.argument(i + 3).substr(0, kFollowerNameBytesMax);
       handshake.identity = source_identity(context.node().runtime.cluster(), session);
       return context.reply().simple(handshake.identity);
     }

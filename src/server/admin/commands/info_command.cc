@@ -7,6 +7,7 @@
 #include "server/admin/cluster_wide/members.h"
 #include "server/admin/commands/monitoring_commands.h"
 #include "server/admin/modules.h"
+#include "server/admin/monitoring/disk_report.h"
 #include "server/admin/monitoring/info_sections.h"
 #include "server/admin/monitoring/metrics.h"
 #include "server/admin/monitoring/recorder.h"
@@ -42,6 +43,8 @@ void handle_status(NodeContext& context) {
   if (context.count() == 1) {
     return context.reply().verbatim("txt", status_text(context.node(), &context.session()));
   }
+  if (context.count() == 2 && command::is(context.argument(1), "DISKS"))
+    return reply_with_disks(context);
   if (context.count() > 2 || !command::is(context.argument(1), "HISTORY")) {
     return context.reply().error(command::errors::kSyntax);
   }

@@ -100,11 +100,11 @@ void ClusterEvents::observe_following(FollowingView view, int64_t now_ms, EventL
       add(EventKind::standby_started, view.source);
     }
   }
-  for (const std::string& address : following_.followers) {
-    if (!view.followers.contains(address)) add(EventKind::follower_disconnected, address);
+  for (const std::string& label : following_.followers) {
+    if (!view.followers.contains(label)) add(EventKind::follower_disconnected, label);
   }
-  for (const std::string& address : view.followers) {
-    if (!following_.followers.contains(address)) add(EventKind::follower_connected, address);
+  for (const std::string& label : view.followers) {
+    if (!following_.followers.contains(label)) add(EventKind::follower_connected, label);
   }
   add_growth(EventKind::full_sync_served, following_.full_syncs_served, view.full_syncs_served);
   if (!view.full_syncs_received) view.full_syncs_received = following_.full_syncs_received;

@@ -93,15 +93,14 @@ void add_follower_conditions(Modules& node, Verdict& verdict) {
   constexpr uint64_t kLagMaxMiB = 256;
   for (const FollowerStatus& follower : node.followers->list()) {
     if (!follower.is_online()) continue;
-    const std::string address = follower_address(follower);
     if (follower.silent_s > kSilenceMaxS) {
-      verdict.add(
-          Condition::follower_silent,
-          fmt::format("the follower {} has been silent for {} s", address, follower.silent_s));
+      verdict.add(Condition::follower_silent,
+                  fmt::format("the follower {} has been silent for {} s", follower.label(),
+                              follower.silent_s));
     }
     if (const uint64_t lag = follower_lag_bytes(node, follower) / kMiB; lag > kLagMaxMiB) {
       verdict.add(Condition::follower_lagging,
-                  fmt::format("the follower {} is {} MiB behind", address, lag));
+                  fmt::format("the follower {} is {} MiB behind", follower.label(), lag));
     }
   }
 }
@@ -111,6 +110,8 @@ void write_following_status(Modules& node, JsonWriter& out) {
   out.begin_array();
   for (const FollowerStatus& follower : node.followers->list()) {
     out.begin_object();
+    out.name("name");
+    follower.name.empty() ? out.null() : out.text(follower.name);
     out.text("address", follower_address(follower));
     out.text("state", follower.state_name());
     out.number("silent_s", follower.silent_s);

@@ -49,7 +49,7 @@ FollowingView following_view(Modules& node) {
   FollowingView view{.self = shown_name(node),
                      .full_syncs_served = node.followers->stats().full_syncs};
   for (const FollowerStatus& follower : node.followers->list()) {
-    view.followers.insert(format_host_port({.host = follower.host, .port = follower.port}));
+    view.followers.insert(follower.label());
   }
   if (!node.replicaof.is_active()) return view;
   view.source = format_host_port(node.replicaof.source_address());

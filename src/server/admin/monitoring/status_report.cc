@@ -13,15 +13,14 @@
 #include "cluster/topology/split_policy.h"
 #include "server/admin/cluster/failures.h"
 #include "server/admin/modules.h"
+#include "server/admin/monitoring/disk_report.h"
 #include "server/admin/monitoring/following_report.h"
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/monitoring/recorder.h"
 #include "server/admin/verdict/verdict_report.h"
 #include "server/exec/access_level.h"
-#include "server/interop/journal/disk_backlog.h"
 #include "server/routing/shared_data.h"
 #include "server/settings/versions.h"
-#include "server/storage/disk_space.h"
 
 namespace quoris::server {
 namespace {
@@ -270,23 +269,6 @@ void write_log(Modules& node, JsonWriter& out) {
   out.text("fsync", format_setting(*find_setting("appendfsync"), node.runtime.values()));
   out.boolean("last_write_ok", log == nullptr || !log->figures().failed);
   out.boolean("last_snapshot_ok", durability.saving().figures().last_was_good);
-  out.end_object();
-}
-
-// In bytes. Null until the free space has been measured.
-void write_disk_use(Modules& node, JsonWriter& out) {
-  const Durability& durability = node.storage.durability();
-  out.name("disk");
-  // If it can't be measured, the free space is counted down from UINT64_MAX.
-  if (!durability.is_ready() || durability.space().available_bytes() > UINT64_MAX / 2)
-    return out.null();
-  const persistence::AppendLog* const log = durability.log();
-  out.begin_object();
-  out.number("available", durability.space().available_bytes());
-  out.number("snapshots", durability.saving().kept_bytes());
-  out.number("log", log == nullptr ? 0 : distance(log->first(), log->written()));
-  out.number("retained", durability.retention().files().bytes());
-  out.number("backlog", node.disk_backlog->extent().disk_bytes);
   out.end_object();
 }
 

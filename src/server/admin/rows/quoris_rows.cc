@@ -161,7 +161,14 @@ constexpr auto kHotKeysArguments = std::to_array<Argument>({
     optional_word("full", "FULL"),
 });
 
-constexpr auto kStatusArguments = std::to_array<Argument>({optional_word("history", "HISTORY")});
+constexpr auto kStatusReports =
+    std::to_array<Argument>({word("history", "HISTORY"), word("disks", "DISKS")});
+constexpr auto kStatusArguments = std::to_array<Argument>({
+    {.name = "report",
+     .type = ArgumentType::oneof,
+     .flags = Argument::optional,
+     .arguments = kStatusReports},
+});
 
 constexpr auto kCountArgument = std::to_array<Argument>({
     {.name = "count", .type = ArgumentType::integer, .flags = Argument::optional},
@@ -356,7 +363,7 @@ constexpr auto kQuorisRows = std::to_array<CommandSpec>({
      .group = CommandGroup::server,
      .since = "0.1.0",
      .complexity = "O(N), N being the partitions",
-     .summary = "Shows the state of this node and its cluster, or its history and events, as JSON.",
+     .summary = "Shows the state of this node and its cluster, its history, or disk use, as JSON.",
      .arguments = kStatusArguments,
      .node_handler = &handle_status},
     {.name = "WAITCONVERGED",

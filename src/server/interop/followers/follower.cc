@@ -308,7 +308,8 @@ FollowerStatus Follower::status() const {
                         .port = handshake_.port,
                         .acknowledged = acknowledged_,
                         .silent_s = (now_ns() - heard_ns_) / kNsPerSecond,
-                        .node = cluster == nullptr ? NodeNumber{0} : cluster->number()};
+                        .node = cluster == nullptr ? NodeNumber{0} : cluster->number(),
+                        .name = handshake_.name};
   if (phase_ >= Phase::sending_snapshot)
     status.state = phase_ == Phase::streaming ? online : send_bulk;
   return status;

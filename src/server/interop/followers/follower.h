@@ -40,6 +40,7 @@ struct FollowerHandshake {
   bool wants_only_functions = false;
   bool is_valkey_9 = false;   // or later
   std::string identity = {};  // the reply to REPLCONF quoris, which only Quoris sends
+  std::string name = {};      // see FollowerStatus
 };
 
 // Returns "QUORIS" and the addresses at which this client can reach the nodes, this node first.

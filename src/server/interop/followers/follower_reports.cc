@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "base/host_port.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -21,6 +23,11 @@ constexpr uint64_t kFollowerReportLifeNs = 3 * kNsPerSecond;
 std::string_view FollowerStatus::state_name() const {
   if (state == State::send_bulk) return "send_bulk";
   return is_online() ? "online" : "wait_bgsave";
+}
+
+std::string FollowerStatus::label() const {
+  const std::string address = port == 0 ? host : format_host_port({.host = host, .port = port});
+  return name.empty() ? address : quote_for_display(name) + " at " + address;
 }
 
 void FollowerReports::publish(std::vector<FollowerStatus> own) {

@@ -26,15 +26,19 @@ struct FollowerStatus {
   uint64_t acknowledged = 0;
   uint64_t silent_s = 0;
   NodeNumber node{0};  // serves the follower
+  // A standby's name or a backup's directory, as arbitrary bytes. Only Quoris declares one.
+  std::string name = {};
 
   [[nodiscard]] bool is_online() const { return state == State::online; }
 
   [[nodiscard]] std::string_view state_name() const;
+  // Returns the quoted name and the address, for events and conditions.
+  [[nodiscard]] std::string label() const;
 
   bool operator==(const FollowerStatus&) const = default;
   static constexpr FieldList<&FollowerStatus::host, &FollowerStatus::port, &FollowerStatus::state,
                              &FollowerStatus::acknowledged, &FollowerStatus::silent_s,
-                             &FollowerStatus::node>
+                             &FollowerStatus::node, &FollowerStatus::name>
       kFields{};
 };
 

@@ -54,6 +54,11 @@ const std::string& host_for_source(const SettingValues& values) {
   return values.replica_announce_ip.empty() ? values.announce_host : values.replica_announce_ip;
 }
 
+// A cluster's link moves between its nodes, so a node's name would not last.
+std::string name_for_source(Runtime& runtime) {
+  return runtime.cluster() != nullptr ? runtime.cluster()->map().name : runtime.node_id();
+}
+
 // Returns how often a write is in memory at once. A standalone node has the request, the value and
 // the encoded batch, and can do without the journal. A cluster also has the journal's bytes, the
 // parcel and the request to the primary. Only SET spares the outbox a copy.
@@ -91,7 +96,7 @@ SourceLink::SourceLink(Runtime& runtime, Storage& storage, Transport& transport,
     greetings_.push_back(std::move(login));
   }
   greetings_.push_back({"PING"});
-  greetings_.push_back({"REPLCONF", "quoris", "2"});
+  greetings_.push_back({"REPLCONF", "quoris", "2", "name", name_for_source(runtime)});
   // Apart from Quoris, only a node of a Redis Cluster answers with a number.
   greetings_.push_back({"CLUSTER", "COUNTKEYSINSLOT", "0"});
   greetings_.push_back(

@@ -1,0 +1,70 @@
+"""What the console reads from STATUS: the names of followers, and each node's disk use."""
+
+import json
+import unittest
+
+from support.fixtures.tools import ToolTest, url
+from support.following import PATIENCE_S, FollowingTest, call, follow
+from support.harness import start_quoris, wait_until
+
+
+def follower_names(server):
+    return [follower["name"] for follower in json.loads(call(server, "STATUS"))["followers"]]
+
+
+def disks_in(reply):
+    return {node["id"]: node["disk"] for node in json.loads(reply)["nodes"]}
+
+
+class StatusReports(ToolTest, FollowingTest):
+    NODES = 3
+
+    def wait_for_event(self, server, text):
+        def events():
+            history = json.loads(call(server, "STATUS", "HISTORY"))
+            return [event["text"] for event in history["events"]]
+        wait_until(lambda: text in events(), text, PATIENCE_S)
+
+    def test_every_node_names_the_standbys_and_backups(self):
+        nodes = self.site("--cluster-name", "east")
+        standby = start_quoris("--node-id", "west")
+        self.addCleanup(standby.stop)
+        follow(standby, nodes[0])
+        directory = str(self.folder / "nightly copy")
+        self.start_tool("backup", "--follow", "--from", url(nodes[1]), directory)
+        for node in nodes:
+            wait_until(lambda node=node: set(follower_names(node)) == {"west", directory[:128]},
+                       "both names", PATIENCE_S)
+        self.wait_for_event(nodes[2], f'The follower "west" at 127.0.0.1:{standby.port} connected.')
+        follow(nodes[0], self.target)
+        self.assertEqual(set(follower_names(self.target)), {"east"})
+
+    def test_a_name_is_optional_and_may_be_any_bytes(self):
+        for words in (), ("name", b'a"\r\n\xff'), ("name", "n" * 1000):
+            follower = self.raw_follower(self.target)
+            self.assertRegex(follower.ask("REPLCONF", "quoris", 1, *words), r"^\+QUORIS")
+            follower.psync()
+        self.assertEqual(follower_names(self.target), [None, 'a"\r\n\ufffd', "n" * 128])
+        self.wait_for_event(self.target, r'The follower "a\"\r\n\xff" at 127.0.0.1 connected.')
+
+    def test_a_node_gathers_the_disk_use_of_those_that_answer(self):
+        first, second, third = self.site()
+        call(first, "SET", "key", "v" * 100_000)
+
+        def logs():
+            disks = disks_in(call(second, "STATUS", "DISKS"))
+            return {name for name, disk in disks.items()
+                    if disk and disk["log"] > 100_000 and disk["available"] > 0}
+        wait_until(lambda: logs() == {first.name, second.name, third.name}, "all logs", PATIENCE_S)
+        third.kill()
+        wait_until(lambda: logs() == {first.name, second.name}, "two logs", PATIENCE_S)
+        with second.client() as client:
+            client.call("MULTI")
+            client.call("STATUS", "DISKS")
+            self.assertEqual(list(disks_in(client.call("EXEC")[0])), [second.name])
+            self.assertEqual(client.raw("STATUS", "DISKS", "ALL"), b"-ERR syntax error\r\n")
+        self.assertEqual(len(disks_in(call(self.target, "STATUS", "DISKS"))), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,21 @@
+// Disk use in STATUS: this node's, and for STATUS DISKS that of the members, which it queries.
+#pragma once
+
+#include "base/json_writer.h"
+#include "cluster/member/notification.h"
+
+namespace quoris::server {
+
+class NodeContext;
+struct Modules;
+
+// Writes the field "disk", which is null until the free space has been measured.
+void write_disk_use(Modules& node, JsonWriter& out);
+
+// Leaves out members that don't answer in time or run a release before 0.5.0. If the reply can't
+// wait, as in MULTI, it lists only this node.
+void reply_with_disks(NodeContext& context);
+
+void answer_disk_query(Modules& node, const member::Notification& question);
+
+}  // namespace quoris::server
