@@ -45,6 +45,7 @@ MARKS = {
         "test_server.*",
         "test_slots_port.UnderLoad.*",
         "test_tool_matrix.*",
+        "test_two_sites.*",
         # They keep every core busy and have fixed deadlines.
         "test_chart_installed.*",
         "test_dashboard.*",
@@ -153,6 +154,7 @@ MARKS = {
         "test_slots_port.UnderLoad.*",
         "test_split_tools.*_supplies_only_*",
         "test_split_tools.Running.*",
+        "test_two_sites.*",
         "test_unattended.*",
         "test_undo_history.*more_seeds",
         "test_web.*",

@@ -18,7 +18,8 @@ from support.fixtures.counters import Ends
 from support.fixtures.replicaof import PATIENCE_S, MovingTest, info_of
 from support.fixtures.transactions import repeating, run_multi
 from support.following import RawFollower
-from support.harness import QUORIS, ROOT, quoris_is_oracle, start_quoris
+from support.harness import QUORIS, quoris_is_oracle, start_quoris
+from support.releases import older_release, start_release
 
 KEYS = 240
 DATABASES = (0, 9)
@@ -41,10 +42,7 @@ class AnyLayout:
 
     @classmethod
     def setUpClass(cls):
-        cls.older = os.path.join(ROOT, f"build/older/quoris-{cls.VERSION}")
-        if not os.path.exists(cls.older):
-            raise unittest.SkipTest(f"release {cls.VERSION} is not built: run scripts/older-release"
-                                    f" {cls.VERSION} in a clone with the full git history")
+        cls.older = older_release(cls.VERSION)
 
     def fill(self, client):
         """Creates keys of every type."""
@@ -63,14 +61,7 @@ class AnyLayout:
     def older_cluster(self, count, partitions=None):
         partitions = partitions or self.PARTITIONS
         cluster = self.cluster(0, *(("--partitions", str(partitions)) if partitions else ()))
-        for node in [cluster.add() for _ in range(count)]:
-            node.binary = self.older
-            node.begin()
-        cluster.wait_agreed(count, JOIN_S)
-        cluster.wait_settled()
-        cluster.wait_formed()
-        cluster.wait_takes_transactions()
-        return cluster
+        return start_release(cluster, self.older, count)
 
     def wait_in_service(self, cluster, node):
         cluster.wait_agreed(len(cluster.nodes))
