@@ -1,6 +1,7 @@
 """Upgrades and rollbacks of a source and its standby, which both begin with the last release."""
 
 import contextlib
+import json
 import random
 import subprocess
 import time
@@ -78,6 +79,9 @@ class TwoSites(FollowingTest, ToolTest):
             lambda: [node.ask("LRANGE", f"list:{index}", 0, -1) for index in range(LISTS)] == lists
             and node.ask("MGET", "debit", "credit") == [str(-self.rounds), str(self.rounds)],
             "the standby has all writes", PATIENCE_S)
+        self.source.wait(
+            lambda: all("slave0" in member.info("replication") for member in self.source.nodes),
+            "every member lists the standby", PATIENCE_S)
         self.check_syncs()
 
     def check_syncs(self):
@@ -137,6 +141,8 @@ class EachShape:
     def test_half_upgraded_sites_switch_over(self):
         for site in self.standby, self.source:
             self.install(QUORIS, site, site.nodes[:2])
+        disks = json.loads(self.source.nodes[0].ask("STATUS", "DISKS"))["nodes"]
+        self.assertEqual([disk["id"] for disk in disks], ["n1", "n2"])
         for index in 0, 2, 2, 0:
             self.switch_over(self.source.nodes[index])
 

@@ -41,10 +41,13 @@ void FollowerReports::publish(std::vector<FollowerStatus> own) {
   if (own == sent_.followers && (own.empty() || now_ns < sent_.time_ns + kNsPerSecond)) return;
   sent_ = {.followers = std::move(own), .time_ns = now_ns};
   const member::Member& cluster = *runtime_.cluster();
-  const member::Notification report{
+  member::Notification report{
       .kind = member::Notification::Kind::followers,
       .subject = {},
       .text = encode_fields(cluster.number()) + encode_fields(sent_.followers)};
+  for (const FollowerStatus& follower : sent_.followers) {
+    report.text += encode_fields(follower.name);
+  }
   for (const topology::Member& peer : cluster.map().members) {
     if (peer.number != cluster.number()) replication->notify(peer.number, report);
   }
@@ -55,6 +58,9 @@ void FollowerReports::receive(std::string_view report) {
   NodeNumber node{0};
   std::vector<FollowerStatus> followers;
   if (!reader.get(node) || !reader.get(followers)) return;
+  for (FollowerStatus& follower : followers) {
+    if (!reader.get(follower.name)) break;
+  }
   received_[node] = {.followers = std::move(followers),
                      .time_ns = runtime_.env().clock.monotonic_ns()};
 }

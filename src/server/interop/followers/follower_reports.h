@@ -36,9 +36,10 @@ struct FollowerStatus {
   [[nodiscard]] std::string label() const;
 
   bool operator==(const FollowerStatus&) const = default;
+  // Fixed by 0.4.0. The names follow at the end of a report, which that release ignores.
   static constexpr FieldList<&FollowerStatus::host, &FollowerStatus::port, &FollowerStatus::state,
                              &FollowerStatus::acknowledged, &FollowerStatus::silent_s,
-                             &FollowerStatus::node, &FollowerStatus::name>
+                             &FollowerStatus::node>
       kFields{};
 };
 
