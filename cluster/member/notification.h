@@ -54,8 +54,7 @@ struct Notification {
     turn_offer = 65,
     // Asks for bytes of the node's disk backlog. Needs Feature::journal.
     backlog_read = 51,
-    // `text` is the DiskLevel of the member `subject`. Without a subject, it is a query for the
-    // receiver's disk use. Needs Feature::disk_levels.
+    // `text` is the DiskLevel of the member `subject`. Needs Feature::disk_levels.
     disk_level = 55,
   };
 

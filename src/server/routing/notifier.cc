@@ -21,6 +21,7 @@ DbIndex filled_database(const Notification& notification) {
   return static_cast<DbIndex>(parse_uint64(notification.text).value_or(0));
 }
 
+// With a subject, it reports that member's level. Without one, it is the query of STATUS DISKS.
 void on_disk_notification(Storage& storage, ClusterObserver& observer,
                           const Notification& notification) {
   const bool is_query = notification.subject.empty();
