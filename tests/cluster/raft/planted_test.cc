@@ -358,20 +358,4 @@ TEST_CASE("planted: a restart that forgets the silence is found", "[raft]") {
   require_found_by(bug, restarted_nodes_are_quiet);
 }
 
-TEST_CASE("planted: how many random seeds find each", "[raft]") {
-  for (const char* bug :
-       {"raft: a vote is sent before it is durable", "raft: an older term's entry is committed",
-        "raft: an ack doesn't wait for the disk", "raft: a leader counts what its disk lacks",
-        "raft: an ack covers what was not verified",
-        "raft: a member changes before the term has begun",
-        "raft: a new leader doesn't wait for leases", "raft: a deposed leader keeps its lease",
-        "raft: a vote is given within the lease", "raft: a restart forgets the silence",
-        "raft: what is not durable here is applied", "raft: a pre-vote is never granted"}) {
-    const Planted planted(bug);
-    std::string violation;
-    const uint64_t seed = seeds_until_found(300, violation);
-    WARN(bug << ": seed " << seed << ", " << violation);
-  }
-}
-
 }  // namespace quoris::raft::testing

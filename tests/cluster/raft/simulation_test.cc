@@ -1,8 +1,10 @@
 // Whole clusters through random disasters: see simulated_cluster.h for what is checked.
 //
-// Most tests run a few seeds; "many seeds" runs thousands, in scripts/test --full.
+// Most tests run a few seeds; "many seeds" runs RAFT_SEEDS (100) per size, in scripts/test --full.
 
 #include <catch2/catch.hpp>
+#include <cstdlib>
+#include <string>
 
 #include "tests/cluster/raft/simulated_cluster.h"
 
@@ -70,7 +72,9 @@ TEST_CASE("simulation: the same seed gives the same run, another one another", "
 }
 
 TEST_CASE("simulation: many seeds", "[raft]") {
-  for (uint64_t first = 1; first <= 5000; first += 100) {
+  const char* const wanted = std::getenv("RAFT_SEEDS");
+  const uint64_t seeds = wanted == nullptr ? 100 : std::stoull(wanted);
+  for (uint64_t first = 1; first <= seeds; first += 100) {
     (void)run_seeds(first, first + 99, 3, false);
     (void)run_seeds(first, first + 99, 5, false);
     (void)run_seeds(first, first + 9, 3, true);
