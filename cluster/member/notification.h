@@ -54,7 +54,7 @@ struct Notification {
     turn_offer = 65,
     // Asks for bytes of the node's disk backlog. Needs Feature::journal.
     backlog_read = 51,
-    // `text` is the DiskLevel of the member `subject`. Needs Feature::disk_levels.
+    // `text` is the DiskLevel of `subject`; without a subject, a query. Needs Feature::disk_levels.
     disk_level = 55,
   };
 
