@@ -515,24 +515,25 @@ class OneNode(BrowserTest):
 
 
 class TwoSites(BrowserTest):
-    def open_site(self):
+    def open_site(self, name):
         port = steady_port()
-        server = start_quoris("--http-port", str(port))
+        server = start_quoris("--node-id", name, "--http-port", str(port))
         self.addCleanup(server.stop)
         page = self.browser.open(f"http://127.0.0.1:{port}/")
         self.addCleanup(page.close)
         return server, page
 
     def test_a_standby_attaches_and_is_promoted(self):
-        source, source_page = self.open_site()
-        standby, page = self.open_site()
+        source, source_page = self.open_site("east")
+        standby, page = self.open_site("west")
         with standby.client(2) as client:
             client.call("REPLICAOF", "127.0.0.1", source.port)
             self.wait_for(page, "#standby", f"Standby of 127.0.0.1:{source.port}")
             for event in ("is now a standby of", "1 full sync from the source"):
                 self.wait_for(page, "#event-rows", event)
             source_page.ask("Page.bringToFront")
-            self.wait_for(source_page, "#group-followers", f"Standby 127.0.0.1:{standby.port}")
+            self.wait_for(source_page, "#group-followers",
+                          f"Standby west\n127.0.0.1:{standby.port}")
             for event in (f":{standby.port} connected", "1 full sync for followers"):
                 self.wait_for(source_page, "#event-rows", event)
             client.call("REPLICAOF", "NO", "ONE")
