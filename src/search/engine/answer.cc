@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "search/engine/errors.h"
 #include "search/engine/state.h"
-#include "search/excerpt.h"
 #include "search/schema/errors.h"
 
 namespace quoris::search {
@@ -18,7 +17,9 @@ Result<std::shared_ptr<const Schema>> resolve_index(const Catalog& catalog,
   if (equals_ignoring_case(words[0], "FT.INFO") || equals_ignoring_case(words[0], "FT.TAGVALS")) {
     return Error{Errc::not_found, std::string(engine_errors::kUnknownIndex)};
   }
-  std::string message = excerpt(words[1]);
+  // Not excerpt(): a line break that became a space would end an error code for INFO errorstats.
+  constexpr size_t kShownNameMax = 256;
+  std::string message(words[1].substr(0, kShownNameMax));
   message += engine_errors::kNoSuchIndexSuffix;
   return Error{Errc::not_found, std::move(message)};
 }
