@@ -131,6 +131,7 @@ Step BlockingPlan::send_attempt(const PlanContext& context) {
     turn = waits_.reporter_.for_deferred(*deferred_in_, {ticket_, first_.arrival});
   } else if (!first_.is_read() && !session_.policy.has_fixed_routes) {
     turn = waits_.reporter_.begin_attempt(first_.partition, ticket_);
+    if (overtakes_) turn->arrival = first_.arrival;
   }
   return step::SendPop{Request::of(
       context.levels, first_.partition, first_.is_read(),
@@ -155,7 +156,7 @@ Step BlockingPlan::on_attempt(const PlanContext& context, const Response& respon
       first_.count = PopDemand::of(*first_.request.command, first_.arguments()).count;
       // An offer may have overtaken this answer. The primary repeats it after a report.
       waits_.reporter_.report_later(*turn.deferred_in);
-      return defer(deferred_in_.emplace(*turn.deferred_in));
+      return defer(context, *turn.deferred_in);
     }
   }
   if (answer.is_late()) {
@@ -171,14 +172,24 @@ Step BlockingPlan::on_attempt(const PlanContext& context, const Response& respon
   return result;
 }
 
-Step BlockingPlan::defer(const TurnQueue& queue) {
+Step BlockingPlan::defer(const PlanContext& context, TurnQueue queue) {
   if (!queued_us_) queued_us_ = waits_.pools_.now_us();
-  return step::Suspend{
-      waits_.reporter_.defer(queue, {ticket_, first_.arrival, first_.count}, backlog_)};
+  std::function<void()>* const resume =
+      waits_.reporter_.defer(queue, {ticket_, first_.arrival, first_.count}, backlog_);
+  if (resume == nullptr) {
+    overtakes_ = true;
+    return session_.is_leaving() ? leave({}) : send_again(context);
+  }
+  deferred_in_ = std::move(queue);
+  return step::Suspend{resume};
 }
 
 Step BlockingPlan::send_deferred(const PlanContext& context, const TurnQueue& queue) {
-  if (waits_.runtime_.gate().holds(GateAction::retry_blocked)) return defer(queue);
+  if (waits_.runtime_.gate().holds(GateAction::retry_blocked)) return defer(context, queue);
+  return send_again(context);
+}
+
+Step BlockingPlan::send_again(const PlanContext& context) {
   if (partitions_ != waits_.runtime_.partitions()) first_.partition = waits_.partition_of(first_);
   return send_attempt(context);
 }

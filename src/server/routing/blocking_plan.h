@@ -36,7 +36,8 @@ class BlockingPlan final : public Plan {
   [[nodiscard]] Step attempt(const PlanContext& context);
   [[nodiscard]] Step send_attempt(const PlanContext& context);
   [[nodiscard]] Step on_attempt(const PlanContext& context, const Response& response);
-  [[nodiscard]] Step defer(const TurnQueue& queue);
+  [[nodiscard]] Step defer(const PlanContext& context, TurnQueue queue);
+  [[nodiscard]] Step send_again(const PlanContext& context);
   [[nodiscard]] Step send_deferred(const PlanContext& context, const TurnQueue& queue);
   void end_deferral();
   [[nodiscard]] Step leave(std::string reply);
@@ -58,6 +59,7 @@ class BlockingPlan final : public Plan {
   bool is_blocked_ = false;
   bool is_refused_ = false;          // the ACL has refused the retry, which ends in the next turn
   bool has_met_other_type_ = false;  // in a retry with all keys; further retries name only one
+  bool overtakes_ = false;           // its queue has too many deferred commands
   std::optional<TurnQueue> deferred_in_;
   uint64_t backlog_ = 0;
   size_t partitions_;  // when the command was routed

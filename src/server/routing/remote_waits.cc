@@ -390,7 +390,9 @@ void RemoteWaits::serve_key(const WaitKey& key) {
     }
     wait.note_filled(key.name);
     wait.retry();
-    if (!wait.is_served && !wait.is_reader() && !wait.is_stalled) done.insert(wait.queue);
+    if (wait.is_served || wait.is_reader() || wait.is_stalled) continue;
+    if (key.type != store::Type::stream) break;  // only streams have several queues
+    done.insert(wait.queue);
   }
   is_serving_ = false;
 }

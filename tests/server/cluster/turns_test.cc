@@ -145,6 +145,21 @@ TEST_CASE("turns: a new pop waits for an offered element, but not for a backlog"
   CHECK(bench.producer.received().ends_with(" b"));
 }
 
+TEST_CASE("turns: a node defers at most 16 commands per queue", "[server]") {
+  TurnBench bench(1);
+  const size_t node = GENERATE(0, 2);
+  bench.blocked(1);
+  bench.world.isolate(1);
+  bench.producer.ask(bench.with_queue("RPUSH {0} first"), 10);
+  const std::string pop = bench.with_queue("BLPOP {0} 0");
+  std::deque<InlineClient> deferred;
+  for (int i = 0; i < 16; ++i) CHECK(deferred.emplace_back(bench, node).ask(pop, 3).empty());
+  CHECK(has(InlineClient(bench, node).ask(pop, 20), "first"));
+  for (InlineClient& client : deferred) CHECK(client.received().empty());
+  bench.producer.ask(bench.with_queue("RPUSH {0} second"), 400);
+  CHECK(has(deferred.front().received(), "second"));
+}
+
 TEST_CASE("turns: a busy queue keeps most of its throughput", "[server]") {
   TurnBench ordered(1);
   TurnBench racing(1, "0.4.0");

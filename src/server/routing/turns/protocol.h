@@ -73,7 +73,7 @@ struct TurnOffer {
 // Follows a RemoteRequestKind::blocking, as a list of one word.
 struct TurnRequest {
   uint64_t ticket = 0;
-  Arrival arrival = kNoArrival;        // none in a command's first request
+  Arrival arrival = kNoArrival;        // none at first; if set without a report, it may overtake
   Arrival newest = kNoArrival;         // the sender's clock
   std::optional<TurnReport> report{};  // for the queue in which the client waits
   Arrival next = kNoArrival;           // replaces the report's `first` if the command replies

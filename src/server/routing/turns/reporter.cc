@@ -15,6 +15,10 @@ namespace {
 // Deferred commands are sent again at this interval, in case an offer was lost with its primary.
 constexpr uint64_t kDeferralMaxUs = 100'000;
 
+// A queue's deferred commands are all sent again whenever its key runs empty. Hundreds of them
+// would delay the pops so much that they find it filled again, and their number would only grow.
+constexpr size_t kDeferredPerQueueMax = 16;
+
 }  // namespace
 
 bool TurnReporter::is_supported() const {
@@ -100,6 +104,12 @@ TurnRequest TurnReporter::for_poll(const TurnQueue& queue) const {
 
 std::function<void()>* TurnReporter::defer(const TurnQueue& queue, Client client,
                                            uint64_t backlog) {
+  std::map<uint64_t, Deferred>& commands = deferred_[queue];
+  // During a pause, the command could not be sent instead.
+  if (commands.size() >= kDeferredPerQueueMax &&
+      !waits_.runtime_.gate().holds(GateAction::retry_blocked)) {
+    return nullptr;
+  }
   if (!std::exchange(is_resume_scheduled_, true)) {
     static_cast<void>(waits_.runtime_.env().timers.schedule(kDeferralMaxUs, [this] {
       is_resume_scheduled_ = false;
@@ -109,7 +119,7 @@ std::function<void()>* TurnReporter::defer(const TurnQueue& queue, Client client
       for (const TurnQueue& one : queues) resume(one);
     }));
   }
-  Deferred& deferred = deferred_[queue][client.ticket];
+  Deferred& deferred = commands[client.ticket];
   deferred = {.arrival = client.arrival, .count = client.count, .backlog = backlog};
   return &deferred.resume;
 }

@@ -5,7 +5,7 @@
 // that would have overtaken. A deferred command has not run, so it can't time out while its key
 // has elements. It is sent again at its turn, or when the key is empty or has a backlog.
 //
-// Limit: one command per session.
+// Limits: one command per session, and 16 per queue. Further ones overtake.
 #pragma once
 
 #include <cstdint>
@@ -46,7 +46,7 @@ class TurnReporter {
   [[nodiscard]] TurnRequest for_poll(const TurnQueue& queue) const;
 
   // --- deferred commands ------------------------------------------------------------------------
-  // Returns the place for the callback that sends the command again.
+  // Returns the place for the callback that sends the command again, or null if the queue is full.
   [[nodiscard]] std::function<void()>* defer(const TurnQueue& queue, Client client,
                                              uint64_t backlog);
   void end_deferral(const TurnQueue& queue, uint64_t ticket);

@@ -1,5 +1,7 @@
 #include "server/routing/turns/request_turn.h"
 
+#include <utility>
+
 #include "base/fault_point.h"
 #include "base/field_codec.h"
 
@@ -11,13 +13,13 @@ RequestTurn::RequestTurn(TurnArbiter& arbiter, const command::CommandTable& comm
   std::vector<std::string_view> words;
   request.words(words);
   if (request.at_end() || request.number() != 1) return;
-  turn_ = decode_fields<TurnRequest>(request.word());
-  if (turn_ && turn_->report && turn_->report->queue.database != database_) turn_.reset();
-  if (!turn_) return;
+  std::optional<TurnRequest> decoded = decode_fields<TurnRequest>(request.word());
+  if (!decoded || (decoded->report && decoded->report->queue.database != database_)) return;
+  const TurnRequest& turn = turn_.emplace(std::move(*decoded));
   if (words.empty()) {  // a poll
-    if (!turn_->report) return;
-    demand_.keys.emplace_back(turn_->report->queue.key);
-    demand_.type = turn_->report->queue.type;
+    if (!turn.report) return;
+    demand_.keys.emplace_back(turn.report->queue.key);
+    demand_.type = turn.report->queue.type;
     return;
   }
   const command::Command* const command = commands.find_original_request(words);
@@ -30,6 +32,7 @@ RequestTurn::RequestTurn(TurnArbiter& arbiter, const command::CommandTable& comm
 bool RequestTurn::begin(DbIndex keyspace) {
   if (!turn_) return true;
   arbiter_.observe(turn_->newest);
+  if (turn_->arrival != kNoArrival && !turn_->report) return true;  // its node can't defer it
   obstacle_ = arbiter_.obstacle(keyspace, demand_, node_, *turn_);
   return !obstacle_;
 }
