@@ -56,6 +56,12 @@ void RemoteWaits::block(Session& session, Wait wait, const BlockingAnswer& answe
       if (must_poll || woken_ticket(key) >= wait.ticket) wait.note_filled(key);
     });
   }
+  if (!queue.group.empty()) {
+    wait.for_each_key([&](std::string_view key) {
+      const auto added = groups_[queue.group].add({wait.db, key, wait.type}, {wait.ticket, id});
+      if (added) wait.group_queues.push_back(*added);
+    });
+  }
   std::vector<std::string> for_queue;
   if (!wait.is_reader()) for_queue.swap(wait.filled);
   const bool reads_from_end = wait.is_reader() && std::ranges::count(wait.arguments(), "$") > 0;
@@ -198,12 +204,18 @@ void RemoteWaits::watch(WaitKeyView key) {
   router_.driver().send(session, std::move(request), ended);
 }
 
+std::optional<KeyWaiter> RemoteWaits::next_waiter(WaitKeyView key, const std::string& group,
+                                                  uint64_t after) const {
+  if (group.empty()) return waits_.index().next(key, after);
+  const auto found = groups_.find(group);
+  return found == groups_.end() ? std::nullopt : found->second.next(key, after);
+}
+
 // Wakes the queue's first client that is not stalled, and the stalled ones before it. A client that
 // has a request in flight retries after the response.
 void RemoteWaits::wake_queue(std::string_view key, const QueueId& queue, uint64_t after) {
   if (serves_in_place()) return mark_ready({queue.database, key, queue.type});
-  while (const auto next =
-             waits_.index().next({.db = queue.database, .name = key, .type = queue.type}, after)) {
+  while (const auto next = next_waiter({queue.database, key, queue.type}, queue.group, after)) {
     after = next->ticket;
     Wait& wait = waits_.at(next->session);
     if (wait.queue != queue) continue;
@@ -313,6 +325,10 @@ void RemoteWaits::forget(SessionId id) {
   const Wait wait = waits_.take(id);
   if (wait.pool != nullptr) pools_.unblock(*wait.pool);
   if (wait.is_reader()) return;
+  if (const auto group = groups_.find(wait.queue.group); group != groups_.end()) {
+    for (const auto& queue : wait.group_queues) group->second.remove(queue, wait.ticket);
+    if (group->second.queues().empty()) groups_.erase(group);
+  }
   // Idle workers with many keys leave and return all the time, so they report only when asked.
   constexpr size_t kReportedKeysMax = 8;
   if (!spans_partitions(wait) && wait.positions.size() <= kReportedKeysMax) {

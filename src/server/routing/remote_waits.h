@@ -106,6 +106,7 @@ class RemoteWaits final : public store::KeyWaiters {
   void report_tables(TableSizes& tables) const {
     tables.add("blocked_commands", waits_.all().size());
     tables.add("blocked_keys", waits_.index().queues().size());
+    tables.add("blocked_groups", groups_.size());
     tables.add("polled_keys", watched_.size());
     tables.add("wait_registrations", registrations_.size());
     tables.add("turn_queues", arbiter_.size());
@@ -133,6 +134,7 @@ class RemoteWaits final : public store::KeyWaiters {
     Arrival arrival = kEarliestArrival;
     uint32_t count = TurnWaiter::kAll;  // the most elements that the command takes
     std::vector<std::string> filled{};  // keys to retry, in the order in which they were filled
+    std::vector<WaitIndex::Queues::iterator> group_queues{};  // in `groups_`
     WorkerPools::Pool* pool = nullptr;
     bool is_in_flight = false;
     bool is_served = false;     // the request in flight has run here, and only its reply waits
@@ -197,6 +199,9 @@ class RemoteWaits final : public store::KeyWaiters {
   void schedule_poll(bool claims_only);
   void poll(bool claims_only);
   void poll_before_timeout(SessionId id);
+  // As WaitIndex::next(). If a group is named, skips the clients outside it.
+  [[nodiscard]] std::optional<KeyWaiter> next_waiter(WaitKeyView key, const std::string& group,
+                                                     uint64_t after) const;
   // Makes the first client in the queue retry the key. Skips tickets up to `after`.
   void wake_queue(std::string_view key, const QueueId& queue, uint64_t after = 0);
 
@@ -206,6 +211,8 @@ class RemoteWaits final : public store::KeyWaiters {
   SharedData& shared_;
   Router& router_;
   WaitTable<Wait> waits_;
+  // The consumers of streams again, by group: a stream may have hundreds of groups.
+  std::map<std::string, WaitIndex> groups_;
   // For each hash of a key: the newest ticket at its last wake-up, which may arrive before the
   // response to a first attempt. A collision only causes a needless retry.
   std::array<uint64_t, 4096> woken_tickets_{};

@@ -32,7 +32,7 @@ std::vector<TurnReporter::Waiter> TurnReporter::waiters_of(const TurnQueue& queu
   waiters.reserve(kMax);
   const WaitKeyView key{queue.database, queue.key, queue.type};
   while (waiters.size() < kMax) {
-    const auto next = waits_.waits_.index().next(key, after);
+    const auto next = waits_.next_waiter(key, queue.group, after);
     if (!next) break;
     after = next->ticket;
     const RemoteWaits::Wait& wait = waits_.waits_.at(next->session);
