@@ -14,10 +14,10 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <vector>
 
 #include "base/ids.h"
+#include "server/routing/key_buckets.h"
 
 namespace quoris::server {
 
@@ -38,10 +38,16 @@ class WaitRegistrations {
   [[nodiscard]] size_t memory() const { return bytes_; }
 
  private:
-  using Name = std::tuple<DbIndex, std::string, NodeNumber>;
+  struct Name {
+    DbIndex database{0};
+    std::string key{};
+    NodeNumber node{0};
+
+    auto operator<=>(const Name&) const = default;
+  };
 
   // Both map to the value of `seconds_` at the last renewal.
-  std::map<Name, uint64_t> keys_;
+  KeyBuckets<Name, uint64_t> keys_;
   std::map<NodeNumber, uint64_t> overflowed_;
   size_t bytes_ = 0;
   uint64_t seconds_ = 0;

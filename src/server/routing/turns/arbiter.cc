@@ -1,5 +1,6 @@
 #include "server/routing/turns/arbiter.h"
 
+#include <map>
 #include <utility>
 
 #include "base/fault_point.h"
@@ -62,7 +63,7 @@ bool TurnArbiter::has_elements(DbIndex keyspace, const TurnQueue& queue, uint64_
 
 std::vector<TurnWindow::Client> TurnArbiter::heads_of(const TurnQueue& queue) const {
   std::vector<TurnWindow::Client> heads;
-  for (const Entry& entry : queues_.at(queue)) {
+  for (const Entry& entry : *queues_.find(queue)) {
     if (!entry.is_skipped()) heads.push_back({entry.node, {entry.first}});
   }
   return heads;
@@ -70,23 +71,22 @@ std::vector<TurnWindow::Client> TurnArbiter::heads_of(const TurnQueue& queue) co
 
 bool TurnArbiter::fits_window(DbIndex keyspace, const TurnQueue& queue,
                               const TurnWindow::Client& client) const {
-  const auto window = windows_.find(queue);
-  if (exec_.sequenced() != nullptr || window == windows_.end() || !window->second.is_open())
-    return false;
-  const std::optional<uint64_t> needed = window->second.elements_needed(heads_of(queue), client);
+  const TurnWindow* const window = windows_.find(queue);
+  if (exec_.sequenced() != nullptr || window == nullptr || !window->is_open()) return false;
+  const std::optional<uint64_t> needed = window->elements_needed(heads_of(queue), client);
   return needed && has_elements(keyspace, queue, *needed);
 }
 
 std::vector<TurnWindow::Client> TurnArbiter::granted_in(const TurnQueue& queue) const {
-  const auto window = windows_.find(queue);
-  if (window == windows_.end() || !window->second.is_open()) return {};
+  const TurnWindow* const window = windows_.find(queue);
+  if (window == nullptr || !window->is_open()) return {};
   const DbIndex keyspace = runtime_.database_of(queue.key, queue.database);
-  return window->second.granted(
-      heads_of(queue), [&](uint64_t count) { return has_elements(keyspace, queue, count); });
+  return window->granted(heads_of(queue),
+                         [&](uint64_t count) { return has_elements(keyspace, queue, count); });
 }
 
 void TurnArbiter::note_turn(const TurnQueue& queue, Arrival arrival) {
-  if (windows_.size() == kTurnWindowsMax && !windows_.contains(queue)) return;
+  if (windows_.size() == kTurnWindowsMax && windows_.find(queue) == nullptr) return;
   if (queue.key.size() + queue.group.size() <= kTurnWindowNameBytesMax &&
       has_elements(runtime_.database_of(queue.key, queue.database), queue, 1)) {
     windows_[queue].note_contention(arrival);
@@ -94,9 +94,8 @@ void TurnArbiter::note_turn(const TurnQueue& queue, Arrival arrival) {
 }
 
 void TurnArbiter::note_served(const TurnQueue& queue, NodeNumber node, Arrival arrival) {
-  const auto window = windows_.find(queue);
-  if (window != windows_.end() && exec_.sequenced() == nullptr)
-    window->second.note_served(node, arrival);
+  TurnWindow* const window = windows_.find(queue);
+  if (window != nullptr && exec_.sequenced() == nullptr) window->note_served(node, arrival);
 }
 
 // --- commands -----------------------------------------------------------------------------------
@@ -112,9 +111,9 @@ bool TurnArbiter::is_behind(const TurnQueue& queue, NodeNumber node,
     };
     return has_turn(kNoArrival) && (is_new || !has_turn(turn.arrival));
   }
-  const auto found = queues_.find(queue);
-  if (found == queues_.end()) return false;
-  return std::ranges::any_of(found->second, [&](const Entry& entry) {
+  const Entries* const found = queues_.find(queue);
+  if (found == nullptr) return false;
+  return std::ranges::any_of(*found, [&](const Entry& entry) {
     if (entry.is_skipped()) return false;
     // A node orders its own clients, and has just reported the first one.
     if (entry.node == node && turn.report && turn.report->queue == queue) {
@@ -148,9 +147,9 @@ bool TurnArbiter::defers(DbIndex keyspace, const command::Command& command,
 
 TurnArbiter::Entry* TurnArbiter::find_or_add(const TurnQueue& queue, NodeNumber node,
                                              Arrival first) {
-  if (const auto found = queues_.find(queue); found != queues_.end()) {
-    const auto entry = std::ranges::find(found->second, node, &Entry::node);
-    if (entry != found->second.end()) return &*entry;
+  if (Entries* const found = queues_.find(queue)) {
+    const auto entry = std::ranges::find(*found, node, &Entry::node);
+    if (entry != found->end()) return &*entry;
   }
   if (first == kNoArrival) return nullptr;
   const size_t bytes = bytes_ + turn_entry_bytes(queue);
@@ -166,8 +165,8 @@ void TurnArbiter::join(const TurnQueue& queue, NodeNumber node, uint64_t ticket,
                        TurnWaiter waiter) {
   if (exec_.sequenced() != nullptr) return;
   const Arrival arrival = waiter.arrival;
-  if (const auto window = windows_.find(queue); window != windows_.end() && arrival == newest_) {
-    window->second.join({node, waiter}, ticket, !has_entry(queue, node));
+  if (TurnWindow* const window = windows_.find(queue); window != nullptr && arrival == newest_) {
+    window->join({node, waiter}, ticket, !has_entry(queue, node));
   }
   Entry* const entry = find_or_add(queue, node, arrival);
   if (entry == nullptr) return;
@@ -180,19 +179,19 @@ void TurnArbiter::join(const TurnQueue& queue, NodeNumber node, uint64_t ticket,
 void TurnArbiter::update(const TurnReport& report, Source source) {
   if (exec_.sequenced() != nullptr) return;
   observe(report.first);
-  const auto window = windows_.find(report.queue);
-  const Arrival first = window == windows_.end() ? report.first : window->second.update(report);
+  TurnWindow* const window = windows_.find(report.queue);
+  const Arrival first = window == nullptr ? report.first : window->update(report);
   Entry* const entry = find_or_add(report.queue, report.node, first);
   if (entry == nullptr) return;
   changed_.insert(report.queue);
   const Arrival previous = entry->first;
   if (first == kNoArrival) {
     if (entry->joined_ticket >= report.open_ticket) return;
-    Entries& entries = queues_.at(report.queue);
+    Entries& entries = *queues_.find(report.queue);
     std::erase_if(entries, [&](const Entry& one) { return one.node == report.node; });
     bytes_ -= turn_entry_bytes(report.queue);
     if (!entries.empty()) return note_turn(report.queue, previous);
-    if (window != windows_.end() && !window->second.is_open()) windows_.erase(window);
+    if (window != nullptr && !window->is_open()) windows_.erase(report.queue);
     queues_.erase(report.queue);
     return;
   }
@@ -213,52 +212,47 @@ void TurnArbiter::update(const TurnReport& report, Source source) {
 void TurnArbiter::add_tokens(DbIndex database, std::string_view key,
                              std::vector<uint64_t>& tokens) const {
   if (queues_.empty() || QUORIS_PLANTED("turns: the sequencer ignores them")) return;
-  for (auto at = queues_.lower_bound({database, std::string(key)});
-       at != queues_.end() && at->first.database == database && at->first.key == key; ++at) {
-    const std::optional<size_t> front = front_of(at->second);
-    if (!front) continue;
-    tokens.push_back(turn_token(at->first, kNoArrival));
-    for (const Entry& entry : at->second) {
-      if (entry.first <= at->second[*front].first) {
-        tokens.push_back(turn_token(at->first, entry.first));
-      }
+  const auto add = [&](const TurnQueue& queue, const Entries& entries) {
+    const std::optional<size_t> front = front_of(entries);
+    if (!front) return;
+    tokens.push_back(turn_token(queue, kNoArrival));
+    for (const Entry& entry : entries) {
+      if (entry.first <= entries[*front].first) tokens.push_back(turn_token(queue, entry.first));
     }
-    for (const TurnWindow::Client& client : granted_in(at->first)) {
-      tokens.push_back(turn_token(at->first, client.waiter.arrival));
+    for (const TurnWindow::Client& client : granted_in(queue)) {
+      tokens.push_back(turn_token(queue, client.waiter.arrival));
     }
-  }
+  };
+  queues_.for_each_of_key({database, std::string(key)}, add);
 }
 
 // --- offers -------------------------------------------------------------------------------------
 
 void TurnArbiter::key_filled(DbIndex database, std::string_view key) {
   if (queues_.empty()) return;
-  for (auto at = queues_.lower_bound({database, std::string(key)});
-       at != queues_.end() && at->first.database == database && at->first.key == key; ++at) {
-    changed_.insert(at->first);
-  }
+  queues_.for_each_of_key({database, std::string(key)},
+                          [&](const TurnQueue& queue, const Entries&) { changed_.insert(queue); });
 }
 
 bool TurnArbiter::awaits_offer(DbIndex database, std::string_view key, NodeNumber node) const {
-  const auto is_of_key = [&](auto at) {
-    return at != queues_.end() && at->first.database == database && at->first.key == key;
+  size_t count = 0;
+  bool awaits = false;
+  const auto check = [&](const TurnQueue& queue, const Entries& entries) {
+    // A stream also has readers without a group, and wakes its clients when it is deleted.
+    if (++count > 1 || queue.type == store::Type::stream) return;
+    const auto entry = std::ranges::find(entries, node, &Entry::node);
+    const std::optional<size_t> front = front_of(entries);
+    awaits =
+        entry != entries.end() && !entry->is_skipped() && front && entries[*front].node != node;
   };
-  const auto at = queues_.lower_bound({database, std::string(key)});
-  // A stream also has readers without a group, and wakes its clients when it is deleted.
-  if (!is_of_key(at) || is_of_key(std::next(at)) || at->first.type == store::Type::stream ||
-      !shared_.replication().supports(topology::Feature::wait_turns)) {
-    return false;
-  }
-  const auto entry = std::ranges::find(at->second, node, &Entry::node);
-  const std::optional<size_t> front = front_of(at->second);
-  return entry != at->second.end() && !entry->is_skipped() && front &&
-         at->second[*front].node != node;
+  queues_.for_each_of_key({database, std::string(key)}, check);
+  return awaits && count == 1 && shared_.replication().supports(topology::Feature::wait_turns);
 }
 
 void TurnArbiter::send_offers() {
   if (changed_.empty()) return;
   for (const TurnQueue& queue : std::exchange(changed_, {})) {
-    if (const auto found = queues_.find(queue); found != queues_.end()) offer(queue, found->second);
+    if (Entries* const found = queues_.find(queue)) offer(queue, *found);
   }
 }
 
@@ -298,10 +292,10 @@ void TurnArbiter::offer(const TurnQueue& queue, Entries& entries) {
 
 void TurnArbiter::check_offers() {
   for (const TurnQueue& queue : std::exchange(offered_, {})) {
-    const auto found = queues_.find(queue);
-    if (found == queues_.end()) continue;
+    Entries* const found = queues_.find(queue);
+    if (found == nullptr) continue;
     changed_.insert(queue);
-    for (Entry& entry : found->second) {
+    for (Entry& entry : *found) {
       if (!std::exchange(entry.is_offered, false) || ++entry.checks != kOfferChecksMax) continue;
       QUORIS_REACHED("server: a node misses its turn");
       ++places_lost_;
@@ -311,19 +305,17 @@ void TurnArbiter::check_offers() {
 
 void TurnArbiter::age(uint64_t ttl_seconds) {
   ++seconds_;
-  for (auto at = windows_.begin(); at != windows_.end();) {
-    at = at->second.age() ? std::next(at) : windows_.erase(at);
-  }
+  windows_.erase_if([](const TurnQueue&, TurnWindow& window) { return !window.age(); });
   const auto is_expired = [&](const Entry& one) { return seconds_ >= one.renewed + ttl_seconds; };
-  for (auto at = queues_.begin(); at != queues_.end();) {
-    bytes_ -= std::erase_if(at->second, is_expired) * turn_entry_bytes(at->first);
-    at = at->second.empty() ? queues_.erase(at) : std::next(at);
-  }
+  queues_.erase_if([&](const TurnQueue& queue, Entries& entries) {
+    bytes_ -= std::erase_if(entries, is_expired) * turn_entry_bytes(queue);
+    return entries.empty();
+  });
 }
 
 bool TurnArbiter::has_entry(const TurnQueue& queue, NodeNumber node) const {
-  const auto found = queues_.find(queue);
-  return found != queues_.end() && std::ranges::count(found->second, node, &Entry::node) > 0;
+  const Entries* const found = queues_.find(queue);
+  return found != nullptr && std::ranges::count(*found, node, &Entry::node) > 0;
 }
 
 }  // namespace quoris::server

@@ -11,13 +11,13 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
 #include <span>
 #include <string_view>
 #include <vector>
 
+#include "server/routing/key_buckets.h"
 #include "server/routing/turns/demand.h"
 #include "server/routing/turns/protocol.h"
 #include "server/routing/turns/window.h"
@@ -117,8 +117,8 @@ class TurnArbiter {
   Exec& exec_;
   SharedData& shared_;
   const WaitRegistrations& registrations_;
-  std::map<TurnQueue, Entries> queues_;
-  std::map<TurnQueue, TurnWindow> windows_;
+  KeyBuckets<TurnQueue, Entries> queues_;
+  KeyBuckets<TurnQueue, TurnWindow> windows_;
   std::set<TurnQueue> changed_;  // since send_offers()
   std::set<TurnQueue> offered_;  // since check_offers(), which is scheduled if this isn't empty
   Arrival newest_ = kEarliestArrival;
