@@ -1,6 +1,7 @@
 """Scripts across partitions that run for seconds, and the requests that wait behind them. As on
 one Redis they all complete, or get BUSY once a script has passed busy-reply-threshold."""
 
+import select
 import unittest
 
 from support.cluster import DOWN_S, holders
@@ -14,14 +15,16 @@ while now() - began < tonumber(ARGV[1]) do end
 for _, key in ipairs(KEYS) do table.insert(counts, redis.call('INCR', key)) end
 for i = 2, #ARGV do table.insert(counts, redis.call('INCR', ARGV[i])) end
 return counts"""
-ANNOUNCEMENT = "the script runs"
-ANNOUNCED = f"redis.log(redis.LOG_WARNING, '{ANNOUNCEMENT}') {SLOW}"
 ENDLESS = "while true do end"
 
 
 def setUpModule():
     if quoris_is_oracle():
         raise unittest.SkipTest("Redis Cluster has no transactions across slots")
+
+
+def has_reply(client, within_s=0):
+    return bool(select.select([client.socket], [], [], within_s)[0])
 
 
 class LongTransactions(SharedCluster):
@@ -35,8 +38,16 @@ class LongTransactions(SharedCluster):
         self.nodes.wait(lambda: node.info("transactions")["transaction_locked_keys"] != "0",
                         "a key is locked", DOWN_S)
 
-    def wait_announced(self, node):
-        self.nodes.wait(lambda: ANNOUNCEMENT in node.output(), ANNOUNCEMENT, DOWN_S)
+    def wait_running(self, probe):
+        """Until the probe's node stops answering. A script's redis.log appears only at its end."""
+        def is_unanswered():
+            probe.send("PING")
+            if not has_reply(probe, within_s=0.3):
+                return True
+            probe.read()
+            return False
+
+        self.nodes.wait(is_unanswered, "the script runs", DOWN_S)
 
     def wait_blocked(self, node):
         self.nodes.wait(lambda: node.reply("PING").startswith("-BUSY"), "it is blocked", DOWN_S)
@@ -91,12 +102,14 @@ class Waiting(LongTransactions):
         self.assertEqual(counts[-1], [scripts + 1] * 2)
 
     def test_a_slow_vote_does_not_repeat_a_long_script(self):
-        caller = self.begin(self.entrance, ("EVAL", ANNOUNCED, 2, self.a, self.b, 2))
-        self.wait_announced(self.sequencer)
+        aborts, probe = self.counter("aborts"), self.connect(self.sequencer)
+        caller = self.begin(self.entrance, ("EVAL", SLOW, 2, self.a, self.b, 2))
+        self.wait_running(probe)
         self.third.call("FAULT", "DELAY", 300, "TO", self.sequencer.name)
         self.addCleanup(self.third.call, "FAULT", "CLEAR")
+        self.assertFalse(has_reply(probe), "the script ended before the delay began")
         self.assertEqual(caller.read().plain(), [1, 1])
-        self.assertEqual(self.sequencer.output().count(ANNOUNCEMENT), 1)
+        self.assertEqual(self.counter("aborts"), aborts)
 
     def test_a_script_that_outlasts_the_data_links_runs_once(self):
         self.configure("busy-reply-threshold", 0)
@@ -117,11 +130,13 @@ class WaitingInFiveNodes(LongTransactions):
         slow = self.key_at(busy)
         locked = next(key for key in self.names if busy.name not in holders(self.entrance, key))
         transaction, single = self.connect(self.sequencer), self.connect(self.sequencer)
-        caller = self.begin(busy, ("EVAL", ANNOUNCED, 1, slow, 6))
-        self.wait_announced(busy)
+        probe, locked_at = self.connect(busy), self.nodes.primary_of(locked)
+        caller = self.begin(busy, ("EVAL", SLOW, 1, slow, 6))
+        self.wait_running(probe)
         transaction.send("EVAL", SLOW, 2, slow, locked, 0)
-        self.wait_locked(self.nodes.primary_of(locked))
+        self.wait_locked(locked_at)
         single.send("INCRBY", locked, 0)
+        self.assertFalse(has_reply(caller), "the script ended before the requests were sent")
         self.assertEqual(caller.read().plain(), [1])
         self.assertEqual(transaction.read().plain(), [2, 1])
         self.assertIn(single.read().plain(), (0, 1))
