@@ -16,6 +16,7 @@ from support.bare_debian import Machine, Server, Service, run
 from support.harness import QUORIS, ROOT, need_quoris, wait_until
 
 CONFIG = "/etc/quoris/quoris.conf"
+PACKAGING_S = 600  # compressing the debug symbols takes minutes on a busy machine
 FRAME_WITHOUT_LINE = r"quoris::program::Server::run\(\) in "
 FRAME_WITH_LINE = r"quoris::program::Server::run\(\) at \S*src/program/server.cc:\d+"
 
@@ -32,7 +33,8 @@ def products():
     build = os.path.dirname(QUORIS)
     if not os.path.exists(os.path.join(build, "cmake_install.cmake")):
         raise unittest.SkipTest(f"{build} is no build directory")
-    paths = run(os.path.join(ROOT, "scripts/package"), "--build", build).splitlines()[-4:]
+    output = run(os.path.join(ROOT, "scripts/package"), "--build", build, within_s=PACKAGING_S)
+    paths = output.splitlines()[-4:]
     return dict(zip(("debug tarball", "tarball", "debug deb", "deb"), paths))
 
 
