@@ -220,7 +220,7 @@ void UvStream::write(ByteChain&& bytes) {
   }
   if (write_now(bytes) != 0) {
     bytes.clear();
-    fail();
+    fail_write();
     return;
   }
   if (bytes.empty()) {
@@ -260,7 +260,7 @@ void UvStream::start_slice() {
       uv_write(&queue_->request, socket(), slice.buffers.data(), slice.count, &on_slice_done);
   if (status == 0) return;
   delete std::exchange(queue_, nullptr);
-  fail();
+  fail_write();
 }
 
 void UvStream::on_slice_done(uv_write_t* request, int status) {
@@ -275,7 +275,7 @@ void UvStream::on_slice_done(uv_write_t* request, int status) {
 void UvStream::slice_done(int status) {
   if (status != 0) {
     delete std::exchange(queue_, nullptr);
-    fail();
+    fail_write();
     return;
   }
   queue_->chain.consume(std::exchange(queue_->in_flight, 0));
@@ -309,6 +309,12 @@ void UvStream::close_after_write() {
   stop_reading();
   state_ = State::finishing;
   if (queue_ == nullptr) loop_.defer(*this);
+}
+
+void UvStream::fail_write() {
+  if (!reads_after_write_error_ || !reading_) return fail();
+  // Whatever the error was, later writes must fail too, and reading must reach an end.
+  shutdown(descriptor(), SHUT_RDWR);
 }
 
 void UvStream::fail() {

@@ -60,6 +60,9 @@ class UvStream final : public Stream, private Deferred {
   // Starts reading. REQUIRES: called once; `handler` lives as Stream says.
   void attach(StreamHandler& handler);
 
+  // After a failed write, the handler gets the input that has arrived, and only then on_closed().
+  void read_after_write_error() { reads_after_write_error_ = true; }
+
   void write(ByteChain&& bytes) override;
   [[nodiscard]] size_t pending() const override;
   void pause_reading() override;
@@ -108,6 +111,7 @@ class UvStream final : public Stream, private Deferred {
   void slice_done(int status);
   static void on_slice_done(uv_write_t* request, int status);
 
+  void fail_write();
   // The connection is of no use any more: drops what waits, tells the handler behind the turn.
   void fail();
   void discard_unread() const;
@@ -123,6 +127,7 @@ class UvStream final : public Stream, private Deferred {
   bool unix_ = false;
   bool reading_ = false;
   bool paused_ = false;
+  bool reads_after_write_error_ = false;
   bool input_ended_ = false;  // end of the stream, or an error
   bool over_quota_ = false;   // the empty buffer that libuv was given was for fairness
 };

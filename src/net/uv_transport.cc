@@ -228,6 +228,7 @@ void ConnectingStream::connected() {
     return;
   }
   stream_ = std::move(opened).value();
+  if (options_.reads_after_write_error) stream_->read_after_write_error();
   if (paused_) stream_->pause_reading();
   stream_->attach(handler_);
   stream_->write(std::move(waiting_));

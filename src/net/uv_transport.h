@@ -26,6 +26,9 @@ struct ConnectOptions {
   uint64_t connect_ms = kConnectMs;  // per address
   // As the bus's silence on its slowest links: it finds out earlier itself where it can.
   unsigned user_timeout_ms = 10'000;
+  // A server that refuses a request in mid-transfer sends its reason and resets the connection.
+  // Without this, a write that meets the reset first discards that reply.
+  bool reads_after_write_error = false;
 };
 
 class UvTransport final : public Transport {

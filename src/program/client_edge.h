@@ -25,7 +25,8 @@ class StderrSink final : public LogSink {
 class ClientEdge {
  public:
   // REQUIRES: `loop` outlives this.
-  explicit ClientEdge(net::EventLoop& loop) : loop_(loop), timers_(loop), transport_(loop) {}
+  explicit ClientEdge(net::EventLoop& loop)
+      : loop_(loop), timers_(loop), transport_(loop, {.reads_after_write_error = true}) {}
 
   ClientEdge(const ClientEdge&) = delete;
   ClientEdge& operator=(const ClientEdge&) = delete;

@@ -1,6 +1,8 @@
 #include "net/uv_transport.h"
 
 #include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/socket.h>
 
 #include <catch2/catch.hpp>
 #include <string>
@@ -110,6 +112,28 @@ TEST_CASE("transport: connections have no delay and a bound on what is not ackno
   CHECK(option(*caller.stream, TCP_USER_TIMEOUT) == 4321);
   CHECK(option(*session.stream, TCP_NODELAY) == 1);
   CHECK(option(*session.stream, TCP_USER_TIMEOUT) == 7000);
+  caller.stream.reset();
+}
+
+TEST_CASE("transport: the reply before a reset can be read after a failed write", "[net]") {
+  const bool reads = GENERATE(true, false);
+  Edge edge;
+  Caller caller;
+  call(edge, caller, {"127.0.0.1", edge.listen()}, {.reads_after_write_error = reads});
+  Session& session = edge.wait_for_session(0);
+  pump_until(*edge.loop, [&] { return caller.connected == 1; });
+  const linger reset{.l_onoff = 1, .l_linger = 0};
+  REQUIRE(setsockopt(session.stream->descriptor(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset) ==
+          0);
+  session.stream->write(chain_of("too large"));
+  session.stream.reset();
+  pollfd hang_up{.fd = caller.stream->descriptor(), .events = 0, .revents = 0};
+  REQUIRE(poll(&hang_up, 1, 20'000) == 1);
+
+  caller.stream->write(chain_of("the rest"));
+  caller.stream->write(chain_of(" of the request"));
+  pump_until(*edge.loop, [&] { return caller.closed == 1; });
+  CHECK(caller.received == (reads ? "too large" : ""));
   caller.stream.reset();
 }
 
