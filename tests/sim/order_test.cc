@@ -59,7 +59,8 @@ TEST_CASE("order: each scenario reports a planted bug", "[sim]") {
   INFO(bug);
   SimOptions options = three_nodes_with(scenario, "slow_link,cut_pair,lossy_link");
   options.plant = bug;
-  CHECK(seed_that_finds(options, {.checker = scenario}, {.count = 100}));
+  // About one seed in 60 finds the bug with the uncertain write.
+  CHECK(seed_that_finds(options, {.checker = scenario}, {.count = 300}));
 }
 
 SimOptions local_reads() {

@@ -18,6 +18,8 @@
 
 #include "base/fault_point.h"
 #include "base/text.h"
+#include "cluster/data/request_faults.h"
+#include "cluster/data/transport/peers.h"
 #include "cluster/topology/slot.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
 
@@ -282,13 +284,21 @@ class WriteRanks final : public TransactionScenario {
   std::array<Reader, 4> readers_;
 };
 
+// Only a write that times out in transit can be overtaken after its -UNCERTAIN reply.
+void configure_write_ranks(SimRng& rng, SimOptions& options) {
+  configure_transactions(rng, options);
+  if (rng.chance(600)) return;
+  options.favoured_fault_points.push_back(data::kLateWritePoint);
+  options.favoured_fault_points.push_back(data::kLateFramesPoint);
+}
+
 }  // namespace
 
 extern constexpr ScenarioRow kWriteRanksScenario = {
     .name = "write-ranks",
     .help = "whoever sees a job, a released lock or a message also sees the writes sent before it",
     .permille = 80,
-    .configure = &configure_transactions,
+    .configure = &configure_write_ranks,
     .make = &make_scenario<WriteRanks>};
 
 }  // namespace quoris::sim
