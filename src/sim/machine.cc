@@ -61,6 +61,9 @@ Machine::Machine(World& world, Options options)
       loop_(world.queue(), clock_),
       disk_(timers_),
       host_(world.network().add_host(options_.address, loop_)) {
+  facts_.on_cpu_clock = [this] {
+    for (Observer* observer : world_.observers()) observer->on_cpu_clock(*this);
+  };
   clock_.set_cost_of_look(kCostOfLookUs);
   facts_.more_heap_bytes = [this] {
     return life_ && life_->node ? modeled_heap_bytes(*life_->node) : 0;

@@ -86,6 +86,9 @@ class Observer {
 
   virtual void on_node_log(Machine& /*machine*/, LogLevel /*level*/, std::string_view /*line*/) {}
 
+  // The node reads its CPU time, for example in a script's os.clock().
+  virtual void on_cpu_clock(Machine& /*machine*/) {}
+
   virtual void on_operation(const Operation& /*operation*/) {}
 
   virtual void on_client_reply(const ReplyEvent& /*reply*/) {}

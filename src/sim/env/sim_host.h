@@ -14,7 +14,10 @@ class SimHost final : public Host {
 
   [[nodiscard]] uint64_t resident_bytes() override { return 10'000'000; }
 
-  [[nodiscard]] CpuUsage cpu_usage() override { return {}; }
+  [[nodiscard]] CpuUsage cpu_usage() override {
+    if (on_cpu_clock) on_cpu_clock();
+    return {};
+  }
 
   [[nodiscard]] AllocatorStats allocator_stats() override { return allocator; }
 
@@ -31,6 +34,7 @@ class SimHost final : public Host {
   uint64_t heap_bytes = 1'000'000;
   // Simulated nodes share one real heap, so a node's own is computed (sim/heap_model.h).
   std::function<uint64_t()> more_heap_bytes;
+  std::function<void()> on_cpu_clock;
   AllocatorStats allocator;
   Relocator* mover = nullptr;
   int purges = 0;

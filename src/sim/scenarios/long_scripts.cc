@@ -73,12 +73,12 @@ class LongScripts final : public Scenario {
 
   // Transactions lock this key, and plain commands wait for it.
   static constexpr const char* kHotKey = "hot";
-  // Simulated time stands still in Lua, so the script logs how long its node is to be held. It
-  // increments the key in ARGV[1], which it may or may not have declared.
-  static constexpr std::string_view kHoldPrefix = "hold this node for ";
+  // Simulated time stands still in Lua, so a slow script calls os.clock() to have its node held.
+  // Unlike a log line, that call shows in every run, and before the commit. The script increments
+  // the key in ARGV[1], which it may or may not have declared.
   static constexpr const char* kTransaction =
-      "redis.call('INCR', ARGV[1]) redis.call('INCR', KEYS[1]) "
-      "redis.log(redis.LOG_NOTICE, ARGV[2])";
+      "if ARGV[2] == 'slow' then os.clock() end "
+      "redis.call('INCR', ARGV[1]) redis.call('INCR', KEYS[1])";
 
   struct Write {
     Outcome outcome = Outcome::unknown;
@@ -93,11 +93,9 @@ class LongScripts final : public Scenario {
     failed_us_ = std::min(failed_us_, world().now_us());
   }
 
-  void on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) override {
-    const size_t at = line.find(kHoldPrefix);
-    if (at == std::string_view::npos) return;
+  void on_cpu_clock(Machine& machine) override {
     QUORIS_REACHED("sim: a script across partitions holds its node");
-    hold(machine, std::stoull(std::string(line.substr(at + kHoldPrefix.size()))));
+    hold(machine, rng_.below(kScriptMaxUs / 2));
   }
 
   void hold(Machine& machine, uint64_t for_us) {
@@ -146,10 +144,9 @@ class LongScripts final : public Scenario {
     const size_t index = writes_.size();
     writes_.push_back({.is_transaction = true});
     const std::string key = key_of(index);
-    const uint64_t runs_us = client.rng().chance(50) ? client.rng().below(kScriptMaxUs / 2) : 0;
-    const std::string hold = runs_us == 0 ? "" : fmt::format("{}{}", kHoldPrefix, runs_us);
-    const Words declared = {"EVAL", kTransaction, "2", kHotKey, key, key, hold};
-    const Words undeclared = {"EVAL", kTransaction, "1", kHotKey, key, hold};
+    const char* const speed = client.rng().chance(50) ? "slow" : "fast";
+    const Words declared = {"EVAL", kTransaction, "2", kHotKey, key, key, speed};
+    const Words undeclared = {"EVAL", kTransaction, "1", kHotKey, key, speed};
     const auto done = [this, &client, index](const Replies& replies) {
       note(index, replies[0]);
       write_later(client);
