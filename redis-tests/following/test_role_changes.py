@@ -183,6 +183,19 @@ class Standalone(TwoSites):
 class OnePartition(Standalone):
     NODES = 3
 
+    def test_an_abort_that_races_the_seal_is_shown_as_the_reason(self):
+        site, target = self.site(), self.node()
+        self.link(site, [target])
+        self.freeze(target)
+        for attempt in range(60):
+            call(site[0], "FAILOVER")
+            with site[-1].client() as client:
+                for _ in range(5 * attempt):  # moves the abort across the first milliseconds
+                    client.call("PING")
+                wait_until(lambda: not client.ask("FAILOVER", "ABORT").is_error, "it is aborted")
+            await_field(site[0], "master_failover_state", "no-failover")
+            self.assertEqual(info_of(site[0])["master_failover_problem"], "FAILOVER ABORT was sent")
+
     def test_it_is_refused_while_a_node_is_down(self):
         site, target = self.site(), self.node()
         self.link(site[:1], [target])

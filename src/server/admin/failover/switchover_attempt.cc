@@ -127,6 +127,12 @@ void SwitchoverAttempt::enter(Switchover phase, Stage next, Begun done) {
         if (done) done(error);
         SwitchoverAttempt* const attempt = self.get();
         if (attempt == nullptr) return;
+        if (next == Stage::sealing && result.kind == member::ProposalResult::Kind::refused &&
+            result.why == topology::Refusal::late) {
+          // An abort came first. check() reports its reason once this node has that map.
+          attempt->stage_ = Stage::drained;
+          return;
+        }
         attempt->stage_ = next;
         attempt->is_in_map_ = true;
         if (!is_applied) attempt->outcome_ = error;
