@@ -10,6 +10,7 @@ from support.fixtures.replicaof import info_of
 from support.fixtures.saving import LOG
 from support.fixtures.tools import ToolTest, url
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs
+from support.generators.random_collections import Command
 from support.generators.random_writes import COPY_BY_RESTORE, Features, RandomWrites
 from support.harness import wait_until
 from support.peers import newest
@@ -25,6 +26,13 @@ def is_serving(node):
         return call(node, "DBSIZE") >= 0
     except (OSError, Closed, Refused):
         return False
+
+
+class AsyncFlushWrites(RandomWrites):
+    """Redis 8 asks for a full sync if it loses any source during a synchronous flush."""
+
+    def flush(self):
+        return Command([super().flush().words[0], b"ASYNC"])
 
 
 class AllWritesTest(FollowingTest, ToolTest):
@@ -69,9 +77,11 @@ class EachShape:
         for features in Features:
             for number in range(ROUNDS):
                 victim = victims[features % len(victims)] if number == 0 else None
-                self.run_round(source, RandomWrites(rng, features).commands(COMMANDS), victim)
+                writes = (AsyncFlushWrites if victim else RandomWrites)(rng, features)
+                self.run_round(source, writes.commands(COMMANDS), victim)
                 self.verify(source, followers)
-            self.assertEqual(full_syncs([source]), 0 if source in victims else len(Features))
+            self.assertEqual(full_syncs([source]), 0 if source in victims else len(Features),
+                             "\n".join(server.output() for server in (source, *followers)))
             unportable = int(info_of(source)["repl_unportable_commands"])
             self.assertEqual(unportable > 0, features > Features.REDIS_7)
             oldest = min(followers, key=followers.get)
