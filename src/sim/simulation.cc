@@ -213,7 +213,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       time_(world_),
       registers_(world_, losses_, {.policy = options.appendfsync, .time = &time_}),
       order_(world_),
-      progress_(world_, faults_.disturbances(), options.has_fault_points),
+      progress_(world_, faults_.disturbances(), fault_points_.hits()),
       convergence_(world_),
       raft_(world_),
       maps_(world_),
@@ -223,9 +223,8 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
       replication_(world_, losses_),
       commits_(world_, losses_, replication_),
       copies_(world_),
-      availability_(world_, faults_.disturbances()),
-      service_(world_, faults_.disturbances(),
-               options.has_fault_points ? options.quiet_at_us() : 0),
+      availability_(world_, faults_.disturbances(), fault_points_.hits()),
+      service_(world_, faults_.disturbances(), fault_points_.hits()),
       stamps_(world_, losses_, options.appendfsync),
       hints_(world_),
       tombstones_(world_),
@@ -257,13 +256,8 @@ void Run::add_checkers() {
   }
   if (options_.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
-    checkers_.insert(checkers_.end(), {&hints_, &tombstones_, &commits_, &service_});
-    // Fault points refuse requests at any time.
-    if (options_.has_fault_points) {
-      world_.note_excuse(Excuse::availability_fault_points);
-    } else {
-      checkers_.push_back(&availability_);
-    }
+    checkers_.insert(checkers_.end(),
+                     {&hints_, &tombstones_, &commits_, &service_, &availability_});
     if (options_.upgrade_from != nullptr) checkers_.push_back(&releases_);
     if (options_.split != SplitMode::no) checkers_.push_back(&split_);
     workload_.set_tagged();

@@ -197,7 +197,8 @@ TEST_CASE("cluster: a newcomer may be kept out only while its own clock is wrong
   Bench bench(3);
   bench.run(10 * kUsPerSecond);
   bench.world.machine(wrong).clock().jump_wall_us(2'000'000);
-  ProgressChecker progress(bench.world, bench.faults.disturbances(), false);
+  const FaultPointHits hits(bench.world);
+  ProgressChecker progress(bench.world, bench.faults.disturbances(), hits);
   const auto refuse = [&](std::string error) {
     static_cast<Observer&>(progress).on_operation({.node = 2,
                                                    .command = "GET",
@@ -305,7 +306,8 @@ TEST_CASE("cluster: what was done had a majority, also when nobody can say who h
                 .node = 0,
                 .at_us = 4 * kUsPerSecond,
                 .lasts_us = 2 * kUsPerSecond}});
-  AvailabilityChecker availability(bench.world, bench.faults.disturbances());
+  const FaultPointHits hits(bench.world);
+  AvailabilityChecker availability(bench.world, bench.faults.disturbances(), hits);
   bench.run(5 * kUsPerSecond);
   REQUIRE(bench.faults.disturbances().parts(bench.world.now_us()).empty());
   const auto end = [&](Outcome outcome) {

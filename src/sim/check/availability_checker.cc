@@ -18,12 +18,22 @@ std::optional<Excuse> AvailabilityChecker::find_excuse(const Operation& operatio
   if (operation.outcome != Outcome::ok && !has_majority(operation)) {
     return Excuse::availability_no_majority;
   }
-  // A newcomer that was not let in yet is no part of the cluster.
-  if (operation.error == "LOADING") return Excuse::availability_loading;
+  if (operation.outcome == Outcome::ok) return std::nullopt;
+  // A newcomer is no part of the cluster yet, and does not know whether it has numbered databases.
+  if ((operation.error == "LOADING" || operation.error == "TRYAGAIN") &&
+      operation.invoked_us <= joined_us_[operation.node]) {
+    return Excuse::availability_newcomer;
+  }
   if (operation.error == "OOM") return Excuse::availability_oom;
-  // The first write to a numbered database waits until the node has met every member.
-  if (operation.error == "TRYAGAIN") return Excuse::availability_try_again;
+  if (hits_.explains(reply_event_of(operation))) return Excuse::availability_fault_point;
   return std::nullopt;
+}
+
+void AvailabilityChecker::on_turn(Machine& machine) {
+  const bool has_joined =
+      machine.control() != nullptr && member_of(machine, machine.control()->map()) != nullptr;
+  uint64_t& joined_us = joined_us_[machine.index()];
+  joined_us = has_joined ? std::min(joined_us, world().now_us()) : UINT64_MAX;
 }
 
 void AvailabilityChecker::on_operation(const Operation& operation) {

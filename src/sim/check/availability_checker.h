@@ -7,9 +7,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 
 #include "sim/faults/disturbances.h"
 #include "sim/observer.h"
+#include "sim/search/fault_point_hits.h"
 
 namespace quoris::sim {
 
@@ -19,8 +21,8 @@ class AvailabilityChecker final : public Checker {
   // Fewer say nothing.
   static constexpr uint64_t kOperationsMin = 50;
 
-  AvailabilityChecker(World& world, const Disturbances& disturbances)
-      : Checker(world), disturbances_(disturbances) {}
+  AvailabilityChecker(World& world, const Disturbances& disturbances, const FaultPointHits& hits)
+      : Checker(world), disturbances_(disturbances), hits_(hits) {}
 
   [[nodiscard]] std::string_view name() const override { return "availability"; }
 
@@ -31,12 +33,15 @@ class AvailabilityChecker final : public Checker {
 
  private:
   void on_operation(const Operation& operation) override;
+  void on_turn(Machine& machine) override;
   void on_end() override;
 
   [[nodiscard]] std::optional<Excuse> find_excuse(const Operation& operation);
   [[nodiscard]] bool has_majority(const Operation& operation);
 
   const Disturbances& disturbances_;
+  const FaultPointHits& hits_;
+  std::map<size_t, uint64_t> joined_us_;  // by machine; UINT64_MAX while it waits to join
   uint64_t asked_ = 0;
   uint64_t done_ = 0;
   ExcuseCounts excused_;  // failures that the success rate leaves out

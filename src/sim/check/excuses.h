@@ -14,12 +14,11 @@ namespace quoris::sim {
 
 // clang-format off
 #define QUORIS_EXCUSES(X) \
-  X(availability_fault_points, "availability: the run has fault points (skipped)") \
+  X(availability_fault_point, "availability: a fault point has hit the request") \
   X(availability_no_majority, "availability: no majority was surely reachable") \
   X(availability_forming, "availability: the cluster was forming") \
-  X(availability_loading, "availability: -LOADING") \
+  X(availability_newcomer, "availability: the node was waiting to join") \
   X(availability_oom, "availability: -OOM") \
-  X(availability_try_again, "availability: -TRYAGAIN") \
   X(cluster_no_majority, "cluster: no leader, and no healthy majority (skipped)") \
   X(cluster_member_fault, "cluster: a member is down after a fault (skipped)") \
   X(cluster_member_clock, "cluster: a member may lack the time (skipped)") \
@@ -55,10 +54,9 @@ namespace quoris::sim {
   X(progress_own_node, "progress: a fault at the client's node") \
   X(progress_network, "progress: a network fault") \
   X(progress_other_node, "progress: a fault at another node") \
-  X(progress_fault_point, "progress: fault points were firing") \
+  X(progress_fault_point, "progress: a fault point has hit the request") \
   X(progress_forming, "progress: the cluster was forming") \
   X(progress_first_second, "progress: a refusal in the first second") \
-  X(progress_late_fault_point, "progress: sent before the fault points ended") \
   X(progress_resync_at_all, "progress: ALL waits for a resync") \
   X(progress_slow_resync, "progress: resyncs run in tiny slices") \
   X(progress_retransmission, "progress: a link waits to retransmit") \
@@ -80,6 +78,7 @@ namespace quoris::sim {
   X(replication_second_cluster, "replication: a second cluster exists (skipped)") \
   X(scenario_has_faults, "scenarios: a fault-free scenario was given faults") \
   X(second_founder_unreachable, "second-founder: no member reached it (skipped)") \
+  X(service_fault_point, "service: a fault point has hit the request") \
   X(service_not_calm, "service: the cluster is not calm") \
   X(service_blocking, "service: the command blocks on purpose") \
   X(service_long_wait, "service: the client allows long waits") \

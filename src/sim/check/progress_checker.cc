@@ -32,12 +32,11 @@ std::optional<Excuse> ProgressChecker::find_excuse(const Operation& operation) {
   if (needs_peers) {
     if (const std::optional<Excuse> fault = find_fault(from_us, to_us)) return fault;
   }
-  if (has_fault_points_ && !is_quiet_) return Excuse::progress_fault_point;
   if (from_us < world().forming_until_us()) return Excuse::progress_forming;
   if (world().is_cluster() && operation.outcome == Outcome::refused && to_us < kFoundingUs) {
     return Excuse::progress_first_second;
   }
-  if (has_fault_points_ && from_us < quiet_from_us_) return Excuse::progress_late_fault_point;
+  if (has_failed && hits_.explains(reply_event_of(operation))) return Excuse::progress_fault_point;
   // ALL waits until a lost replica is replaced, and any level may wait for a resync that the
   // simulator has slowed down. CopiesChecker bounds that time.
   if (has_failed && from_us < all_in_sync_from_us_) {
@@ -89,11 +88,6 @@ void ProgressChecker::on_operation(const Operation& operation) {
                   "node {} to {}, asked at {} us: {} ({})",
                   operation.ended_us, operation.client, operation.node + 1, operation.command,
                   operation.invoked_us, name_of(operation.outcome), operation.error));
-}
-
-void ProgressChecker::on_quiet() {
-  is_quiet_ = true;
-  quiet_from_us_ = world().now_us();
 }
 
 void ProgressChecker::on_turn(Machine& /*machine*/) {

@@ -5,6 +5,7 @@
 
 #include "sim/faults/disturbances.h"
 #include "sim/observer.h"
+#include "sim/search/fault_point_hits.h"
 
 namespace quoris::sim {
 
@@ -16,9 +17,8 @@ class ProgressChecker final : public Checker {
   // Fewer say nothing.
   static constexpr uint64_t kOperationsMin = 50;
 
-  // Fault points may refuse any request until the faults end.
-  ProgressChecker(World& world, const Disturbances& disturbances, bool has_fault_points)
-      : Checker(world), disturbances_(disturbances), has_fault_points_(has_fault_points) {}
+  ProgressChecker(World& world, const Disturbances& disturbances, const FaultPointHits& hits)
+      : Checker(world), disturbances_(disturbances), hits_(hits) {}
 
   [[nodiscard]] std::string_view name() const override { return "progress"; }
 
@@ -32,7 +32,7 @@ class ProgressChecker final : public Checker {
   void on_process(Machine& machine, ProcessEvent event) override;
   void on_node_log(Machine& machine, LogLevel level, std::string_view line) override;
 
-  void on_quiet() override;
+  void on_quiet() override { is_quiet_ = true; }
 
   void on_end() override;
 
@@ -41,13 +41,12 @@ class ProgressChecker final : public Checker {
   void note_excused(Excuse reason);
 
   const Disturbances& disturbances_;
-  bool has_fault_points_;
+  const FaultPointHits& hits_;
   uint64_t promised_ = 0;
   uint64_t kept_ = 0;
   uint64_t kept_in_quiet_ = 0;
   ExcuseCounts excused_;  // failures before the faults ended
   bool is_quiet_ = false;
-  uint64_t quiet_from_us_ = 0;
   uint64_t next_look_us_ = 0;
   uint64_t all_in_sync_from_us_ = 0;  // since the faults ended
 };

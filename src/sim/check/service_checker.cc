@@ -52,7 +52,7 @@ bool has_outrun_tiny_backlog(World& world) {
 }
 
 void ServiceChecker::note_fault() {
-  faulty_until_us_ = std::max(faulty_until_us_, world().now_us());
+  faulty_until_us_ = world().now_us();
   calm_since_us_ = kNever;
 }
 
@@ -98,8 +98,8 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
   const uint64_t waited_us = now_us - std::max(reply.awaited_since_us, calm_since_us_);
   const bool is_full_sync = reply.error == command::errors::kCopyingSource ||
                             reply.error == server::kPromotionWhileLoading;
-  const bool awaits_resync = reply.sent_us < outrun_until_us_ &&
-                             reply.error.find("ALL needs every replica") != std::string_view::npos;
+  const bool awaits_resync =
+      reply.sent_us < outrun_until_us_ && reply.is_at_all && reply.error.starts_with("UNAVAILABLE");
   const bool has_failed = is_outage &&
                           !excuse_if(reply.sent_us < calm_since_us_, Excuse::service_not_calm) &&
                           !excuse_if(is_full_sync, Excuse::service_replicaof) &&
@@ -109,6 +109,7 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
     if (may_block(reply.command)) return excuse(Excuse::service_blocking);
     if (reply.may_wait) return excuse(Excuse::service_long_wait);
   }
+  if (hits_.explains(reply)) return excuse(Excuse::service_fault_point);
   complain(fmt::format("{} us: {}: {} at node {} gets '{}' after {} us; calm since {} us", now_us,
                        has_failed ? "an error without a fault" : "starvation", reply.command,
                        reply.node + 1, reply.error.empty() ? "its reply" : reply.error, waited_us,
@@ -116,11 +117,7 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
 }
 
 void ServiceChecker::on_operation(const Operation& operation) {
-  on_client_reply({.node = operation.node,
-                   .command = operation.command,
-                   .error = operation.error,
-                   .sent_us = operation.invoked_us,
-                   .awaited_since_us = operation.invoked_us});
+  on_client_reply(reply_event_of(operation));
 }
 
 }  // namespace quoris::sim

@@ -4,7 +4,8 @@
 // The cluster becomes calm when every fault's grace period has ended and all replicas are in sync.
 // It stays calm until the next fault. So nothing that the cluster does by itself, such as an
 // election or a primary transfer, excuses an error, and neither does the load of other clients.
-// The exception is a refused write at ALL during a resync that a tiny backlog causes.
+// The exceptions are a request that a fault point has hit, and a refused write at ALL during a
+// resync that a tiny backlog causes.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 
 #include "sim/faults/disturbances.h"
 #include "sim/observer.h"
+#include "sim/search/fault_point_hits.h"
 
 namespace quoris::sim {
 
@@ -24,9 +26,8 @@ class ServiceChecker final : public Checker {
   // The longest wait for a connection's next reply, unless the command blocks on purpose.
   static constexpr uint64_t kWaitMaxUs = 2'000'000;
 
-  // Fault points may refuse any request until `fault_points_until_us`.
-  ServiceChecker(World& world, const Disturbances& disturbances, uint64_t fault_points_until_us)
-      : Checker(world), disturbances_(disturbances), faulty_until_us_(fault_points_until_us) {}
+  ServiceChecker(World& world, const Disturbances& disturbances, const FaultPointHits& hits)
+      : Checker(world), disturbances_(disturbances), hits_(hits) {}
 
   [[nodiscard]] std::string_view name() const override { return "service"; }
 
@@ -43,7 +44,9 @@ class ServiceChecker final : public Checker {
   [[nodiscard]] bool is_disturbed();
 
   const Disturbances& disturbances_;
-  uint64_t faulty_until_us_;  // the end of the last fault that Disturbances may not know; 0: none
+  const FaultPointHits& hits_;
+  uint64_t faulty_until_us_ =
+      0;  // the end of the last fault that Disturbances may not know; 0: none
   uint64_t calm_since_us_ = kNever;
   uint64_t next_check_us_ = 0;
   uint64_t outrun_until_us_ = 0;  // the end of the last resync that a tiny backlog caused

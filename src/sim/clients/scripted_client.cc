@@ -160,7 +160,8 @@ void ScriptedClient::report(std::string_view error) {
                          .error = error,
                          .sent_us = open.sent_us,
                          .awaited_since_us = std::max(open.sent_us, progress_us_),
-                         .may_wait = may_wait_};
+                         .may_wait = may_wait_,
+                         .is_at_all = error.find("ALL needs every") != std::string_view::npos};
   progress_us_ = world_.now_us();
   for (Observer* observer : world_.observers()) observer->on_client_reply(event);
 }

@@ -13,6 +13,7 @@
 #include "base/fault_point.h"
 #include "sim/env/sim_env.h"
 #include "sim/observer.h"
+#include "sim/search/fault_point_hits.h"
 
 namespace quoris::sim {
 
@@ -35,6 +36,8 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
   // How often each rare branch was reached and each fault point fired.
   [[nodiscard]] const std::map<std::string_view, uint64_t>& reached() const { return reached_; }
 
+  [[nodiscard]] const FaultPointHits& hits() const { return hits_; }
+
  private:
   struct Point {
     SimRng rng;
@@ -42,6 +45,8 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
   };
 
   void on_quiet() override { is_quiet_ = true; }
+
+  void on_turn(Machine& /*machine*/) override { hits_.watch_resyncs(); }
 
   [[nodiscard]] Point& point(std::string_view name);
 
@@ -51,6 +56,7 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
   FaultPoints* before_;
   std::map<std::string_view, Point> points_;
   std::map<std::string_view, uint64_t> reached_;
+  FaultPointHits hits_{world()};
 };
 
 }  // namespace quoris::sim

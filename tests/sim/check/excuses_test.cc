@@ -24,7 +24,8 @@ struct Bench {
 
   World world{World::Options()};
   Disturbances disturbances{1};
-  ProgressChecker checker{world, disturbances, false};
+  FaultPointHits hits{world};
+  ProgressChecker checker{world, disturbances, hits};
   Observer& observer = checker;
 };
 
@@ -48,6 +49,37 @@ TEST_CASE("excuses: failures count only if the success rate would not allow them
   };
   CHECK(counts_after(5).empty());
   CHECK(counts_after(6) == ExcuseCounts{{Excuse::progress_own_node, 6}});
+}
+
+TEST_CASE("excuses: a fault point excuses only what it can have hit", "[sim]") {
+  Bench bench;
+  const auto fire = [&bench](std::string_view point) {
+    bench.world.note_turn(&bench.world.machine(0));
+    bench.hits.note_fired(point);
+  };
+  const ReplyEvent uncertain{.command = "SET", .error = "UNCERTAIN"};
+  const ReplyEvent at_all{.command = "SET", .error = "UNAVAILABLE", .is_at_all = true};
+
+  fire("data: a batch is cut short");
+  fire("member: a primary hands over without need");
+  CHECK_FALSE(bench.hits.explains(uncertain));
+  CHECK_FALSE(bench.hits.explains(at_all));
+
+  fire("data: a replica drops out of sync");
+  CHECK(bench.hits.explains(at_all));
+  CHECK_FALSE(bench.hits.explains({.command = "SET", .error = "UNAVAILABLE"}));
+  CHECK_FALSE(bench.hits.explains(uncertain));
+
+  fire("data: a write outlasts its timeout");
+  CHECK(bench.hits.explains(uncertain));
+  CHECK_FALSE(bench.hits.explains({.node = 1, .command = "SET", .error = "UNCERTAIN"}));
+  CHECK_FALSE(bench.hits.explains({.command = "SET", .error = "LOADING"}));
+
+  bench.world.queue().run_until(Bench::kCalmUs);
+  for (ReplyEvent later : {uncertain, at_all}) {
+    later.sent_us = Bench::kCalmUs;
+    CHECK_FALSE(bench.hits.explains(later));
+  }
 }
 
 }  // namespace
