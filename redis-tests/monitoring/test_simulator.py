@@ -80,7 +80,7 @@ class FixedSeeds(unittest.TestCase):
 
 
 class Search(unittest.TestCase):
-    def test_it_sums_every_excuse_over_its_seeds(self) -> None:
+    def test_it_sums_every_excuse_and_lists_the_marks_that_it_missed(self) -> None:
         options = ("--nodes", "1", "--time", "10s", "--faults", "kill", "--scenario", "none")
         with tempfile.TemporaryDirectory() as failures:
             output = subprocess.check_output(
@@ -93,6 +93,13 @@ class Search(unittest.TestCase):
                               re.findall(r"\nexcuse +(\d+) (.*)", expected))
         self.assertRegex(output, r" 0 seeds excused +0 times by progress: a network fault")
         self.assertRegex(output, r"[1-9]\d* seeds excused +[1-9]\d* times by service: the cluster")
+        missed = set(re.findall(r"never reached: (.*)", output))
+        # A single node has no replica: a fault point by its name and by a constant, and a branch.
+        self.assertLessEqual({"data: a replica drops out of sync", "data: a move is slow",
+                              "data: a change waits for the installation of a resync"}, missed)
+        reached = set(re.findall(r"seeds reached (.*)", output))
+        self.assertTrue(reached)
+        self.assertFalse(reached & missed)
 
 
 class ShowTest(unittest.TestCase):
