@@ -1,5 +1,6 @@
 // The search: what the seed draws, what options fix, and what the invariants find.
 #include <catch2/catch.hpp>
+#include <map>
 #include <set>
 #include <string>
 
@@ -75,6 +76,39 @@ TEST_CASE("search: a third of the seeds draw an exclusive scenario, and each is 
     INFO(row->name);
     CHECK(names.contains(std::string(row->name)) == (row->permille > 0));
   }
+}
+
+TEST_CASE("search: the shipped shapes meet the scenarios, upgrades and splits", "[sim]") {
+  const SimOptions asked = parse_sim_options({}).value();
+  std::map<std::string, size_t> unsplit;
+  std::map<std::string, size_t> sharded;
+  for (uint64_t seed = 1; seed <= 4'000; ++seed) {
+    const SimOptions drawn = draw_options(asked, seed);
+    const bool is_unsplit = drawn.partitions == 1 || drawn.split == SplitMode::never;
+    if (drawn.replication_factor != 3 || (!is_unsplit && drawn.partitions != 512)) continue;
+    auto& counts = is_unsplit ? unsplit : sharded;
+    ++counts[std::to_string(drawn.nodes) + " nodes"];
+    for (const std::string& name : drawn.scenarios) ++counts[name];
+    if (drawn.upgrade_from != nullptr) ++counts["upgrade"];
+    if (drawn.split == SplitMode::automatic) ++counts["split"];
+  }
+  CHECK(unsplit["3 nodes"] > 800);
+  CHECK(unsplit["4 nodes"] > 500);
+  for (const char* name : {"upgrade", "platform", "standby", "overload", "local-reads", "swaps"}) {
+    INFO(name);
+    CHECK(unsplit[name] > 0);
+  }
+  for (const char* name : {"3 nodes", "5 nodes", "upgrade", "split", "transaction-lists"}) {
+    INFO(name);
+    CHECK(sharded[name] > 0);
+  }
+}
+
+TEST_CASE("search: a swap that was acknowledged and skipped is found", "[sim]") {
+  check_fails_only_with({{"store: a swap of large databases is skipped"}},
+                        options_of({"--shared", "--time", "10s", "--partitions", "2", "--faults",
+                                    "kill", "--clients", "1", "--scenario", "swaps"}),
+                        {.checker = "swaps", .words = "the same database"});
 }
 
 TEST_CASE("search: an option fixes its own dimension and leaves the other draws", "[sim]") {

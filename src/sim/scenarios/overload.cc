@@ -268,7 +268,8 @@ extern constexpr ScenarioRow kFullNodeScenario = {
           if (!options.is_given("nodes")) options.nodes = options.replication_factor + size_t{2};
         },
     .make = &make_scenario<FullNodeScenario>,
-    .allows_split = false};
+    .allows_split = false,
+    .needs_larger_cluster = true};
 
 extern constexpr ScenarioRow kLargeRenamesScenario = {
     .name = "large-renames",
@@ -283,6 +284,7 @@ extern constexpr ScenarioRow kLargeRenamesScenario = {
           options.settings.emplace_back("maxmemory-policy", "allkeys-lru");
         },
     .make = &make_scenario<LargeRenamesScenario>,
-    .allows_split = false};
+    .allows_split = false,
+    .needs_larger_cluster = true};
 
 }  // namespace quoris::sim

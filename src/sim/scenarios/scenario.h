@@ -76,6 +76,8 @@ struct ScenarioRow {
   // It copies and destroys machines, which the run's other checkers can't follow. So it alone plays
   // faults and judges, and the run lasts until it is idle.
   bool owns_machines = false;
+  // It needs several partitions or more than four nodes.
+  bool needs_larger_cluster = false;
 };
 
 [[nodiscard]] std::span<const ScenarioRow* const> scenario_rows();

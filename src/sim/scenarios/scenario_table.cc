@@ -75,6 +75,7 @@ extern const ScenarioRow kStrangerScenario;
 extern const ScenarioRow kStreamsScenario;
 extern const ScenarioRow kStrictOrderScenario;
 extern const ScenarioRow kStuckClientsScenario;
+extern const ScenarioRow kSwapsScenario;
 extern const ScenarioRow kTransactionGroupsScenario;
 extern const ScenarioRow kTransactionListsScenario;
 extern const ScenarioRow kTransactionMemoryScenario;
@@ -163,6 +164,7 @@ constexpr std::array kScenarioRows = {
     &kStreamsScenario,               //
     &kStrictOrderScenario,           //
     &kStuckClientsScenario,          //
+    &kSwapsScenario,                 //
     &kTransactionGroupsScenario,     //
     &kTransactionListsScenario,      //
     &kTransactionMemoryScenario,     //

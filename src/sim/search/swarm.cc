@@ -17,6 +17,9 @@ namespace quoris::sim {
 
 namespace {
 
+// The only number of partitions that a real split produces.
+constexpr uint16_t kShippedPartitions = 512;
+
 // Draws one of the values; the second member of each pair is its weight.
 template <class T>
 T pick(SimRng rng, std::initializer_list<std::pair<T, uint64_t>> choices) {
@@ -41,6 +44,7 @@ class Swarm {
   Swarm(SimOptions& options, uint64_t seed) : options_(options), seed_(seed) {}
 
   void draw_cluster();
+  void draw_shape();
   void draw_environment();
   void draw_settings();
   void draw_faults();
@@ -55,6 +59,8 @@ class Swarm {
   void configure_split();
 
  private:
+  enum class Shape : uint8_t { any, unsplit, sharded };
+
   [[nodiscard]] bool draw_platform();
 
   [[nodiscard]] SimRng rng(std::string_view dimension) const {
@@ -65,6 +71,7 @@ class Swarm {
 
   SimOptions& options_;
   uint64_t seed_;
+  Shape shape_ = Shape::any;
 };
 
 // Small clusters with few partitions run fastest and meet the most races per second of CPU.
@@ -96,6 +103,34 @@ void Swarm::draw_cluster() {
         {{AppendFsync::always, 45}, {AppendFsync::everysec, 45}, {AppendFsync::no, 10}});
   }
   if (is_open("time")) options_.time_us = rng("time").between(15, 30) * kUsPerSecond;
+}
+
+// The clusters that users run: three nodes with one partition, with or without a spare, and the
+// result of a split. The weights give the first a third of the search's CPU time, and the second a
+// fifth; scripts/search prints both shares. Scenarios take the shape as given.
+void Swarm::draw_shape() {
+  for (const char* option : {"nodes", "replication-factor", "partitions", "split", "scenario"}) {
+    if (!is_open(option)) return;
+  }
+  shape_ =
+      pick<Shape>(rng("shape"), {{Shape::unsplit, 480}, {Shape::sharded, 40}, {Shape::any, 480}});
+  const auto is_larger = [](const std::string& name) {
+    return find_scenario(name)->needs_larger_cluster;
+  };
+  if (shape_ == Shape::unsplit && std::ranges::any_of(options_.scenarios, is_larger)) {
+    shape_ = Shape::any;
+  }
+  if (shape_ == Shape::any) return;
+  options_.given.insert({"replication-factor", "partitions"});
+  options_.replication_factor = topology::kReplicationFactorDefault;
+  if (shape_ == Shape::sharded) {
+    options_.nodes = std::clamp<size_t>(options_.nodes, 3, 6);
+    options_.partitions = kShippedPartitions;
+    return;
+  }
+  options_.given.insert("nodes");
+  options_.nodes = rng("spare").chance(400) ? 4 : 3;
+  options_.partitions = 1;
 }
 
 // The first nodes often share a rack, as when a cluster is started rack by rack.
@@ -130,8 +165,12 @@ void Swarm::draw_upgrade() {
 
 // As for a real cluster, an explicit number of partitions fixes the layout.
 void Swarm::draw_split() {
-  if (!is_open("split") || !is_open("partitions") || options_.upgrade_from != nullptr) return;
   using enum SplitMode;
+  if (shape_ == Shape::unsplit) options_.split = never;
+  if (shape_ == Shape::sharded && options_.upgrade_from == nullptr) {
+    options_.split = pick<SplitMode>(rng("split"), {{no, 50}, {command, 25}, {automatic, 25}});
+  }
+  if (!is_open("split") || !is_open("partitions") || options_.upgrade_from != nullptr) return;
   options_.split =
       pick<SplitMode>(rng("split"), {{no, 62}, {never, 4}, {command, 20}, {automatic, 14}});
 }
@@ -313,7 +352,10 @@ void Swarm::configure_scenarios() {
   // Some runs have no faults, so that every request of every scenario has to succeed.
   if (options_.is_search && is_open("faults") && rng("no faults").chance(50)) {
     options_.fault_kinds.clear();
-    options_.has_fault_points = false;
+    // Half of the mixed ones keep their fault points, which then meet a calm cluster.
+    if (!is_open("scenario") || options_.clients == 0 || rng("calm points").chance(500)) {
+      options_.has_fault_points = false;
+    }
   }
 }
 
@@ -327,8 +369,9 @@ SimOptions draw_options(const SimOptions& asked, uint64_t seed) {
     swarm.draw_environment();
     swarm.draw_settings();
     swarm.draw_faults();
-    swarm.draw_clients();
     swarm.draw_scenarios();
+    swarm.draw_shape();
+    swarm.draw_clients();
   }
   swarm.configure_scenarios();
   if (scenario_owns_machines(options)) return options;

@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fault_point.h"
+#include "base/planted.h"
 #include "store/flush_cause.h"
 #include "store/link_marker_key.h"
 #include "store/render/scopes.h"
@@ -44,10 +46,13 @@ void Writer::exchange_keys(DbIndex other_db) {
     writer->erase(key, *marker);
   }
   if (is_recorded) {
+    QUORIS_REACHED("store: a swap is one record");
+    if (QUORIS_PLANTED("store: a swap of large databases is skipped")) return;
     // The record names the higher database first, so that it counts as a change outside database 0.
     return in(std::max(db_, other_db))
         .swap_by_record(std::min(db_, other_db), raw(FlushCause::swap));
   }
+  QUORIS_REACHED("store: a swap rewrites the keys");
   if (undo_log() != nullptr) undo_log()->save_swap(UndoLog::Kind::exchanged, db_, other_db);
   // Not Store::swap_dbs(): a running snapshot must not follow the keys, as the log has no swap.
   std::swap(keyspace_, other.keyspace_);

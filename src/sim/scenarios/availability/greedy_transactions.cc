@@ -148,7 +148,8 @@ extern constexpr ScenarioRow kKeyChainScenario = {
           options.durations.clear();
           options.link = {.latency_us = 3'000, .jitter_us = 500};
         },
-    .make = &make_scenario<KeyChainScenario>};
+    .make = &make_scenario<KeyChainScenario>,
+    .needs_larger_cluster = true};
 
 extern constexpr ScenarioRow kPinExpiryScenario = {
     .name = "pin-expiry",
@@ -161,6 +162,7 @@ extern constexpr ScenarioRow kPinExpiryScenario = {
           options.durations = {{"pin_ttl_us", PinExpiryScenario::kPinTtlUs}};
         },
     .make = &make_scenario<PinExpiryScenario>,
-    .allows_split = false};
+    .allows_split = false,
+    .needs_larger_cluster = true};
 
 }  // namespace quoris::sim

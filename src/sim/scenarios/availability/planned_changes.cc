@@ -139,6 +139,7 @@ extern constexpr ScenarioRow kNewRacksScenario = {
     .is_exclusive = true,
     .configure = [](SimRng& rng,
                     SimOptions& options) { configure_fault_free(rng, options, 6, 12); },
-    .make = &make_scenario<NewRacksScenario>};
+    .make = &make_scenario<NewRacksScenario>,
+    .needs_larger_cluster = true};
 
 }  // namespace quoris::sim
