@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "cluster/member/contract/message_watcher.h"
 
 namespace quoris::member {
@@ -81,9 +82,7 @@ Status Switchboard::on_message(const bus::Sender& from, bus::Words words) {
   }
   QUORIS_ASSERT(from.link != bus::LinkKind::control);
   QUORIS_ASSERT(!is_breathing_);
-  size_t bytes = 0;
-  for (const std::string_view word : words) bytes += word.size();
-  control_->monitor().note_data(from.number, bytes);
+  control_->monitor().note_data(from.number, total_length(words));
   return data_->on_message(from, words);
 }
 

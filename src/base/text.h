@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +49,12 @@ size_t format_double(double value, char* out) noexcept;
 
 // As INCRBYFLOAT stores it: %.17Lf without trailing zeros.
 [[nodiscard]] std::string format_long_double(long double value);
+
+[[nodiscard]] constexpr size_t total_length(std::span<const std::string_view> words) noexcept {
+  size_t bytes = 0;
+  for (const std::string_view word : words) bytes += word.size();
+  return bytes;
+}
 
 // ASCII only, whatever the locale.
 [[nodiscard]] bool equals_ignoring_case(std::string_view a, std::string_view b) noexcept;

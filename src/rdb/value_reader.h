@@ -30,10 +30,6 @@ struct Value {
   // The secret with which members are hashed, to find those that stand there twice. Whoever reads
   // what anybody may have written sets it: where it is known, members can be chosen that take long.
   HashSecret secret;
-
-  [[nodiscard]] bool has_producers() const {
-    return content.large && content.large->format() == store::DataFormat::producers;
-  }
 };
 
 // The reader's length: of a string, of a collection. Fails if a number of a special kind stands

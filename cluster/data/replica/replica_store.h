@@ -44,11 +44,6 @@ inline constexpr unsigned kLeafBitsMax = 24;
   return static_cast<DbIndex>(capacity);
 }
 
-// The database of this node's hints for database 0 (hint_store.h).
-[[nodiscard]] constexpr DbIndex hint_db_of(uint16_t capacity) {
-  return store::PartitionLayout(PartitionCapacity{capacity}).hints(DbIndex{0});
-}
-
 // The database of the node's standalone keys, until they are merged into the cluster. This database
 // and that of the hints are not replicated.
 [[nodiscard]] constexpr DbIndex standalone_db_of(uint16_t capacity) {

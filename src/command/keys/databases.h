@@ -13,16 +13,6 @@
 
 namespace quoris::command {
 
-// Returns true for the commands that a cluster refuses unless it offers numbered databases.
-[[nodiscard]] inline bool needs_databases(const CommandSpec& spec,
-                                          std::span<const std::string_view> arguments) {
-  if (spec.name != "COPY") return spec.name == "MOVE" || spec.has(swaps_databases);
-  for (size_t i = 3; i + 1 < arguments.size(); ++i) {
-    if (is(arguments[i], "DB") && arguments[i + 1] != "0") return true;
-  }
-  return false;
-}
-
 class Databases {
  public:
   explicit Databases(DataContext& context)

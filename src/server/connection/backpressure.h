@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/text.h"
 #include "cluster/member/replication.h"
 #include "server/connection/replies.h"
 
@@ -27,8 +28,7 @@ class Backpressure {
 
   // Called after the session's command has run or has been forwarded.
   void after_command(Session& session, std::span<const std::string_view> arguments) {
-    size_t bytes = 0;
-    for (const std::string_view argument : arguments) bytes += argument.size();
+    const size_t bytes = total_length(arguments);
     if (bytes >= ReplyQueue::kChargedMin) [[unlikely]]
       replies_.charge(session, bytes);
     after_publishing(session);

@@ -3,14 +3,14 @@
 #include <algorithm>
 
 #include "base/large_bytes.h"
+#include "base/text.h"
 
 namespace quoris::server {
 
 QueuedCommand::QueuedCommand(const command::Command& queued,
                              std::span<const std::string_view> arguments)
     : command(&queued) {
-  size_t size = 0;
-  for (const std::string_view argument : arguments) size += argument.size();
+  const size_t size = total_length(arguments);
   bytes.reserve(size);
   lengths.reserve(arguments.size());
   for (const std::string_view argument : arguments) {

@@ -4,6 +4,7 @@
 #include <limits>
 #include <set>
 
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "server/connection/session.h"
@@ -50,9 +51,7 @@ uint64_t peak_of_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
 uint64_t written_bytes(const command::Command& command,
                        std::span<const std::string_view> arguments) {
   if (command.spec->handler == nullptr || !command.may_change_data()) return 0;
-  uint64_t bytes = 0;
-  for (const std::string_view argument : arguments) bytes += argument.size();
-  return bytes;
+  return total_length(arguments);
 }
 
 }  // namespace

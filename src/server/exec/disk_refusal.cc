@@ -1,5 +1,6 @@
 #include "server/exec/disk_refusal.h"
 
+#include "base/text.h"
 #include "cluster/member/contract/disk_errors.h"
 #include "server/exec/flush_log.h"
 #include "server/storage/disk_space.h"
@@ -18,8 +19,7 @@ std::string_view unless_spared(std::string_view error, const command::Command& c
 std::string_view disk_refusal(Storage& storage, DbIndex db, const DiskDemand& demand) {
   if ((demand.flags & command::write) == 0) return {};
   const DiskSpace& space = storage.durability().space();
-  uint64_t bytes = demand.queued_bytes;
-  for (const std::string_view argument : demand.arguments) bytes += argument.size();
+  const uint64_t bytes = demand.queued_bytes + total_length(demand.arguments);
   const std::string_view error = unless_spared(space.refusal(db), demand.command, demand.flags);
   return error.empty() && !space.fits(bytes) ? member::kDiskFull : error;
 }

@@ -7,6 +7,7 @@
 
 #include "base/crash_context.h"
 #include "base/planted.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "command/errors.h"
 #include "command/valkey_errors.h"
@@ -591,8 +592,7 @@ void Dispatcher::queue(Session& session, const command::Command& command,
     return reject(session, &command, reply, errors::kOutOfMemory);
   }
   Transaction& transaction = *session.transaction();
-  size_t bytes = 0;
-  for (const std::string_view argument : arguments) bytes += argument.size();
+  const size_t bytes = total_length(arguments);
   if (transaction.bytes + bytes > runtime_.values().client_query_buffer_limit &&
       !session.policy.is_replayed) {
     // As the query buffer is bounded, so is what was taken out of it.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "cluster/topology/slot.h"
 #include "server/connection/session.h"
 #include "server/exec/key_use.h"
@@ -51,9 +52,7 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
       (command.may_change_data() && !is_quorum(levels.write))) {
     return Sequencing::never;
   }
-  size_t bytes = 0;
-  for (const std::string_view argument : arguments) bytes += argument.size();
-  if (bytes > kSequencedBytesMax) return Sequencing::never;
+  if (total_length(arguments) > kSequencedBytesMax) return Sequencing::never;
   const command::CommandGroup group = command.spec->group;
   if (group == command::CommandGroup::scripting) return Sequencing::if_replicated;
   // A command with several keys may write far more than its arguments, as SUNIONSTORE does.

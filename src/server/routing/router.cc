@@ -54,12 +54,6 @@ bool is_keyless_write(const command::Command& command) {
          command.may_change_data();
 }
 
-size_t bytes_of_arguments(Router::Arguments arguments) {
-  size_t bytes = 0;
-  for (const std::string_view argument : arguments) bytes += argument.size();
-  return bytes;
-}
-
 bool are_in_one_slot(std::span<const command::FoundKey> keys, Router::Arguments arguments) {
   if (keys.empty()) return true;
   const Slot slot = topology::slot_of(arguments[keys.front().position]);
@@ -612,8 +606,8 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
         !placement.is_cut_off && is_sequenced_for_link(session, command, arguments);
   } else if (split == command::Split::by_key && command.may_change_data()) {
     const size_t keys = arguments.size() / static_cast<size_t>(command.key_step);
-    placement.is_oversized = keys * kKeyOverheadMax + bytes_of_arguments(arguments) >
-                             runtime_.values().transaction_size_limit;
+    placement.is_oversized =
+        keys * kKeyOverheadMax + total_length(arguments) > runtime_.values().transaction_size_limit;
   } else if (split == command::Split::by_key) {
     placement.is_interleaved = is_interleaved(session, placement.spread, arguments.subspan(1));
   }

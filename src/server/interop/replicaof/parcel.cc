@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/text.h"
 #include "resp/request_reader.h"
 
 namespace quoris::server {
@@ -19,8 +20,7 @@ void append_request_header(std::string& bytes, char type, size_t count) {
 }  // namespace
 
 void Parcel::add(std::span<const std::string_view> words) {
-  size_t size = 16 + 16 * words.size();
-  for (const std::string_view word : words) size += word.size();
+  const size_t size = 16 + 16 * words.size() + total_length(words);
   if (bytes.capacity() - bytes.size() < size) bytes.reserve(2 * bytes.size() + size);
   begin_command(words.size());
   for (const std::string_view word : words) add_word(word);

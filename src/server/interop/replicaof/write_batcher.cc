@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/text.h"
 #include "cluster/topology/slot.h"
 
 namespace quoris::server {
@@ -39,8 +40,7 @@ bool WriteBatcher::add(DbIndex db, Words words) {
   }
   const auto partitions = static_cast<uint32_t>(newest_.size());
   if (partitions > 1 && command->last_key != command->first_key && words.size() > 2) return false;
-  size_t bytes = words.size();
-  for (const std::string_view word : words) bytes += word.size();
+  const size_t bytes = words.size() + total_length(words);
   if (bytes > kLinkBatchBytesMax) return false;
 
   const PartitionIndex partition = topology::partition_of(topology::slot_of(words[1]), partitions);

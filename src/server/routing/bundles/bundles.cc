@@ -5,6 +5,7 @@
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/contract/bundle.h"
 #include "server/connection/connections.h"
@@ -33,9 +34,8 @@ constexpr size_t kLocalBundleWritesMin = 8;
 
 // A larger command gains little, and is charged to its connection by its own size.
 bool has_one_key_and_is_small(const command::Command& command, Bundles::Arguments arguments) {
-  size_t bytes = 0;
-  for (const std::string_view argument : arguments) bytes += argument.size();
-  return bytes < ReplyQueue::kChargedMin && (has_one_key(command) || arguments.size() == 2);
+  return total_length(arguments) < ReplyQueue::kChargedMin &&
+         (has_one_key(command) || arguments.size() == 2);
 }
 
 // Blocked clients are served between requests, and the next command must not get ahead of them.

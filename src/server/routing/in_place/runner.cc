@@ -6,6 +6,7 @@
 #include "access/user.h"
 #include "base/fault_point.h"
 #include "base/large_bytes.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
@@ -33,9 +34,7 @@ constexpr uint64_t kUnbundledAfterDetours = 16'384;
 
 // As a request, a large command runs after its query buffer was freed, and can wait for room.
 bool is_too_large_in_place(InPlaceRunner::Arguments arguments) {
-  size_t bytes = 0;
-  for (const std::string_view argument : arguments) bytes += argument.size();
-  return bytes > kLargeItemBytes;
+  return total_length(arguments) > kLargeItemBytes;
 }
 
 // For a command outside MULTI. DBSIZE and the like run in place only if there is one partition.

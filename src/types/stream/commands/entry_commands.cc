@@ -3,6 +3,7 @@
 #include <limits>
 #include <vector>
 
+#include "base/text.h"
 #include "types/stream/commands/idempotence.h"
 #include "types/stream/commands/stream_arguments.h"
 #include "types/stream/commands/stream_commands.h"
@@ -150,9 +151,7 @@ void handle_xadd(DataContext& context) {
   }
   const auto id = id_to_add(options->id, state.last_id, context.now_ms());
   if (!id) return context.reply().error(errors::kStreamIdTooSmall);
-  uint64_t bytes = 0;
-  for (const std::string_view word : fields) bytes += word.size();
-  if (bytes > store::kStreamEntryBytesMax)
+  if (total_length(fields) > store::kStreamEntryBytesMax)
     return context.reply().error(errors::kStreamEntryTooLarge);
   StreamRecords records;
   records.added(state.added + 1, *id, fields);
