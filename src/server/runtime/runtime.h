@@ -267,7 +267,7 @@ class Runtime {
            !caller.policy.is_preadmitted;
   }
 
-  // True while a full sync is arriving over an unfenced link.
+  // True while a full sync is arriving at a standalone node.
   [[nodiscard]] bool is_copying_source() const { return gate_.has(GateReason::copying_source); }
 
   // For Replicaof and its link only.

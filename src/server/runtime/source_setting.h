@@ -2,8 +2,8 @@
 // process holds the link to it.
 //
 //   "host port holder boot generation origin home"
-//                        With the journal feature, words follow for the link's state.
-//   "host port holder"   as stored by release 0.1.0: unfenced
+//                        Words follow for the link's state.
+//   "host port holder"   as stored by release 0.1.0. No node connects before it has claimed it.
 //   "host port 0"        in a cluster that was created with `replicaof`, until it has formed
 //   "none number"        after REPLICAOF NO ONE. The number is random, so that a delayed proposal
 //                        that was made against an earlier value is refused.
@@ -30,7 +30,7 @@ struct SourceSetting {
   NodeNumber holder{0};  // of the link; 0: the node runs alone
   BootNumber boot{0};    // of the holder
   // Grows whenever the link passes to another process: the version of the map that it was claimed
-  // from. 0: the link is unfenced.
+  // from. 0: the node runs alone, or no node has claimed the link yet.
   uint64_t generation = 0;
   uint64_t origin = 0;  // the first generation since REPLICAOF
   NodeNumber home{0};   // the node that received REPLICAOF

@@ -616,26 +616,19 @@ TEST_CASE("cluster replicaof: the link and its connection survive the split", "[
   CHECK(members.ask(0, {"MGET", "a", "b"}) == TestClient::request_of({count, count}));
 }
 
-TEST_CASE("cluster replicaof: the journal begins under a running link", "[replica]") {
-  FollowingMembers members(ThreeMembers::kPartitions, "0.3.0");
+TEST_CASE("cluster replicaof: the link of a map of 0.1.0 is fenced before it connects",
+          "[replica]") {
+  FollowingMembers members;
   members.copy(dump({}));
-  members.world.program = "0.4.0";
-  for (const size_t node : {kHome, size_t{0}, size_t{2}}) {
-    members.write({"INCR", "n"});
-    members.kill(node);
-    static_cast<void>(members.begin_life(node));
-    if (node == kHome) {
-      const uint64_t offset = members.await_resume();
-      members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
-    }
-    members.run(2'000);
-  }
-  members.write({"INCR", "n"});
-  members.await_stream();
+  member::Member& home = members.world.node(kHome).member();
+  home.propose(topology::SetSetting{.name = std::string(kSourceSetting),
+                                    .value = fmt::format("source 6379 {}", raw(home.number()))},
+               [](const member::ProposalResult& /*result*/) {});
+  REQUIRE(members.await_psync() == FollowingMembers::psync("?", -1));
+  CHECK(source_in(home.map()).value().is_fenced());
+  members.copy(dump({{"n", "1"}}));
+  CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n1\r\n");
   CHECK(members.sources[kHome].connections == 2);
-  CHECK(members.ask(0, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n");
-  CHECK(members.ask(0, {"GET", "n"}) == "$1\r\n4\r\n");
-  CHECK(members.shows(0, fmt::format("master_replid2:{}", kId)));
 }
 
 TEST_CASE("cluster replicaof: the next holder knows that the source is Quoris", "[replica]") {

@@ -133,7 +133,8 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
     *was_followed = present && present->address == address && !is_stopped &&
                     !present->is_promoting && present->handover_id.empty();
     SourceSetting wanted{.address = address, .holder = cluster.number(), .home = cluster.number()};
-    if (!can_fence_links(node.runtime)) {
+    // A node claims the link once it replicates data.
+    if (node.runtime.replication() == nullptr) {
       if (*was_followed) return std::nullopt;
       return topology::SetSetting{.name = name, .value = format_source(wanted)};
     }

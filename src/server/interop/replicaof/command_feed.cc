@@ -57,11 +57,6 @@ bool CommandFeed::takes_database(uint64_t db, std::string_view key) {
   return false;
 }
 
-// Only a fenced link tells other primaries that a command comes from the source.
-bool CommandFeed::takes_producers() const {
-  return runtime_.replication() == nullptr || runtime_.upstream().generation() != 0;
-}
-
 bool CommandFeed::is_plain(Words words) const {
   // Without producers, an XADD that names one is translated. A primary may ask to retry that XADD.
   return !is_open_ && db_ < runtime_.client_databases() &&
@@ -85,8 +80,7 @@ std::optional<Parcel> CommandFeed::take(Words words) {
     Parcel parcel = close();
     return parcel.commands > 0 ? std::optional(std::move(parcel)) : std::nullopt;
   }
-  const auto translation =
-      command::translate_source_command(words, takes_producers(), major_version_);
+  const auto translation = command::translate_source_command(words, true, major_version_);
   return translation ? take_translated(*translation, words[1]) : take_command(words);
 }
 
@@ -165,8 +159,6 @@ std::string CommandFeed::reason_against(const command::Command* command, Words w
 
 // --- transactions --------------------------------------------------------------------------------
 
-bool CommandFeed::has_sequencer() const { return runtime_.upstream().generation() != 0; }
-
 bool CommandFeed::has_room() const {
   return transaction_.bytes.size() < kTransactionMax || runtime_.cluster() == nullptr;
 }
@@ -174,8 +166,7 @@ bool CommandFeed::has_room() const {
 void CommandFeed::open() {
   is_open_ = true;
   lies_apart_ = false;
-  can_sequence_ =
-      has_sequencer() && !QUORIS_PLANTED("server: a transaction of the source is always split");
+  can_sequence_ = !QUORIS_PLANTED("server: a transaction of the source is always split");
   slot_.reset();
   db_before_ = db_;
   transaction_ = Parcel();
@@ -202,7 +193,7 @@ void CommandFeed::note_slots(const command::Command& command, Words words) {
   if (lies_apart_) return;
   const auto keys = command::find_keys(command, words);
   if (!keys) return;
-  lies_apart_ = is_on_data && keys->empty() && has_sequencer();  // FLUSHDB and its like
+  lies_apart_ = is_on_data && keys->empty();  // FLUSHDB and its like
   for (const command::FoundKey& key : *keys) {
     const Slot slot = topology::slot_of(words[key.position]);
     lies_apart_ = lies_apart_ || slot_.value_or(slot) != slot;

@@ -56,14 +56,11 @@ class CommandFeed {
   [[nodiscard]] bool takes_database(uint64_t db, std::string_view key);
 
  private:
-  [[nodiscard]] bool takes_producers() const;
   [[nodiscard]] std::optional<Parcel> take_command(Words words);
   [[nodiscard]] std::optional<Parcel> take_translated(const command::Translation& translation,
                                                       std::string_view key);
   [[nodiscard]] std::string reason_against(const command::Command* command, Words words) const;
   void select(Words words);
-  // Returns true if the link can use the sequencer, which an unfenced link can't.
-  [[nodiscard]] bool has_sequencer() const;
   [[nodiscard]] bool has_room() const;
   void open();
   void add_to_transaction(DbIndex db, Words words);

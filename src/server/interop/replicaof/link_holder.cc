@@ -131,7 +131,7 @@ void LinkHolder::hold_stream() {
 
 void LinkHolder::connect() {
   if (stage_ != Stage::following || source_.is_promoting || !stop_reason_.empty()) return;
-  // Without a lease the map may be stale, and nothing stops the full copy of an unfenced link.
+  // Without a lease the map may be stale, and name a link that has ended.
   if (now_ns() < retry_ns_ || (runtime_.cluster() != nullptr && !runtime_.cluster()->has_lease()))
     return;
   Transport* const transport = runtime_.edge().transport();

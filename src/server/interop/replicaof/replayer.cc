@@ -81,7 +81,7 @@ bool Replayer::has_data_to_keep() const {
       return topology::contains(partition.replicas, cluster.number());
     };
     if (!std::ranges::all_of(cluster.map().partitions, is_here)) return true;
-    if (sequencer_ && sequencer_->highest_position().is_in_stream) return true;
+    if (sequencer_->highest_position().is_in_stream) return true;
   }
   store::Store& store = parts_.storage.store();
   return std::ranges::any_of(store.created(), [&](DbIndex db) {

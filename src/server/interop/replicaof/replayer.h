@@ -102,7 +102,7 @@ class Replayer {
   LinkParts parts_;
   StoredStream& stream_;
   Applier::Events events_;
-  std::unique_ptr<LinkSequencer> sequencer_;  // null: the link is unfenced
+  std::unique_ptr<LinkSequencer> sequencer_;  // null on a standalone node
   Applier applier_;
   CommandFeed feed_;
   std::unique_ptr<LocalApplier> local_;

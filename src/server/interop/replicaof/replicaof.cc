@@ -29,8 +29,6 @@ Replicaof::~Replicaof() = default;
 
 // --- what is to be copied ------------------------------------------------------------------------
 
-bool can_fence_links(Runtime& runtime) { return runtime.replication() != nullptr; }
-
 std::optional<SourceSetting> Replicaof::wanted() const {
   if (runtime_.cluster() != nullptr) return source_in(runtime_.cluster()->map());
   const HostPort& address = runtime_.values().replicaof;
@@ -39,14 +37,14 @@ std::optional<SourceSetting> Replicaof::wanted() const {
   return SourceSetting{.address = address};
 }
 
-// After a restart the map may be stale, so the new process has to claim a fenced link first.
+// After a restart the map may be stale, so the new process has to claim the link first.
 bool Replicaof::keeps_link() const {
   if (!source_) return false;
   const member::Member* const cluster = runtime_.cluster();
   if (cluster == nullptr) return true;
-  const bool is_this_life = !source_->is_fenced() || source_->boot == cluster->boot() ||
-                            QUORIS_PLANTED("server: an ended link is not fenced");
-  return source_->holder == cluster->number() && is_this_life;
+  const bool is_this_life =
+      source_->boot == cluster->boot() || QUORIS_PLANTED("server: an ended link is not fenced");
+  return source_->is_fenced() && source_->holder == cluster->number() && is_this_life;
 }
 
 void Replicaof::look() {
@@ -67,8 +65,10 @@ void Replicaof::look() {
   holder_.reset();
   source_ = std::move(now);
   may_resume_ = true;
-  if (!keeps_link()) memory_->missing_data.clear();
-  if (!keeps_link() || source_->is_fenced()) runtime_.set_copying_source(false);
+  if (!keeps_link()) {
+    memory_->missing_data.clear();
+    runtime_.set_copying_source(false);
+  }
   update_gate();
   if (source_) return;
   if (runtime_.cluster() == nullptr) storage_.journal().refresh();
@@ -122,8 +122,9 @@ void Replicaof::begin_turn() {
 
 void Replicaof::claim_if_due() {
   member::Member* const cluster = runtime_.cluster();
-  if (!source_ || is_claiming_ || !can_fence_links(runtime_) || !cluster->has_lease()) return;
-  if (source_->is_fenced() && keeps_link()) return;
+  if (!source_ || is_claiming_ || runtime_.replication() == nullptr || !cluster->has_lease())
+    return;
+  if (keeps_link()) return;
   if (source_->holder == topology::kNoNode && topology::is_forming(cluster->map())) return;
   if (preferred_holder(cluster->map(), *source_) != cluster->number()) return;
   QUORIS_REACHED("server: a node takes over the link to a source");

@@ -40,9 +40,6 @@ inline constexpr std::string_view kPromotionWhileLoading =
     "LOADING a full sync has loaded only a part of the source's keys. Wait for "
     "master_link_status:up, or accept the loss with REPLICAOF NO ONE FORCE";
 
-// The node's cluster can use a fenced link: it replicates its data.
-[[nodiscard]] bool can_fence_links(Runtime& runtime);
-
 class Replicaof {
  public:
   explicit Replicaof(const LinkParts& parts);
@@ -56,7 +53,7 @@ class Replicaof {
   // The server; REQUIRES: is_active().
   [[nodiscard]] const HostPort& source() const { return source_->address; }
 
-  // The generation of the cluster's link; 0: there is none, or it is unfenced.
+  // The generation of the cluster's link; 0: there is none, or no node has claimed it.
   [[nodiscard]] uint64_t generation() const { return upstream_.generation(); }
 
   // Looks at what the settings or the map say now. REQUIRES: no command on data runs.
