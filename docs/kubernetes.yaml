@@ -165,7 +165,7 @@ spec:
             matchLabels: {app: quoris}
       containers:
         - name: quoris
-          image: quoris:0.5.0
+          image: quoris:0.6.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -257,7 +257,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: quoris:0.5.0
+              image: quoris:0.6.0
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -35,19 +35,18 @@ struct ProtocolVersions {
 
 // What this build speaks. A new field or message raises max; min rises once nobody needs the old
 // form.
-inline constexpr ProtocolVersions kProtocolVersions{.min = 11, .max = 13};
+inline constexpr ProtocolVersions kProtocolVersions{.min = 12, .max = 13};
 
-// The versions of releases 0.1.0 and 0.2.0, which are refused.
+// The versions of releases 0.1.0 to 0.3.0, which are refused.
 inline constexpr uint16_t kVersionOfFirstRelease = 9;
 inline constexpr uint16_t kVersionOfSecondRelease = 10;
-// The version of release 0.3.0. See also topology/features.h.
 inline constexpr uint16_t kVersionOfThirdRelease = 11;
-// The version of release 0.4.0, the first that can be a member of a growable cluster.
+// The version of release 0.4.0. See also topology/features.h.
 inline constexpr uint16_t kVersionOfFourthRelease = 12;
-// The version of release 0.5.0.
+// The version of releases 0.5.0 and 0.6.0.
 inline constexpr uint16_t kVersionOfFifthRelease = 13;
 
-// Returns the release whose newest protocol version this is.
+// Returns the first release whose newest protocol version this is.
 // REQUIRES: kVersionOfFirstRelease <= version <= kProtocolVersions.max.
 [[nodiscard]] constexpr std::string_view release_of_version(uint16_t version) {
   constexpr auto kReleases =

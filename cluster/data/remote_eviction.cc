@@ -5,7 +5,6 @@
 
 #include "cluster/data/partition.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -31,11 +30,6 @@ bool has_replica(const topology::Partition& entry, NodeNumber node) {
 
 bool RemoteEviction::can_ask(NodeNumber node) const {
   return context_.peers().is_linked(node) && context_.peers().has_heard(node);
-}
-
-bool RemoteEviction::has_cold_eviction(NodeNumber node) const {
-  const topology::Member* const member = context_.map().find(node);
-  return member != nullptr && supports(*member, topology::Feature::cold_eviction);
 }
 
 // Returns true if an eviction that this node asks for would reach its replica.
@@ -179,14 +173,9 @@ void RemoteEviction::on_eviction_reply(NodeNumber from, const EvictionReply& mes
   if (message.round != round_ || awaited_.erase(from) == 0) return;
   if (!message.is_stuck) {
     has_evicted_ = true;
+    refusing_.erase(from);  // a primary stops refusing when it has met a request
   } else if (!is_probe_) {
     pass_over(from);
-  }
-  // A primary stops refusing when it has met a request. An older one starts as soon as it can't.
-  if (!message.is_stuck) {
-    refusing_.erase(from);
-  } else if (!has_cold_eviction(from)) {
-    refusing_.insert(from);
   }
   if (!awaited_.empty() || has_evicted_ || !is_probe_) return;
   // No other node can evict, so this node evicts what it may, like a standalone server.
@@ -225,8 +214,8 @@ void RemoteEviction::note_stuck(NodeNumber node, bool has_policy) {
   FullNode& full = full_[node];
   full.bytes = 0;
   full.is_stuck = true;
-  // Other primaries may have cold keys. The full node says if none has, unless it is older.
-  if (!has_policy || !has_cold_eviction(node)) full.refuses_writes = true;
+  // Other primaries may have cold keys. The full node says if none has.
+  if (!has_policy) full.refuses_writes = true;
 }
 
 void RemoteEviction::answer() {

@@ -87,7 +87,6 @@ class RemoteEviction {
   void ask(NodeNumber node, uint64_t bytes);
   void pass_over(NodeNumber node);
   void release(NodeNumber node);
-  [[nodiscard]] bool has_cold_eviction(NodeNumber node) const;
   [[nodiscard]] bool can_ask(NodeNumber node) const;
 
   Context& context_;

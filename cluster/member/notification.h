@@ -40,19 +40,18 @@ struct Notification {
     // Queries, which are answered with a `report`.
     keyspace = 26,       // asks for the key counts of the partitions that the node leads
     client_action = 27,  // unblocks or closes a connection
-    // `text` is the status of the REPLICAOF link. Needs Feature::shared_link.
+    // `text` is the status of the REPLICAOF link.
     link_status = 36,
-    // Asks the link's holder to store no more for a moment. Needs Feature::journal.
+    // Asks the link's holder to store no more for a moment.
     link_hold = 48,
-    // These need Feature::directed_messages.
     messages_skipped = 40,  // see message_order.h
     filter_lease = 41,      // see src/server/routing/message_filter.h
-    // `text` lists the followers that the sender serves. Needs Feature::journal.
+    // `text` lists the followers that the sender serves.
     followers = 46,
     // See src/server/routing/turns/protocol.h. These need Feature::wait_turns.
     turn_report = 64,
     turn_offer = 65,
-    // Asks for bytes of the node's disk backlog. Needs Feature::journal.
+    // Asks for bytes of the node's disk backlog.
     backlog_read = 51,
     // `text` is the DiskLevel of `subject`; without a subject, a query. Needs Feature::disk_levels.
     disk_level = 55,

@@ -454,7 +454,7 @@ uint64_t Replication::clock_us() const { return parts_.env.clock.monotonic_ns() 
 bool Replication::publish(const Notification& message) {
   const uint64_t now_us = clock_us();
   const MessageOrder::Published published = message_order_->publish(message, now_us);
-  const bool is_directed = audience_ != nullptr && supports(topology::Feature::directed_messages);
+  const bool is_directed = audience_ != nullptr;
   if (is_directed) audience_->note_published(now_us);
   const MessageAudience::Channel channel{
       .name = message.subject, .is_shard = message.kind == Notification::Kind::shard_message};
@@ -476,8 +476,7 @@ void Replication::set_has_subscribers(bool has_subscribers) {
 
 void Replication::send_skip_notice(NodeNumber to) {
   const std::optional<Notification> notice = message_order_->take_skip_notice(to);
-  if (notice && supports(topology::Feature::directed_messages) &&
-      parts_.member.map().find(to) != nullptr) {
+  if (notice && parts_.member.map().find(to) != nullptr) {
     notify(to, *notice);
   }
 }

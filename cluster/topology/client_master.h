@@ -24,7 +24,6 @@ namespace quoris::topology {
                                                                  NodeNumber master);
 
 // Returns the change that asks the primary of the only partition to hand over to another replica.
-// REQUIRES: Feature::handover_requests.
 [[nodiscard]] SetSetting request_handover(const ClusterMap& map);
 
 // Returns a text that identifies that request, or an empty one once its epoch has ended.

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/planted.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/host_identity.h"
 #include "cluster/topology/operator_settings.h"
 
@@ -44,15 +43,13 @@ void share_host_names(const std::vector<HostIdentity>& hosts, const std::vector<
 }
 
 std::vector<std::string> host_names(const ClusterMap& map, DomainKind kind) {
-  // A leader of an older release would move the replicas back.
-  const bool uses_ids = kind == DomainKind::machine || supports(map, Feature::host_ids);
   std::vector<HostIdentity> hosts;
   std::vector<std::string> addresses;
   std::vector<std::string> kernels;
   std::vector<std::string> names;
   for (const Member& member : map.members) {
-    HostIdentity& host = hosts.emplace_back();
-    if (uses_ids) host = host_identity_of(map, member).value_or(host);
+    const HostIdentity& host =
+        hosts.emplace_back(host_identity_of(map, member).value_or(HostIdentity()));
     addresses.push_back(host_domain_name(map, member));
     kernels.push_back(host.kernel);
     names.push_back(host.name.empty() ? addresses.back() : host.name);

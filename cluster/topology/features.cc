@@ -34,22 +34,7 @@ Release parse_release(std::string_view text) {
 
 Release first_release_with(Feature feature) {
   switch (feature) {
-    case Feature::large_transfers:
-    case Feature::cold_eviction:
-    case Feature::staged_resyncs:
-    case Feature::directed_messages:
     case Feature::number_reuse:
-    case Feature::client_filters:
-    case Feature::host_ids:
-    case Feature::shared_link:
-    case Feature::snapshot_reads:
-    case Feature::primary_rack:
-    case Feature::pop_deadlines:
-    case Feature::absent_watches:
-    case Feature::handover_requests:
-    case Feature::swap_records:
-    case Feature::splitting:
-    case Feature::journal:
       return {.major_number = 0, .minor_number = 4};
     case Feature::declarations:
     case Feature::bundles:

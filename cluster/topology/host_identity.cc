@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/field_codec.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/member_settings.h"
 
 namespace quoris::topology {
@@ -18,7 +17,7 @@ std::string host_setting(NodeNumber member) { return fmt::format("{}{}", kHostOf
 
 std::optional<HostIdentity> host_identity_of(const ClusterMap& map, const Member& member) {
   const std::string* const value = map.find_setting(host_setting(member.number));
-  if (value == nullptr || !supports(member, Feature::host_ids)) return std::nullopt;
+  if (value == nullptr) return std::nullopt;
   return decode_fields<HostIdentity>(*value);
 }
 
@@ -31,8 +30,8 @@ bool awaits_host_name(const ClusterMap& map, const Member& member) {
     const std::optional<HostIdentity> host = host_identity_of(map, other);
     return host && !host->name.empty();
   };
-  return supports(map, Feature::host_ids) && !host_identity_of(map, member) &&
-         map.settings.size() < kSettingsMax && std::ranges::any_of(map.members, is_named);
+  return !host_identity_of(map, member) && map.settings.size() < kSettingsMax &&
+         std::ranges::any_of(map.members, is_named);
 }
 
 }  // namespace quoris::topology

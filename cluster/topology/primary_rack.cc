@@ -2,14 +2,13 @@
 
 #include <string>
 
-#include "cluster/topology/features.h"
 #include "cluster/topology/operator_settings.h"
 
 namespace quoris::topology {
 
 std::vector<NodeNumber> preferred_primaries(const ClusterMap& map) {
   const std::string* const rack = map.find_setting(kPrimaryRackSetting);
-  if (rack == nullptr || rack->empty() || !supports(map, Feature::primary_rack)) return {};
+  if (rack == nullptr || rack->empty()) return {};
   std::vector<NodeNumber> preferred;
   for (const Member& member : map.members) {
     if (rack_of(map, member) == *rack) preferred.push_back(member.number);

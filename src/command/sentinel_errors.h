@@ -11,8 +11,6 @@ inline constexpr std::string_view kNoSuchMaster = "ERR No such master with that 
 inline constexpr std::string_view kNoGoodReplica = "NOGOODSLAVE No suitable replica to promote";
 inline constexpr std::string_view kEveryNodeIsMaster =
     "ERR every node reports itself as the master; a failover needs cluster-client-mode any";
-inline constexpr std::string_view kMasterIsPrimary =
-    "ERR with one partition a failover needs release 0.4.0 on all nodes; restart the master";
 inline constexpr std::string_view kOnlyHelloMessages =
     "ERR Only HELLO messages are accepted by Sentinel instances.";
 inline constexpr std::string_view kDrillNeedsLogin =

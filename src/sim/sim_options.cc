@@ -441,7 +441,7 @@ Status check_split_option(const SimOptions& options) {
   if (!options.shared)
     return Error{Errc::invalid_argument, "sim: --split needs --search or --shared"};
   if (options.upgrade_from != nullptr) {
-    return contradiction("split", "upgrade-from", "older releases have a fixed layout");
+    return contradiction("split", "upgrade-from", "a simulated upgrade has a fixed layout");
   }
   if (options.partitions == 1)
     return contradiction("split", "partitions", "a split needs at least two");

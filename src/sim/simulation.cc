@@ -287,8 +287,7 @@ void Run::add_clients() {
                                   .disturbances = faults_.disturbances(),
                                   .faults = faults_,
                                   .losses = losses_,
-                                  .time = time_,
-                                  .upgrade = upgrade_};
+                                  .time = time_};
   for (const std::string& name : options_.scenarios) {
     scenarios_.push_back(find_scenario(name)->make(context));
   }

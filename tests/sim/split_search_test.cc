@@ -20,7 +20,7 @@ TEST_CASE("split search: about a third of the seeds start growable", "[sim]") {
   CHECK(seeds.size() == kSplitModeNames.size());
   CHECK(seeds[SplitMode::no] > 360);
   CHECK(seeds[SplitMode::no] < 450);
-  CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--upgrade-from", "0.3.0"}));
+  CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--upgrade-from", "0.5.0"}));
   CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--partitions", "1"}));
   CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--alone"}));
 }

@@ -26,11 +26,11 @@ TEST_CASE("upgrade: some seeds draw an older release, and nothing else changes",
 
 TEST_CASE("upgrade: the option is replayed, and refused where it cannot work", "[sim]") {
   using Words = std::vector<std::string>;
-  CHECK(replay_command(options_of({"--upgrade-from", "0.3.0"}), 7) ==
-        "quoris sim --seed 7 --search --split no --follower no --upgrade-from 0.3.0 --trace");
-  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.2.0"}));
-  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.3.0", "--alone"}));
-  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.3.0", "--scenario", "failover"}));
+  CHECK(replay_command(options_of({"--upgrade-from", "0.5.0"}), 7) ==
+        "quoris sim --seed 7 --search --split no --follower no --upgrade-from 0.5.0 --trace");
+  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.3.0"}));
+  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.5.0", "--alone"}));
+  CHECK_FALSE(parse_sim_options(Words{"--upgrade-from", "0.5.0", "--scenario", "failover"}));
 }
 
 TEST_CASE("upgrade: an older member gets nothing that its release does not know", "[sim]") {
@@ -57,7 +57,7 @@ TEST_CASE("upgrade: move_key mutations need their gate", "[sim]") {
                         {.count = 10}));
 }
 
-TEST_CASE("upgrade: a feature may be off only until all nodes are upgraded", "[sim]") {
+TEST_CASE("upgrade: it is complete once all nodes are upgraded", "[sim]") {
   constexpr uint64_t kEndUs = 8'000'000;
   for (const Release& release : older_releases()) {
     World world({.nodes = 2, .is_cluster = true, .shares_data = true, .settings = {}});
@@ -68,8 +68,6 @@ TEST_CASE("upgrade: a feature may be off only until all nodes are upgraded", "[s
     CHECK_FALSE(upgrade.is_complete());
     world.queue().run_until(kEndUs);
     CHECK(upgrade.is_complete());
-    CHECK(upgrade.may_lack(topology::Feature::journal, 0) == (release.name == "0.3.0"));
-    CHECK_FALSE(upgrade.may_lack(topology::Feature::journal, kEndUs));
   }
 }
 

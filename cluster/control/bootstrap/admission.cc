@@ -2,14 +2,12 @@
 
 #include <fmt/format.h>
 
-#include "base/planted.h"
 #include "cluster/control/identity/second_process.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
 #include "cluster/topology/node_numbers.h"
 #include "cluster/topology/operator_settings.h"
-#include "cluster/topology/split.h"
 
 namespace quoris::control {
 
@@ -28,15 +26,6 @@ Notice refuse_older(const bus::PeerFacts& peer, std::string_view because) {
 
 std::optional<Notice> refuse_older_release(const topology::ClusterMap& map,
                                            const bus::PeerFacts& peer) {
-  if (peer.version < bus::kVersionOfFourthRelease && topology::is_growable(map) &&
-      !QUORIS_PLANTED("split: an older release joins a growable cluster")) {
-    return refuse_older(
-        peer, "can't be in a cluster that 0.4.0 or later created without the `partitions` setting");
-  }
-  if (peer.version < bus::kVersionOfFourthRelease &&
-      map.find_setting(topology::kJournalSetting) != nullptr) {
-    return refuse_older(peer, "doesn't support data format 10, which this cluster uses");
-  }
   if (peer.version < bus::kVersionOfFifthRelease &&
       map.find_setting(topology::kKeyMovesSetting) != nullptr) {
     return refuse_older(peer, "doesn't support data format 11, which this cluster uses");

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "cluster/topology/declarations.h"
-#include "cluster/topology/features.h"
 #include "cluster/topology/sentinel_ports.h"
 #include "cluster/topology/split.h"
 #include "cluster/topology/starts.h"
@@ -76,8 +75,7 @@ void Announcer::announce_self() {
     change = topology::announce_slots_ports(self_.number, slots_ports_);
   } else if (topology::sentinel_port_of(context_.map, *self) != sentinel_port_) {
     change = topology::announce_sentinel_port(self_.number, sentinel_port_);
-  } else if (host_ && topology::supports(*self, topology::Feature::host_ids) &&
-             topology::host_identity_of(context_.map, *self) != host_) {
+  } else if (host_ && topology::host_identity_of(context_.map, *self) != host_) {
     change = topology::announce_host_identity(self_.number, *host_);
   } else if (topology::is_unsplit(context_.map) &&
              topology::has_slots_mode(context_.map, self_.number) != has_slots_mode_) {

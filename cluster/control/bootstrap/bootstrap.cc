@@ -206,7 +206,6 @@ Bootstrap::Progress Bootstrap::ask_seeds(raft::RaftStorage& storage) {
   const std::optional<HostPort> own = seeds_.run(forming_.has_listened());
   if (!own) return std::optional<raft::StoredState>();
   if (self_.host.empty()) self_.host = own->host;
-  if (seeds_.needs_fixed_layout()) config_.capacity = 0;
   const auto first = bootstrap_cluster(self_, config_, context_.env.rng, map_);
   if (!first) return first.error();
   return store_new_cluster(storage, *first);

@@ -153,7 +153,6 @@ void SeedBootstrap::on_answer(const bus::Sender& from, const SeedAnswer& answer)
 // --- events of the bus ---------------------------------------------------------------------------
 
 void SeedBootstrap::on_admitted(const bus::PeerFacts& peer) {
-  if (peer.version < bus::kVersionOfFourthRelease) needs_fixed_layout_ = true;
   if (!is_active() || !peer.began_here) return;
   Seed& seed = seeds_[peer.address];
   seed = {.identity = peer.node.identity};

@@ -34,9 +34,6 @@ class SeedBootstrap {
   // Called periodically. REQUIRES: is_active().
   [[nodiscard]] std::optional<HostPort> run(bool has_listened);
 
-  // A node that waits for the new cluster could not join a growable one.
-  [[nodiscard]] bool needs_fixed_layout() const { return needs_fixed_layout_; }
-
   void on_admitted(const bus::PeerFacts& peer);
   void on_refused(const bus::RefusalReport& report);
   void on_link_down(bus::PeerId peer);
@@ -66,7 +63,6 @@ class SeedBootstrap {
   bus::Links& links_;
   bus::Channel<ControlMessages> channel_;
   bool is_enabled_;
-  bool needs_fixed_layout_ = false;
   std::map<std::string, Seed> seeds_;  // by address
   std::string caller_;                 // a member of a cluster that expects another node here
   uint64_t caller_expires_us_ = 0;

@@ -13,7 +13,6 @@
 #include "cluster/data/format_keys.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 #include "store/write/renames.h"
 
 namespace quoris::data {
@@ -339,8 +338,7 @@ bool Replica::survives_flushes(std::span<const store::Mutation> batch) {
   for (const store::Mutation& mutation : batch) {
     if (is_flush(mutation)) {
       // If the only database was flushed, a new resync is faster.
-      const topology::ClusterMap& map = context_.map();
-      if (!map.uses_databases() || !supports(map, topology::Feature::staged_resyncs)) return false;
+      if (!context_.map().uses_databases()) return false;
       QUORIS_REACHED("data: a resync continues after a flush");
       resync_->flushed.insert(mutation.db);
     } else if (mutation.version <= resync_->newest_old && resync_->flushed.contains(mutation.db)) {

@@ -9,7 +9,6 @@
 #include "base/planted.h"
 #include "cluster/data/hints/hint_delivery.h"
 #include "cluster/member/contract/timing.h"
-#include "cluster/topology/features.h"
 #include "store/flush_cause.h"
 
 namespace quoris::data {
@@ -165,11 +164,6 @@ bool ResyncSender::find_changes(Tail& tail) const {
 
 // --- other replicas ------------------------------------------------------------------------------
 
-bool ResyncSender::stages_on_disk(NodeNumber node) const {
-  const topology::Member* const member = context_.map().find(node);
-  return member != nullptr && supports(*member, topology::Feature::staged_resyncs);
-}
-
 bool ResyncSender::resyncs_with(NodeNumber node) const {
   const auto installing = installing_.find(node);
   return resyncs_.contains(node) ||
@@ -307,7 +301,7 @@ void ResyncSender::end_resync(NodeNumber to, const Resync& resync) {
   send_end(to, resync.request);
   // Track a large resync until it is installed. Skip a new primary, which won't report that.
   if (resync.bytes > context_.resync_sizes().bytes_at_once && state_.position.synced == epoch_) {
-    installing_[to] = stages_on_disk(to) ? context_.now_us() + kInstallationWaitUs : UINT64_MAX;
+    installing_[to] = context_.now_us() + kInstallationWaitUs;
   }
 }
 
@@ -467,7 +461,7 @@ size_t ResyncSender::send_renamed(NodeNumber to, Resync& resync) {
   const store::Entry* const entry = context_.replica_store().find(index_, number, key);
   QUORIS_ASSERT(entry != nullptr);  // a removal or a flush takes the key out of `renamed`
   const size_t bytes = context_.scheduler().slice_bytes();
-  if (value == nullptr && stages_on_disk(to) &&
+  if (value == nullptr &&
       store::ValueParts::is_longer(*entry, std::max(bytes, kPartedValueBytesMin)) &&
       ++resync.renamed_starts <= kRenamedKeysMax + LeafInParts::kStartsMax) {
     QUORIS_REACHED("data: a renamed value is sent in parts");

@@ -149,7 +149,6 @@ class ResyncSender {
   // Follows the backlog's links for a bounded time, to fill `tail.next` or add a checkpoint.
   // Returns false if a change is missing.
   [[nodiscard]] bool find_changes(Tail& tail) const;
-  [[nodiscard]] bool stages_on_disk(NodeNumber node) const;
   void end_resync(NodeNumber to, const Resync& resync);
   void request_resync(NodeNumber to, const Asked& asked);
   void begin_resync(NodeNumber to, const Asked& asked);

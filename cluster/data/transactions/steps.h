@@ -180,7 +180,7 @@ struct Grant {
   bool is_too_large = false;    // values or names were left out because of LockStep::bytes_max
   std::string link_state = {};  // see member::LinkStates
   std::optional<GrantMetadata> metadata = {};  // encode_grant() appends it to the other fields
-  std::vector<uint64_t> watch_tokens = {};     // appended too; needs Feature::absent_watches
+  std::vector<uint64_t> watch_tokens = {};     // appended too
 
   static constexpr FieldList<&Grant::now_ms, &Grant::refusals, &Grant::versions, &Grant::values,
                              &Grant::listed, &Grant::is_too_large, &Grant::link_state>

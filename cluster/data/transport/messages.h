@@ -664,7 +664,7 @@ struct RequestWithAttachments : Request {
 
 // --- large transfers (transfer_watch.h) ----------------------------------------------------------
 
-// The sender is moving a large item, which may delay requests. Needs Feature::large_transfers.
+// The sender is moving a large item, which may delay requests.
 struct TransferNotice {
   bool awaits_disk = false;  // the sender takes no large item until its log has caught up
 

@@ -7,7 +7,6 @@
 #include "base/planted.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/degraded.h"
-#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -132,11 +131,9 @@ void TransferWatch::send_notices() {
   if (QUORIS_PLANTED("large: other nodes are not told of a transfer")) return;
   noticed_us_ = now_us_;
   for (const topology::Member& member : map_.members) {
-    // The map's release may be that of an earlier process.
     const Peers::Peer* const peer = peers_.find(member.number);
     if (peer == nullptr || !peer->is_up || peer->boot != member.boot || peer->pipe.is_full())
       continue;
-    if (!topology::supports(member, topology::Feature::large_transfers)) continue;
     peers_.send(member.number, TransferNotice{.awaits_disk = awaits_disk_});
   }
 }

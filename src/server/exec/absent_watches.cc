@@ -38,11 +38,6 @@ bool ends_absence(const store::Mutation& mutation) {
 
 }  // namespace
 
-bool AbsentWatches::is_supported() const {
-  const member::Replication* const replication = runtime_.replication();
-  return replication == nullptr || replication->supports(topology::Feature::absent_watches);
-}
-
 uint64_t AbsentWatches::id_of(DbIndex db, std::string_view key) const {
   // The split changes a key's keyspace, but not its database number.
   const DbIndex number = runtime_.replication() == nullptr ? db : runtime_.layout().number_of(db);
@@ -56,8 +51,7 @@ Epoch AbsentWatches::epoch_of(DbIndex db) const {
 }
 
 store::Version AbsentWatches::watch(DbIndex db, std::string_view key) {
-  if (!is_supported() || QUORIS_PLANTED("server: WATCH only compares absence"))
-    return store::kNoVersion;
+  if (QUORIS_PLANTED("server: WATCH only compares absence")) return store::kNoVersion;
   store::Version token = token_of(db, key);
   if (token == store::kNoVersion) {
     if (size() >= kKeysMax) return store::kNoVersion;

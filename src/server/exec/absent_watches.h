@@ -31,9 +31,6 @@ class AbsentWatches final : private store::BatchListener {
   AbsentWatches(Runtime& runtime, Storage& storage, Connections& connections)
       : runtime_(runtime), storage_(storage), connections_(connections) {}
 
-  // Returns false while a member would take a token for a changed version.
-  [[nodiscard]] bool is_supported() const;
-
   // Returns a token for the key, or kNoVersion. REQUIRES: the key is absent.
   [[nodiscard]] store::Version watch(DbIndex db, std::string_view key);
   // Returns the key's valid token, or kNoVersion.

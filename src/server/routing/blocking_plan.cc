@@ -91,7 +91,6 @@ Step BlockingPlan::leave(std::string reply) {
 int64_t BlockingPlan::next_deadline_ms(const Wait& wait) {
   Runtime& runtime = waits_.runtime_;
   if (wait.is_read() || session_.policy.has_fixed_routes || !runtime.knows_time() ||
-      !runtime.replication()->supports(topology::Feature::pop_deadlines) ||
       QUORIS_PLANTED("server: a worker that has hung up pops")) {
     return 0;
   }

@@ -347,7 +347,6 @@ PlanContext Driver::context_of(const Run& run, const Session& session) const {
           .rng = runtime_.env().rng,
           .only_primary = is_per_node ? std::optional(cluster.number()) : std::nullopt,
           .directory = is_per_node ? std::optional(directory_for(cluster, session)) : std::nullopt,
-          .newest_committed = requests().newest_committed(),
           .stored_partitions = shared_.replication().partitions()};
 }
 
@@ -406,10 +405,6 @@ void Driver::send_split_read(const RunPtr& run, Session& session, step::SendSpli
            [this, run, round = ++run->round,
             validation = std::move(read.validation)](std::vector<Response>&& responses) {
              if (run->plan == nullptr || run->round != round) return;
-             for (const Response& response : responses) {
-               if (const auto batch = newer_batch_in(response.reply))
-                 requests().note_committed(*batch);
-             }
              run->responses = std::move(responses);
              Session* const client = connections_.clients().find(run->slot.session);
              if (client == nullptr || !validation) return requests().note_answered(run->ticket);

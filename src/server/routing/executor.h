@@ -79,7 +79,7 @@ class Executor final : public member::Executor {
   // Turns `reply` into a TrackedAnswer with script_reads_, and clears those.
   void add_script_reads(std::string& reply);
   void begin(RemoteRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
-  // Returns true, and writes the reply, if the request is part of a split read and one of the
+  // Returns true, and writes the reply, if the request names a known batch and one of the
   // partitions has applied a transaction that the coordinator did not know of.
   [[nodiscard]] bool reports_newer_batch(const RemoteRequestReader& request,
                                          std::span<const PartitionIndex> partitions,

@@ -23,12 +23,8 @@ constexpr uint64_t kFilterIdleTicks = 600;
 
 }  // namespace
 
-bool MessageFilter::is_enabled() const {
-  return runtime_.replication()->supports(topology::Feature::directed_messages);
-}
-
 void MessageFilter::send(NodeNumber to, Message message) {
-  if (!is_enabled() || runtime_.cluster()->map().find(to) == nullptr) return;
+  if (runtime_.cluster()->map().find(to) == nullptr) return;
   if (QUORIS_FAULT_POINT("server: a message about a filter lease is lost")) return;
   message.from = runtime_.cluster()->number();
   runtime_.replication()->notify(to, {.kind = member::Notification::Kind::filter_lease,
@@ -38,7 +34,7 @@ void MessageFilter::send(NodeNumber to, Message message) {
 
 void MessageFilter::receive(const member::Notification& notification) {
   const auto message = decode_fields<Message>(notification.text);
-  if (!message || !is_enabled() || runtime_.cluster()->map().find(message->from) == nullptr) return;
+  if (!message || runtime_.cluster()->map().find(message->from) == nullptr) return;
   if (message->is_from_publisher) return receive_from_publisher(*message);
   receive_as_publisher(*message);
 }
@@ -129,7 +125,7 @@ void MessageFilter::receive_from_publisher(const Message& message) {
 void MessageFilter::assume_earlier_grants() {
   const member::Member& cluster = *runtime_.cluster();
   if (ticks_ >= kFilterGrantTicks || cluster.boot() <= BootNumber{1}) return;
-  // Until the map names this process, it may lack members and upgrades that the previous one knew.
+  // Until the map names this process, it may lack members that the previous one knew.
   const topology::Member* const self = cluster.map().find(cluster.number());
   if ((self != nullptr && self->boot == cluster.boot()) ||
       QUORIS_PLANTED("messages: a stale map names all publishers")) {
@@ -137,7 +133,6 @@ void MessageFilter::assume_earlier_grants() {
   } else {
     grants_.try_emplace(topology::kNoNode, Grant{.until_tick = kFilterGrantTicks});
   }
-  if (!is_enabled()) return;
   for (const topology::Member& member : cluster.map().members) {
     if (member.number == cluster.number()) continue;
     grants_.try_emplace(member.number, Grant{.until_tick = kFilterGrantTicks});

@@ -79,7 +79,6 @@ class MessageFilter final : public member::MessageAudience {
     uint64_t acknowledged = 0;  // updates of this process's table
   };
 
-  [[nodiscard]] bool is_enabled() const;
   void send(NodeNumber to, Message message);
   void request_leases(uint64_t now_us);
   void receive_as_publisher(const Message& message);

@@ -142,7 +142,6 @@ struct PlanContext {
   std::optional<NodeNumber> only_primary = {};
   // If set, `only_primary` also answers for the partitions for which it is the proxy.
   std::optional<topology::ClientDirectory> directory = {};
-  member::BatchId newest_committed{0};  // the newest batch of transactions that this node knows of
   size_t stored_partitions = SIZE_MAX;  // fewer than the map has, until this node has forked
 
   [[nodiscard]] uint32_t partition_count() const {

@@ -273,7 +273,7 @@ void append_stamp(std::string& reply, ReadStamp stamp);
 // Removes the stamp from the end of a reply, and returns it.
 [[nodiscard]] ReadStamp take_stamp(std::string& reply);
 
-// The same for releases before 0.4.0, which notice only transactions. If its partition has applied
+// Makes the parts of an export show the same transactions. If the request's partition has applied
 // a batch of transactions that is newer than `known`, the reply is newer_batch_reply().
 void add_known_batch(std::string& request, member::BatchId known);
 [[nodiscard]] std::string newer_batch_reply(member::BatchId applied);

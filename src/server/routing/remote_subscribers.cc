@@ -9,7 +9,7 @@
 namespace quoris::server {
 namespace {
 
-// Sorts behind the keys of all kinds. Release 0.3.0 stores this entry, and never reads it.
+// Sorts behind the keys of all kinds.
 constexpr std::string_view kLongNamesKey = "long";
 
 bool is_too_long_to_share(std::string_view name) {

@@ -471,10 +471,7 @@ void Router::scatter(Route route, Session& session, const command::Command& comm
   ScatterOptions options{
       .follows_reads = command.has(command::readonly) && !driver_.may_start(session, Work::command),
       .is_strict = is_strict};
-  if (route == Route::snapshot && !is_strict) {
-    const bool can_validate = replication_.supports(topology::Feature::snapshot_reads);
-    options.isolation = can_validate ? ReadIsolation::snapshot : ReadIsolation::transactions;
-  }
+  if (route == Route::snapshot && !is_strict) options.isolation = ReadIsolation::snapshot;
   if (allows_replicas(session, command)) {
     options.filter = [this, db = session.db](std::string_view name) {
       return !replication_.requests().has_hint(db, name);

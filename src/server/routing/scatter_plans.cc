@@ -90,17 +90,13 @@ class SplitPlan final : public Plan {
   }
 
   Step next(const PlanContext& context, Responses responses) override {
-    const auto is_newer = [](const Response& part) {
-      return newer_batch_in(part.reply).has_value();
-    };
     if (stage_ == Stage::sequencer && !responses.empty()) return step::Reply{responses[0].reply};
     if (whole_.empty()) return merge(responses);  // it is never sent again
     const auto failed = std::ranges::find_if(responses, is_failed_part);
     const bool has_failed = failed != responses.end();
     const bool is_outdated = responses.empty() || (!has_failed && !is_valid(responses));
     if (is_outdated && options_.isolation == ReadIsolation::snapshot) ++outdated_;
-    if (stage_ == Stage::sequencer || outdated_ == kAttemptsMax ||
-        std::ranges::any_of(responses, is_newer)) {
+    if (stage_ == Stage::sequencer || outdated_ == kAttemptsMax) {
       QUORIS_REACHED("server: a split read is repeated at the sequencer");
       stage_ = Stage::sequencer;
       const PartitionIndex sequencer = member::sequencer_of(context.partition_count());
@@ -131,10 +127,7 @@ class SplitPlan final : public Plan {
     validated_ = 0;
     step::SendSplitRead read{.requests = std::move(parts.requests),
                              .is_batched = stage == Stage::batched};
-    if (options_.isolation == ReadIsolation::transactions) {
-      for (Request& part : read.requests)
-        add_known_batch(part.command.content, context.newest_committed);
-    } else if (options_.isolation == ReadIsolation::snapshot && read.requests.size() > 1) {
+    if (options_.isolation == ReadIsolation::snapshot && read.requests.size() > 1) {
       checks_ = read.requests;
       read.validation = [this](std::span<Response> responses) { return validation_of(responses); };
       for (Request& part : read.requests) {

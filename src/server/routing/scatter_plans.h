@@ -50,18 +50,14 @@ using KeyCounter = std::function<std::optional<size_t>(PartitionIndex partition)
 // REQUIRES: there are keys, and Requests::may_batch_reads().
 [[nodiscard]] step::Send read_versions(const PlanContext& context,
                                        std::span<const std::string_view> keys);
-// Returns false if a key exists, is locked, or has a primary that fails or is older than 0.3.0.
+// Returns false if a key exists, is locked, or has a primary that fails.
 [[nodiscard]] bool are_all_absent(Responses versions);
 
 // Whether a read such as MGET is sent as one request per primary instead of one per partition.
 enum class Batching : uint8_t { never, if_cheaper, always };
 
 // What a split read must not show in part.
-enum class ReadIsolation : uint8_t {
-  none,
-  transactions,  // all that releases before 0.4.0 can check
-  snapshot,
-};
+enum class ReadIsolation : uint8_t { none, snapshot };
 
 struct ScatterOptions {
   ReplicaFilter filter = {};  // without a filter, only primaries answer

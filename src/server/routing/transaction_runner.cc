@@ -124,7 +124,7 @@ std::vector<uint64_t> TransactionRunner::watch_tokens(PartitionIndex partition,
     shared_.router().waits().arbiter().add_tokens(key.database, key.name, tokens);
   }
   const AbsentWatches& watches = exec_.absent_watches();
-  if (watches.size() == 0 || !watches.is_supported()) return tokens;
+  if (watches.size() == 0) return tokens;
   for (const Footprint::Key& key : keys.keys) {
     const store::Version token =
         watches.token_of(runtime_.layout().keyspace(partition, key.database), key.name);

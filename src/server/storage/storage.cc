@@ -52,10 +52,7 @@ bool allows_swap_record(Runtime& runtime, DbIndex db, size_t bytes) {
   constexpr size_t kRecordedBytesMin = size_t{4} << 10;
   constexpr size_t kRecordedBytesMinInResync = size_t{8} << 20;
   const member::Replication* const replication = runtime.replication();
-  if (replication == nullptr || !runtime.layout().holds_keys(db) ||
-      !replication->supports(topology::Feature::swap_records)) {
-    return false;
-  }
+  if (replication == nullptr || !runtime.layout().holds_keys(db)) return false;
   const bool is_resyncing = replication->status().resyncs.outgoing > 0;
   const size_t bytes_min = is_resyncing ? kRecordedBytesMinInResync : kRecordedBytesMin;
   return bytes * runtime.partitions() >= bytes_min;

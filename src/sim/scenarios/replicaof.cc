@@ -34,7 +34,6 @@
 #include "sim/clients/sim_source.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/scenario.h"
-#include "sim/upgrade/rolling_upgrade.h"
 #include "store/link_marker_key.h"
 
 namespace quoris::sim {
@@ -267,8 +266,7 @@ class Replicaof final : public Scenario {
         return retry([this, bursts_left] { begin_burst_and_switch(bursts_left); });
       }
       phase_ = Phase::switched;
-      if (!context().options.is_search || context().upgrade.may_lack(topology::Feature::journal, 0))
-        return overwrite(0);
+      if (!context().options.is_search) return overwrite(0);
       read_promoted_logs();
     });
   }
@@ -445,11 +443,8 @@ class Replicaof final : public Scenario {
     }
   }
 
-  // Older releases accept REPLICAOF NO ONE in the middle of a full copy.
   void check_constant(const std::string& key, const Reply& reply) {
     if (!reply.is_ok()) return;
-    if (phase_ > Phase::following && context().upgrade.may_lack(topology::Feature::shared_link, 0))
-      return;
     const bool is_promoted_copy =
         has_seen_loading_ && !overwritten_us_.empty() && reply.sent_us > overwritten_us_[0];
     if (!reply.is_null()) {

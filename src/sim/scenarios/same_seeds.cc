@@ -61,7 +61,7 @@ class ControlNode final : private TurnHandler, private LogSink {
          .log = log_,
          .directory = Machine::kDirectory,
          .identity = directory_->identity().node_id,
-         .program = "0.3.0",
+         .program = "0.4.0",
          .on_fatal = [](const std::string& /*why*/) {}},
         control::Options(), config);
     if (!opened) return opened.error();

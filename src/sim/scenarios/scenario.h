@@ -13,7 +13,6 @@
 #include "sim/faults/fault_driver.h"
 #include "sim/observer.h"
 #include "sim/simulation.h"
-#include "sim/upgrade/rolling_upgrade.h"
 #include "sim/world.h"
 
 namespace quoris::sim {
@@ -28,7 +27,6 @@ class Scenario : public Checker {
     FaultDriver& faults;  // for a scenario that plays its own
     Losses& losses;
     const TimeChecker& time;
-    const RollingUpgrade& upgrade;
   };
 
   explicit Scenario(const Context& context) : Checker(context.world), context_(context) {}

@@ -74,12 +74,7 @@ void RollingUpgrade::on_turn(Machine& machine) {
     if (world_.machine(node).is_deployed() && !informed_.contains(node)) return;
   }
   QUORIS_REACHED("upgrade: all nodes know that it is complete");
-  completed_us_ = world_.now_us();
-}
-
-bool RollingUpgrade::may_lack(topology::Feature feature, uint64_t sent_us) const {
-  if (from_ == nullptr || (completed_us_ && sent_us > *completed_us_)) return false;
-  return !topology::release_supports(from_->name, feature);
+  is_complete_ = true;
 }
 
 }  // namespace quoris::sim

@@ -5,10 +5,8 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <set>
 
-#include "cluster/topology/features.h"
 #include "sim/faults/fault_driver.h"
 #include "sim/upgrade/releases.h"
 
@@ -26,10 +24,7 @@ class RollingUpgrade final : public Observer {
   [[nodiscard]] const Release* from() const { return from_; }
 
   // Returns true once every node has learnt that all members run this build.
-  [[nodiscard]] bool is_complete() const { return from_ == nullptr || completed_us_.has_value(); }
-
-  // Returns true if a request that was sent at that time may find the feature off.
-  [[nodiscard]] bool may_lack(topology::Feature feature, uint64_t sent_us) const;
+  [[nodiscard]] bool is_complete() const { return from_ == nullptr || is_complete_; }
 
  private:
   void on_turn(Machine& machine) override;
@@ -43,7 +38,7 @@ class RollingUpgrade final : public Observer {
   const Release* from_;
   SimRng rng_;
   std::set<size_t> informed_;  // machines that know of no older member
-  std::optional<uint64_t> completed_us_;
+  bool is_complete_ = false;
 };
 
 }  // namespace quoris::sim

@@ -120,7 +120,7 @@ class ControlWorld {
   [[nodiscard]] sim::SimNetwork& network() { return network_; }
 
   Options options;
-  std::string program = "0.3.0";
+  std::string program = "0.4.0";
 
  private:
   sim::EventQueue queue_;

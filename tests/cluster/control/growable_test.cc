@@ -1,4 +1,4 @@
-// Growable clusters as far as control goes: founding, older releases, and the leader's part.
+// Growable clusters as far as control goes: founding, and the leader's part.
 #include <catch2/catch.hpp>
 #include <utility>
 
@@ -11,19 +11,9 @@ namespace quoris::control::testing::growable_test {
 using topology::SplitPhase;
 
 struct GrowableWorld : SharedWorld {
-  explicit GrowableWorld(size_t nodes) : SharedWorld(nodes, 0) {
-    world.program = "0.4.0";
-    founder().capacity = 8;
-  }
+  explicit GrowableWorld(size_t nodes) : SharedWorld(nodes, 0) { founder().capacity = 8; }
 
   StartConfig& founder() { return world.node(0).config; }
-
-  void downgrade(size_t index) {
-    bus::Links& links = world.node(index).member().links();
-    bus::LocalNode local = links.local();
-    local.versions.max = bus::kVersionOfThirdRelease;
-    links.set_local(std::move(local));
-  }
 
   // Members confirm the phases before `wanted`. Returns the milliseconds until the map has it.
   uint64_t reach(SplitPhase wanted) {
@@ -77,18 +67,7 @@ TEST_CASE("growable: a restart and a join compare their flag with the capacity",
   CHECK(topology::is_unsplit(shared.world.control(0).map()));
 }
 
-TEST_CASE("growable: an older release is refused, and told why", "[control]") {
-  fails_with("split: an older release joins a growable cluster");
-  GrowableWorld shared(2);
-  shared.world.start_all();
-  shared.downgrade(1);
-  shared.world.advance_ms(3'000);
-  CHECK(shared.map().members.size() == 1);
-  CHECK(shared.world.node(1).has_logged("without the `partitions` setting"));
-}
-
-TEST_CASE("growable: seeds of mixed releases create a sharded cluster", "[control]") {
-  const bool is_mixed = GENERATE(false, true);
+TEST_CASE("growable: nodes with the same seeds create one partition", "[control]") {
   GrowableWorld shared(2);
   ControlWorld& world = shared.world;
   for (size_t i = 0; i < 2; ++i) {
@@ -97,9 +76,8 @@ TEST_CASE("growable: seeds of mixed releases create a sharded cluster", "[contro
     world.node(i).config.bootstraps_with_seeds = true;
   }
   world.start_all();
-  if (is_mixed) shared.downgrade(1);
   world.until([&] { return world.is_settled(); }, 10'000, "one cluster");
-  CHECK(shared.map().partitions.size() == (is_mixed ? 512 : 1));
+  CHECK(shared.map().partitions.size() == 1);
 }
 
 TEST_CASE("growable: the leader ends a stalled attempt, and retries with backoff", "[control]") {

@@ -199,17 +199,18 @@ void start_old(SharedWorld& shared, size_t index, uint16_t version) {
 
 }  // namespace
 
-TEST_CASE("shared data: releases 0.1.0 and 0.2.0 are refused, and told why", "[control]") {
+TEST_CASE("shared data: releases before 0.4.0 are refused, and told why", "[control]") {
   SharedWorld shared(3);
   shared.world.start_all();
   shared.world.until([&] { return shared.world.is_settled(); }, 5'000, "settled");
   shared.add_node();
-  const bool is_first = GENERATE(true, false);
-  start_old(shared, 3, is_first ? bus::kVersionOfFirstRelease : bus::kVersionOfSecondRelease);
+  const auto [version, advice] = GENERATE(std::pair(bus::kVersionOfFirstRelease, "0.1.0 to 0.3.0"),
+                                          std::pair(bus::kVersionOfSecondRelease, "0.2.0 to 0.4.0"),
+                                          std::pair(bus::kVersionOfThirdRelease, "0.3.0 to 0.5.0"));
+  start_old(shared, 3, version);
   shared.world.advance_ms(3'000);
   CHECK_FALSE(shared.world.control(3).is_member());
-  const std::string release = is_first ? "0.1.0" : "0.2.0";
-  CHECK(shared.world.node(3).has_logged("upgrade all nodes from release " + release + " to 0.3.0"));
+  CHECK(shared.world.node(3).has_logged(std::string("upgrade all nodes from release ") + advice));
 }
 
 TEST_CASE("shared data: no node is let in that doesn't know what the others hold", "[control]") {

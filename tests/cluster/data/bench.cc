@@ -121,8 +121,7 @@ void Bench::give_up(NodeNumber member) {
   declare_down(member);  // applies the map again
 }
 
-void Bench::set_release(const std::string& release) {
-  for (topology::Member& member : map_.members) member.program = release;
+void Bench::use_databases() {
   map_.settings.push_back({.name = std::string(topology::kDatabasesSetting), .value = "yes"});
 }
 

@@ -48,8 +48,8 @@ class Bench final : public store::BatchListener, Journal, Network, Executor {
   void remove(NodeNumber member);
   // The same with FORCE.
   void give_up(NodeNumber member);
-  // From the next map on, all members run this release and may use numbered databases.
-  void set_release(const std::string& release);
+  // From the next map on, the cluster uses numbered databases.
+  void use_databases();
 
   // --- talk --------------------------------------------------------------------------------------
   // False: it made no sense.

@@ -114,15 +114,12 @@ TEST_CASE("relief: where nothing may go, partitions don't grow while the node is
 }
 
 TEST_CASE("relief: a primary without cold keys leaves refusals to the full node", "[data]") {
-  const std::string release = GENERATE("0.3.0", "0.4.0");
   Bench bench;
-  bench.set_release(release);
   lead(bench);
   RemoteEviction& remote_eviction = bench.replicator->remote_eviction();
   bench.say(kSecond, EvictionRequest{.round = 1, .is_full = true, .bytes = 500});
   remote_eviction.note_stuck(kSecond, true);
-  // An older release would never tell it to refuse.
-  CHECK(remote_eviction.may_grow(PartitionIndex{0}) == (release == "0.4.0"));
+  CHECK(remote_eviction.may_grow(PartitionIndex{0}));
   bench.say(kSecond, EvictionRequest{.is_full = true, .bytes = 0});
   CHECK_FALSE(remote_eviction.may_grow(PartitionIndex{0}));
   bench.say(kSecond, EvictionRequest{.round = 2, .is_full = true, .bytes = 500});

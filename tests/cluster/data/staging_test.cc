@@ -33,7 +33,7 @@ struct Pair : store::BatchListener {
     REQUIRE(env.disk().make_directory("data"));
     REQUIRE(env.disk().sync_directory("."));
     for (Bench* const bench : {&sender, &receiver}) {
-      bench->set_release("0.4.0");
+      bench->use_databases();
       bench->replicator->set_staging_limit(kLimit);
     }
     if (old_keys > 0) follow(receiver);

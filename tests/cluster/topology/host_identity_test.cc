@@ -11,8 +11,7 @@ using Indexes = std::vector<uint32_t>;
 struct Hosts : LocatedCluster {
   Hosts() : LocatedCluster({.hosts = "aabc"}) {}
 
-  void upgrade(uint16_t number, const HostIdentity& host) {
-    must(AnnounceBoot{.number = node(number), .boot = BootNumber{2}, .program = "0.4.0"});
+  void announce(uint16_t number, const HostIdentity& host) {
     must(announce_host_identity(node(number), host));
   }
 };
@@ -21,26 +20,23 @@ TEST_CASE_METHOD(Hosts, "host identity: kernels change the report, but move no d
                  "[topology]") {
   for (uint16_t number = 1; number <= 4; ++number) {
     CHECK_FALSE(failure_domains(map, DomainKind::machine).is_known);
-    upgrade(number, {.kernel = number < 4 ? "x" : "y"});
+    announce(number, {.kernel = number < 4 ? "x" : "y"});
   }
   CHECK(failure_domains(map, DomainKind::machine).is_known);
   CHECK(failure_domains(map, DomainKind::machine).of_member == Indexes{0, 0, 0, 1});
   CHECK(make_plan(map).moves.empty());
 }
 
-TEST_CASE_METHOD(Hosts, "host identity: names place replicas once all are upgraded", "[topology]") {
-  upgrade(2, {.name = "left"});
-  upgrade(3, {.name = "right"});
-  upgrade(4, {.name = "right"});
-  CHECK(failure_domains(map, DomainKind::host).of_member == Indexes{0, 0, 1, 2});
-  upgrade(1, {});
+TEST_CASE_METHOD(Hosts, "host identity: names place replicas", "[topology]") {
+  announce(2, {.name = "left"});
+  announce(3, {.name = "right"});
+  announce(4, {.name = "right"});
+  announce(1, {});
   CHECK(failure_domains(map, DomainKind::host).of_member == Indexes{0, 0, 1, 1});
 
-  Newcomer who = newcomer(5);
-  who.program = "0.4.0";
-  must(AddMember{.newcomer = who});
+  must(AddMember{.newcomer = newcomer(5)});
   CHECK(awaits_host_name(map, map.members.back()));
-  upgrade(5, {});
+  announce(5, {});
   CHECK_FALSE(awaits_host_name(map, map.members.back()));
 }
 

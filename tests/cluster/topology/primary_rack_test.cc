@@ -14,7 +14,6 @@ using testing::LocatedCluster;
 using testing::node;
 
 void prefer(LocatedCluster& cluster, const std::string& rack) {
-  for (Member& member : cluster.map.members) member.program = "0.4.0";
   cluster.must(SetSetting{.name = std::string(kPrimaryRackSetting), .value = rack});
 }
 
@@ -46,14 +45,6 @@ TEST_CASE("primary rack: its members share the primaries, lose them and get them
   prefer(cluster, "");
   cluster.settle_with_data(4);
   CHECK(led_by(cluster, 3) <= 13);
-}
-
-TEST_CASE("primary rack: it has no effect beside an older release", "[topology]") {
-  LocatedCluster cluster({.racks = "abc"});
-  prefer(cluster, "c");
-  CHECK_FALSE(make_plan(cluster.map).is_settled());
-  cluster.map.members[0].program = "0.3.0";
-  CHECK(make_plan(cluster.map).is_settled());
 }
 
 TEST_CASE("primary rack: in any layout it leads what it holds, and no replica moves",

@@ -14,8 +14,7 @@ constexpr std::string_view kFillHash =
 
 class Cache : public ThreeMembers {
  public:
-  explicit Cache(std::string_view release, uint16_t partitions = kPartitions)
-      : ThreeMembers(0, partitions, release) {
+  explicit Cache(uint16_t partitions = kPartitions) : ThreeMembers(0, partitions) {
     for (const size_t index : {0, 1, 2}) machine(index).host().heap_bytes = 0;
   }
 
@@ -64,7 +63,7 @@ struct PeakMemory : store::BatchListener {
 TEST_CASE("full cache: the primary of a large key keeps its hot keys", "[server]") {
   const std::string_view policy = GENERATE("allkeys-lru", "allkeys-lfu", "volatile-ttl");
   INFO(policy);
-  Cache cache("0.4.0");
+  Cache cache;
   cache.set("maxmemory-policy", policy);
   const std::string large = cache.key_led_by(1);
   const std::string session = '{' + large + "}session";
@@ -83,7 +82,7 @@ TEST_CASE("full cache: the primary of a large key keeps its hot keys", "[server]
 }
 
 TEST_CASE("full cache: writes are refused only when no primary can evict", "[server]") {
-  Cache cache(GENERATE("0.3.0", "0.4.0"));
+  Cache cache;
   cache.set("maxmemory-policy", "volatile-random");
   const std::string large = cache.key_led_by(1);
   cache.add_hash(large, 200);
@@ -102,7 +101,7 @@ TEST_CASE("full cache: writes are refused only when no primary can evict", "[ser
 }
 
 TEST_CASE("full cache: a returning node frees one partition before it fills another", "[server]") {
-  Cache cache("0.4.0", 32);
+  Cache cache(32);
   cache.set("repl-backlog-size", "16kb");
   const SharedData& data = *cache.machine(0).node().shared_data();
   const auto key_in = [&](uint16_t partition) {

@@ -22,9 +22,9 @@ struct SourcePerNode {
 
 class FollowingMembers : public SourcePerNode, public ThreeMembers {
  public:
-  explicit FollowingMembers(uint16_t partitions = kPartitions, std::string_view release = "0.4.0",
+  explicit FollowingMembers(uint16_t partitions = kPartitions,
                             std::string_view source_kind = "-ERR")
-      : ThreeMembers(0, partitions, release), kind_(source_kind) {
+      : ThreeMembers(0, partitions), kind_(source_kind) {
     for (size_t i = 0; i < 3; ++i) machine(i).edge().outgoing = &sources[i];
     REQUIRE(ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
     REQUIRE(await_psync() == psync("?", -1));
@@ -92,6 +92,19 @@ class FollowingMembers : public SourcePerNode, public ThreeMembers {
     }));
   }
 
+  // The holder then stores the stream, but applies none of it.
+  ClientPause& pause_holder() {
+    ClientPause& pause = machine(holder).node().connections().client_pause();
+    pause.begin(Pause::write, machine(holder).node().runtime().now_ms() + 60'000);
+    return pause;
+  }
+
+  void await_stored() {
+    const std::string offset =
+        fmt::format("slave_stored_repl_offset:{}\r", kFirstOffset + stream.size());
+    REQUIRE(run_until([&] { return shows(holder, offset); }));
+  }
+
   // Returns the offset from which the next node asks to continue.
   uint64_t await_resume() {
     const std::string request = await_psync();
@@ -131,21 +144,24 @@ TEST_CASE("cluster replicaof: a holder that restarts after NO ONE changes nothin
 
 TEST_CASE("cluster replicaof: what a cut-off holder has sent is fenced", "[replica]") {
   fails_with("server: an ended link is not fenced");
-  // With a journal, the commands do not even get stored.
-  FollowingMembers members(ThreeMembers::kPartitions, GENERATE("0.3.0", "0.4.0"));
+  FollowingMembers members;
   members.copy(dump({}));
   const size_t leader = members.world.leader();
   const size_t other = leader == kHome ? 0 : leader;
   const std::string key = members.key_led_by(other);
   const std::string library = "#!lua name=lib\nredis.register_function('f', function() return ";
-  members.world.isolate(kHome);
+  ClientPause& pause = members.pause_holder();
   members.write({"SET", key, "source"});
   members.write({"FUNCTION", "LOAD", library + "1 end)"});
+  members.await_stored();
+  members.world.isolate(kHome);
+  pause.end();
   REQUIRE(members.run_until([&] {
     return members.ask(other, {"REPLICAOF", "NO", "ONE"}) == "+OK\r\n";
   }));
   REQUIRE(members.ask(other, {"SET", key, "client"}) == "+OK\r\n");
-  REQUIRE(members.ask(other, {"FUNCTION", "LOAD", library + "2 end)"}) == "$3\r\nlib\r\n");
+  REQUIRE(members.ask(other, {"FUNCTION", "LOAD", "REPLACE", library + "2 end)"}) ==
+          "$3\r\nlib\r\n");
   members.world.mend();
   members.run(5'000);
   CHECK(members.ask(other, {"GET", key}) == "$6\r\nclient\r\n");
@@ -168,27 +184,19 @@ TEST_CASE("cluster replicaof: uncertain commands are applied once, without a ful
 
 TEST_CASE("cluster replicaof: another node continues the stream of a dead holder", "[replica]") {
   fails_with("server: no node takes over the link to a source");
-  FollowingMembers members(ThreeMembers::kPartitions, "0.3.0");  // it has no journal
+  FollowingMembers members;
   members.copy(dump({{"n", "100"}}));
   members.write({"SET", "session", "x", "PXAT", "1"});
   for (int i = 0; i < 5; ++i) members.write({"INCR", "n"});
   members.await_stream();
   members.kill(kHome);
-  const uint64_t offset = members.await_resume();
+  CHECK(members.await_resume() == kFirstOffset + members.stream.size());
   CHECK(members.holder != kHome);
-  REQUIRE(offset < kFirstOffset + members.stream.size());  // some commands come again
-
-  SECTION("from the same source") {
-    members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
-    members.write({"INCR", "n"});
-    members.write({"PERSIST", "session"});  // no primary has expired it
-    members.await_stream();
-    CHECK(members.ask(2, {"MGET", "n", "session"}) == "*2\r\n$3\r\n106\r\n$1\r\nx\r\n");
-  }
-  SECTION("unless the source has failed over, and may lack what was applied") {
-    members.say(fmt::format("+CONTINUE {}\r\n", kMark));
-    CHECK(members.await_psync() == FollowingMembers::psync("?", -1));
-  }
+  members.say("+CONTINUE\r\n");
+  members.write({"INCR", "n"});
+  members.write({"PERSIST", "session"});  // no primary has expired it
+  members.await_stream();
+  CHECK(members.ask(2, {"MGET", "n", "session"}) == "*2\r\n$3\r\n106\r\n$1\r\nx\r\n");
 }
 
 TEST_CASE("cluster replicaof: commands across partitions are applied once", "[replica]") {
@@ -496,17 +504,19 @@ TEST_CASE("cluster replicaof: writes share changes, and fail one by one", "[repl
 
 TEST_CASE("cluster replicaof: batched writes are applied once", "[replica]") {
   fails_with("server: replayed writes of the source are batched");
-  FollowingMembers members(ThreeMembers::kPartitions, "0.3.0");  // the source replays the writes
+  FollowingMembers members;
   members.copy(dump({}));
   const std::string key = members.key_led_by(2);
   const std::string increment = TestClient::request_of({"INCR", key});
   members.write_all(increment, 10);
   members.await_stream();
+  // The next holder reads applied and new writes from the journal in one piece.
+  members.pause_holder();
+  members.write_all(increment, 2);
+  members.await_stored();
   members.kill(kHome);
-  const uint64_t offset = members.await_resume();
-  REQUIRE(offset < kFirstOffset + members.stream.size());  // some commands come again
-  members.stream += increment + increment;
-  members.say("+CONTINUE\r\n" + members.stream.substr(offset - kFirstOffset));
+  REQUIRE(members.await_resume() == kFirstOffset + members.stream.size());
+  members.say("+CONTINUE\r\n");
   members.await_stream();
 
   members.fill_memory(2);
@@ -531,8 +541,7 @@ TEST_CASE("cluster replicaof: a promotion applies all that is stored", "[replica
       TestClient::request_of({"INCR", a}) + TestClient::request_of({"INCR", b});
   members.write_all(both, 5);
   members.await_stream();
-  ClientPause& pause = members.machine(kHome).node().connections().client_pause();
-  pause.begin(Pause::write, members.machine(kHome).node().runtime().now_ms() + 60'000);
+  ClientPause& pause = members.pause_holder();
   members.write_all(both, 5);
   const uint64_t end = kFirstOffset + members.stream.size();
   members.say(TestClient::request_of({"MULTI"}) + both);
@@ -574,7 +583,7 @@ TEST_CASE("cluster replicaof: a full standby with one partition can be promoted"
 
 TEST_CASE("cluster replicaof: partitions at different offsets are promoted only by force",
           "[replica]") {
-  FollowingMembers members(ThreeMembers::kPartitions, "0.4.0", "+QUORIS");
+  FollowingMembers members(ThreeMembers::kPartitions, "+QUORIS");
   const std::string deleted = members.key_led_by(0);
   members.copy(dump({{deleted, "x"}}));
   members.fill_memory(2);
@@ -632,7 +641,7 @@ TEST_CASE("cluster replicaof: the link of a map of 0.1.0 is fenced before it con
 }
 
 TEST_CASE("cluster replicaof: the next holder knows that the source is Quoris", "[replica]") {
-  FollowingMembers members(1, "0.4.0", "+QUORIS source:6379 other:1");
+  FollowingMembers members(1, "+QUORIS source:6379 other:1");
   members.copy(dump({{"n", "1"}}));
   const bool has_failed = GENERATE(false, true);
   if (has_failed) members.write({"LPUSH", "n", "x"});
@@ -656,7 +665,7 @@ TEST_CASE("cluster replicaof: the next holder knows that the source is Quoris", 
 }
 
 TEST_CASE("cluster replicaof: a key from Quoris that is left out stops every holder", "[replica]") {
-  FollowingMembers members(1, "0.4.0", "+QUORIS");
+  FollowingMembers members(1, "+QUORIS");
   const std::string file = dump({{"n", "1"}}, "\xFE\x20");  // in database 32
   members.offer_snapshot(file.size());
   members.say(file);

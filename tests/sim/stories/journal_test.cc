@@ -230,15 +230,6 @@ TEST_CASE("journal: it ends after repl-backlog-ttl without a follower", "[sim][s
   CHECK(site.reader.id() != id);
 }
 
-TEST_CASE("journal: it does not start beside an older release", "[sim][stories]") {
-  tell("upgrade: an older member gets journal requests", [] {
-    ScriptedCluster cluster({.older_release = "0.3.0"});
-    Reader reader(cluster.world(), kCoordinator);
-    reader.sees("x", "", 300);
-    return !cluster.world().machine(kReplica2).node()->storage().journal().is_on();
-  });
-}
-
 TEST_CASE("journal: the search's follower finds an inexact full copy", "[sim]") {
   check_fails_only_with(
       {{"followers: a copy's offset is read after its snapshot began"}},

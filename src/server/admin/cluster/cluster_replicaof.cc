@@ -90,15 +90,11 @@ void end_cluster_source(NodeContext& context, bool is_forced) {
   const auto step = [none, is_forced, is_refused](
                         const topology::ClusterMap& map) -> std::optional<topology::MapChange> {
     const std::string name(kSourceSetting);
-    if (is_forced || !topology::supports(map, topology::Feature::shared_link) ||
-        QUORIS_PLANTED("server: a cluster is promoted during a full sync")) {
+    if (is_forced || QUORIS_PLANTED("server: a cluster is promoted during a full sync")) {
       return topology::SetSetting{.name = name, .value = none};
     }
     *is_refused = is_loading_from_source(map);
     if (!*is_refused) {
-      if (!topology::supports(map, topology::Feature::journal)) {
-        return while_loading_unchanged(map, name, none);
-      }
       const std::optional<SourceSetting> source = source_in(map);
       if (source && source->is_fenced()) return begin_promotion(map);
       return while_source_unchanged(map, name, none);
@@ -145,7 +141,7 @@ void begin_cluster_source(NodeContext& context, const HostPort& address) {
     const bool keeps_history =
         present && !present->is_stopped &&
         !(present->address == address ? is_stopped : link.problem.starts_with("OOM"));
-    if (keeps_history && topology::supports(map, topology::Feature::journal)) {
+    if (keeps_history) {
       wanted.generation = present->generation;
       wanted.origin = present->origin;
     }

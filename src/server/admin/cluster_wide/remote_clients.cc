@@ -22,7 +22,7 @@ struct ClientQuery {
   static constexpr FieldList<&ClientQuery::id, &ClientQuery::action> kFields{};
 };
 
-// Since Feature::client_filters. The extra field tells it from a ClientQuery.
+// The extra field tells it from a ClientQuery.
 struct KillQuery {
   ClientQuery head{.action = ClientAction::kill};
   std::vector<std::string> filter{};
@@ -108,11 +108,6 @@ void kill_clients(NodeContext& context, const ClientFilter& filter) {
   for (const SessionId id : filter.ids()) {
     const NodeNumber owner = Clients::node_of(id);
     if (!is_on_other_node(node, id) || std::ranges::count(owners, owner) > 0) continue;
-    const topology::Member& member = *node.runtime.cluster()->map().find(owner);
-    if (!topology::supports(member, topology::Feature::client_filters)) {
-      return context.reply().error("ERR that client is connected to " + member.name +
-                                   ", which needs release 0.4.0 for more filters than one ID");
-    }
     owners.push_back(owner);
   }
   if (!owners.empty() && !may_ask_owners(context)) return;

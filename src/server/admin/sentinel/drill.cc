@@ -49,9 +49,6 @@ void await_handover(Runtime& runtime, NodeNumber former, uint64_t waited_us,
 
 // With one partition the master is the primary, which drains its requests before it hands over.
 Drill plan_primary_handover(Runtime& runtime, NodeNumber master) {
-  if (!runtime.cluster()->supports(topology::Feature::handover_requests)) {
-    return {.refusal = command::errors::kMasterIsPrimary};
-  }
   return {.steps = {&topology::request_handover},
           .then = [&runtime, master](const ChangeDone& done) {
             await_handover(runtime, master, 0, done);

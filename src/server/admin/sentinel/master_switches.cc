@@ -92,8 +92,7 @@ void MasterSwitches::resign() {
   // If this fails, the leader records a successor once this node is down.
   if (cluster_.map().partitions.size() == 1) {
     // Without a drain, the shutdown itself hands over at once.
-    if (node_.runtime.drain().is_active() &&
-        cluster_.supports(topology::Feature::handover_requests)) {
+    if (node_.runtime.drain().is_active()) {
       cluster_.propose(topology::request_handover(cluster_.map()), [](const auto& /*result*/) {});
     }
   } else if (const auto record = topology::record_client_master(cluster_.map(), next->number)) {

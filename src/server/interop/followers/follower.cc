@@ -28,7 +28,7 @@ constexpr uint64_t kFollowerFileReadBytes = uint64_t{4} << 20;
 constexpr uint64_t kFollowerOutageNs = 10 * kNsPerSecond;
 
 std::string_view reason_not_to_serve(JournalOutcome outcome) {
-  if (outcome == JournalOutcome::unsupported) return "not all nodes run Quoris 0.4 or later";
+  if (outcome == JournalOutcome::unsupported) return "this node does not replicate data yet";
   if (outcome == JournalOutcome::unavailable) return "the journal is unavailable";
   if (outcome == JournalOutcome::trimmed) {
     return "the backlog lacks its offset, so it needs a full sync. Unless a node has logged that a "

@@ -9,7 +9,6 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
@@ -37,7 +36,7 @@ void FollowerReports::publish(std::vector<FollowerStatus> own) {
     return now_ns > report.second.time_ns + kFollowerReportLifeNs;
   });
   member::Replication* const replication = runtime_.replication();
-  if (replication == nullptr || !replication->supports(topology::Feature::journal)) return;
+  if (replication == nullptr) return;
   if (own == sent_.followers && (own.empty() || now_ns < sent_.time_ns + kNsPerSecond)) return;
   sent_ = {.followers = std::move(own), .time_ns = now_ns};
   const member::Member& cluster = *runtime_.cluster();

@@ -272,7 +272,7 @@ void DiskBacklog::read_here(const Query& query, Served served) {
 std::vector<NodeNumber> DiskBacklog::other_replicas() const {
   if (queries_ == nullptr || runtime_.cluster()->map().partitions.empty()) return {};
   const topology::Partition& partition = runtime_.cluster()->map().partitions.front();
-  std::vector<NodeNumber> nodes = queries_->serving_nodes(topology::Feature::journal);
+  std::vector<NodeNumber> nodes = queries_->serving_nodes();
   std::erase_if(nodes, [&](NodeNumber node) {
     return node == runtime_.cluster()->number() ||
            std::ranges::count(partition.replicas, node) == 0;

@@ -73,9 +73,7 @@ void JournalClient::submit(JournalRequest request, Done done) {
 
 void JournalClient::send(JournalRequest request, Done done) {
   member::Replication* const replication = runtime_.replication();
-  if (replication == nullptr ||
-      (!replication->supports(topology::Feature::journal) &&
-       !QUORIS_PLANTED("upgrade: an older member gets journal requests"))) {
+  if (replication == nullptr) {
     return finish({.outcome = JournalOutcome::unsupported}, std::move(done));
   }
   // The split waits until no request is open.

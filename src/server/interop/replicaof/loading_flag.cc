@@ -5,14 +5,12 @@
 #include <utility>
 
 #include "cluster/member/member.h"
-#include "cluster/topology/features.h"
 #include "server/runtime/runtime.h"
 
 namespace quoris::server {
 
 bool is_loading_from_source(const topology::ClusterMap& map) {
-  return map.find_setting(kSourceLoadingSetting) != nullptr && source_in(map) &&
-         topology::supports(map, topology::Feature::shared_link);
+  return map.find_setting(kSourceLoadingSetting) != nullptr && source_in(map);
 }
 
 topology::GuardedSetting while_loading_unchanged(const topology::ClusterMap& map, std::string name,
@@ -31,8 +29,7 @@ std::string LoadingFlag::own_value() const {
 bool LoadingFlag::is_committed() const {
   const topology::ClusterMap& map = runtime_.cluster()->map();
   const std::string* const value = map.find_setting(kSourceLoadingSetting);
-  return (value != nullptr && *value == own_value()) ||
-         !topology::supports(map, topology::Feature::shared_link);
+  return value != nullptr && *value == own_value();
 }
 
 void LoadingFlag::request(bool is_loading) {

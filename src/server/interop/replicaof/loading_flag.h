@@ -3,8 +3,6 @@
 // The holder commits the flag before the flush, and removes it when every partition is complete.
 // REPLICAOF NO ONE commits only without the flag, and the flag only while the link is current.
 // So the map's log decides which of the two comes first.
-//
-// A holder of an older release would never remove the flag, so it needs Feature::shared_link.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,6 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "server/runtime/runtime.h"
 #include "server/stats/info_writer.h"
 
@@ -72,12 +71,11 @@ void SourceReports::receive(std::string_view report) {
 }
 
 bool SourceReports::are_expected() const {
-  return runtime_.upstream().generation() != 0 && runtime_.replication() != nullptr &&
-         runtime_.replication()->supports(topology::Feature::shared_link);
+  return runtime_.upstream().generation() != 0 && runtime_.replication() != nullptr;
 }
 
 SourceStatus SourceReports::status() const {
-  if (!are_expected()) return {.problem = "ask master_link_node until all nodes are upgraded"};
+  if (!are_expected()) return {.problem = "the link has not started yet"};
   const uint64_t age_ns = runtime_.env().clock.monotonic_ns() - last_ns_;
   const Upstream& upstream = runtime_.upstream();
   if (last_.generation == upstream.generation() && age_ns < kSourceReportLifeNs) return last_;

@@ -66,7 +66,7 @@ class SourceReports {
 
   void receive(std::string_view report);
 
-  // Returns false while a member's release lacks reports, or there is no fenced link.
+  // Returns false unless a node of this cluster has claimed a link.
   [[nodiscard]] bool are_expected() const;
 
   // Returns the last report, with the link down if that is outdated.

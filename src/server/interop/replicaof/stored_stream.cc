@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "server/interop/journal/journal_client.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
@@ -24,8 +23,7 @@ constexpr uint64_t kStreamRetryUs = 20'000;
 bool can_store_stream(const LinkParts& parts) {
   Runtime& runtime = parts.runtime;
   if (runtime.cluster() == nullptr) return parts.storage.journal().is_owner();
-  return runtime.upstream().generation() != 0 && runtime.replication() != nullptr &&
-         runtime.replication()->supports(topology::Feature::journal);
+  return runtime.replication() != nullptr;
 }
 
 DbIndex stream_database(uint64_t database) {

@@ -23,8 +23,7 @@
 
 namespace quoris::server {
 
-// Returns false while a member's release lacks the journal, for an unfenced link, and without a
-// data directory.
+// Returns false without a data directory, and on a member that does not replicate data yet.
 [[nodiscard]] bool can_store_stream(const LinkParts& parts);
 
 // A database that no node has stays one.

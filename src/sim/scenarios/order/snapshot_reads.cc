@@ -11,7 +11,6 @@
 
 #include "base/text.h"
 #include "sim/scenarios/client_scenario.h"
-#include "sim/upgrade/rolling_upgrade.h"
 
 namespace quoris::sim {
 
@@ -81,7 +80,6 @@ class SnapshotReadsScenario final : public ClientScenario {
   }
 
   void check(const Chain& chain, const Reply& mget) {
-    if (context().upgrade.may_lack(topology::Feature::snapshot_reads, mget.sent_us)) return;
     std::vector<uint64_t> values;
     values.reserve(kKeys);
     for (const resp::Value& item : mget.value.items)
