@@ -153,7 +153,7 @@ class Installed(unittest.TestCase):
         self.assert_whole(release="far")
         self.assertEqual(self.info("role", "far-1"), "slave")
 
-    def test_the_example_applies_over_that_of_the_last_release(self):
+    def test_the_example_applies_over_that_of_release_0_4_0(self):
         older = subprocess.check_output(
             ["git", "-C", ROOT, "show", f"{OLDER_COMMIT}:docs/kubernetes.yaml"], text=True)
         self.plane.kubectl("apply", "-f", self.plane.write("older.yaml", older))

@@ -1,6 +1,6 @@
 """Rolling upgrades, downgrades and mixed clusters, for each supported earlier release.
 
-    scripts/older-release 0.4.0 && redis-tests/run -k From040
+    scripts/older-release 0.5.0 && redis-tests/run -k From050
 """
 
 import hashlib
@@ -35,8 +35,8 @@ def data_of(server, pattern="key:*"):
         return contents(client, DATABASES, pattern)
 
 
-class AnyLayout:
-    """For every release and layout. `older` is the server of release VERSION."""
+class OlderRelease:
+    """`older` is the server of release VERSION."""
 
     PARTITIONS = None
 
@@ -100,10 +100,58 @@ class AnyLayout:
         node.begin(bare=bare)
         self.wait_in_service(cluster, node)
 
+    def restart_all_as(self, cluster, binary):
+        for node in cluster.up:
+            node.kill()
+        for node in cluster.nodes:
+            node.binary = binary
+            node.begin()
+        cluster.wait_agreed(len(cluster.nodes), 2 * JOIN_S)
+        cluster.wait_settled(2 * JOIN_S)
+        for node in cluster.nodes:
+            cluster.wait(lambda node=node: node.ask("DBSIZE"), "it serves", JOIN_S)
+
     def restart_standalone(self, program):
         self.server.kill()
         self.server.binary = program
         return self.server._start_on_port()
+
+    def move_and_rename(self, node, key, elements):
+        """Returns the bytes that the key's primary `node` has logged for the MOVE of a new list."""
+        def logged():
+            return int(node.info("persistence")["aof_current_size"])
+
+        with node.client() as client:
+            client.call("RPUSH", f"{{{key}}}old", *["x" * 1000] * elements)
+            client.call("RENAME", f"{{{key}}}old", key)
+            before = logged()
+            self.assertEqual(client.call("MOVE", key, DATABASES[1]), 1)
+            return logged() - before
+
+
+class AnyLayout(OlderRelease):
+    """For every release and layout."""
+
+    def test_the_older_release_opens_all_that_is_written_before_the_last_upgrade(self):
+        cluster = self.older_cluster(3)
+        *upgraded, last = cluster.nodes
+        for node in upgraded:
+            self.restart_as(cluster, node, QUORIS)
+        # The upgraded nodes now lead everything, and hold the only copies of the new keys.
+        self.assertEqual(last.terminate(), 0)
+        cluster.wait(lambda: cluster.all_say(last.name, "DOWN"), "it is down", DOWN_S)
+        first = upgraded[0]
+        with first.client() as client:
+            self.fill(client)
+        self.move_and_rename(first, "key:moved", 500)
+        has_index = "OK" in first.reply(*"FT.CREATE index SCHEMA tag TAG".split())
+        self.assertEqual(has_index, self.VERSION != "0.4.0")
+        first.call("SAVE")  # the other node keeps its log
+        wanted = data_of(first)
+        self.restart_all_as(cluster, self.older)
+        self.check_same(cluster.nodes, wanted)
+        if has_index:
+            self.assertEqual(first.ask("FT._LIST"), ["index"])
 
     def test_an_upgrade_node_by_node_loses_no_request(self):
         """Counters use all nodes, and reconnect. Another client writes every type through a node
@@ -136,70 +184,6 @@ class AnyLayout:
         self.check_users(cluster)
         self.end_count(cluster, counters)
         self.check_same(cluster.nodes, wanted)
-
-    def move_and_rename(self, node, key, elements):
-        """Returns the bytes that the key's primary `node` has logged for the MOVE of a new list."""
-        def logged():
-            return int(node.info("persistence")["aof_current_size"])
-
-        with node.client() as client:
-            client.call("RPUSH", f"{{{key}}}old", *["x" * 1000] * elements)
-            client.call("RENAME", f"{{{key}}}old", key)
-            before = logged()
-            self.assertEqual(client.call("MOVE", key, DATABASES[1]), 1)
-            return logged() - before
-
-    def test_an_index_needs_the_last_upgrade_and_a_new_format(self):
-        create = "FT.CREATE index SCHEMA tag TAG".split()
-        cluster = self.older_cluster(3)
-        first = cluster.nodes[0]
-        self.restart_as(cluster, first, QUORIS)
-        self.assertIn("release 0.5.0", first.reply(*create))
-        for node in cluster.nodes[1:]:
-            self.restart_as(cluster, node, QUORIS)
-        cluster.wait(lambda: "OK" in first.reply(*create), "all upgrades are known", KNOWN_S)
-        primary = cluster.sequencer()
-        newcomer = cluster.add(seeds=[primary.cluster_address])
-        newcomer.binary = self.older
-        newcomer.begin()
-        cluster.wait(lambda: "data format 12" in newcomer.output(), "it is refused", JOIN_S)
-        self.assertEqual(primary.terminate(), 0)
-        primary.binary = self.older
-        self.assertIn("format 12", primary.run_to_the_end()[1])
-
-    def test_move_needs_a_new_format_only_after_the_last_upgrade(self):
-        cluster = self.older_cluster(3)
-        *upgraded, last = cluster.nodes
-        for node in upgraded:
-            self.restart_as(cluster, node, QUORIS)
-        if self.PARTITIONS is None and cluster.sequencer() is last:
-            self.restart_as(cluster, last, self.older)
-        primary = cluster.sequencer() if self.PARTITIONS is None else upgraded[0]
-        self.assertIn(primary, upgraded)
-        for elements in (2, 500):
-            key = key_at(cluster, primary, f"key:{elements}:")
-            self.assertGreater(self.move_and_rename(primary, key, elements), elements * 1000)
-        wanted = data_of(primary)
-        self.assertEqual(len(wanted), 2)
-        for node in upgraded:
-            self.restart_as(cluster, node, self.older)
-        self.check_same(cluster.nodes, wanted)
-
-        for node in cluster.nodes:
-            self.restart_as(cluster, node, QUORIS)
-        primary = cluster.primary_of("key:last")
-        cluster.wait(lambda: all(member["version"] != self.VERSION
-                                 for member in primary.members().values()),
-                     "the primary knows of all upgrades", KNOWN_S)
-        self.assertLess(self.move_and_rename(primary, "key:last", 500), 5000)
-        self.check_same(cluster.nodes, data_of(primary))
-        newcomer = cluster.add(seeds=[primary.cluster_address])
-        newcomer.binary = self.older
-        newcomer.begin()
-        cluster.wait(lambda: "data format 11" in newcomer.output(), "it is refused", JOIN_S)
-        self.assertEqual(primary.terminate(), 0)
-        primary.binary = self.older
-        self.assertIn("format 11", primary.run_to_the_end()[1])
 
 
 class AnyRelease(AnyLayout):
@@ -365,29 +349,8 @@ class AnyRelease(AnyLayout):
                 self.assertEqual(contents(client), wanted)
 
 
-class From040(AnyRelease, MovingTest, Ends):
-    VERSION = "0.4.0"
-
-
-class UnsplitFrom040(AnyLayout, MovingTest, Ends):
-    """The default cluster, which starts with one partition."""
-
-    VERSION = "0.4.0"
-
-    def test_a_newcomer_waits_until_a_dead_older_member_is_removed(self):
-        cluster = self.older_cluster(3)
-        first, _, dead = cluster.nodes
-        dead.kill()
-        cluster.wait(lambda: cluster.all_say(dead.name, "DOWN"), "it is down", DOWN_S)
-        new, = cluster.begin(1)
-        cluster.wait(lambda: "use CLUSTER REMOVE" in (new.ask("INFO", "conditions") or ""),
-                     "it advises the removal", JOIN_S)
-        self.assertIn("healing-off", new.ask("INFO", "conditions"))
-        self.assertEqual(new.ask("CONFIG", "GET", "heal-after"), {"heal-after": "0"})
-        first.call("CLUSTER", "REMOVE", dead.name)
-        cluster.wait_agreed(3, JOIN_S)
-        cluster.wait(lambda: "newcomer-waiting" not in new.ask("INFO", "conditions"),
-                     "it is ready", JOIN_S)
+class Unsplit(AnyLayout):
+    """For every release, in the default cluster, which starts with one partition."""
 
     def test_status_judges_a_mixed_cluster_through_either_release(self):
         def wait_for(node, verdict):
@@ -452,6 +415,93 @@ class UnsplitFrom040(AnyLayout, MovingTest, Ends):
             self.assertEqual(follower.psync(like=previous), "+CONTINUE")
             self.assertEqual(follower.next_write(), [b"SET", b"key", node.name.encode()])
 
+
+class From050(AnyRelease, MovingTest, Ends):
+    VERSION = "0.5.0"
+
+
+class UnsplitFrom050(Unsplit, MovingTest, Ends):
+    VERSION = "0.5.0"
+
+
+class Release040:
+    """It lacks data formats 11 and 12."""
+
+    VERSION = "0.4.0"
+
+    def test_an_index_needs_the_last_upgrade_and_a_new_format(self):
+        create = "FT.CREATE index SCHEMA tag TAG".split()
+        cluster = self.older_cluster(3)
+        first = cluster.nodes[0]
+        self.restart_as(cluster, first, QUORIS)
+        self.assertIn("release 0.5.0", first.reply(*create))
+        for node in cluster.nodes[1:]:
+            self.restart_as(cluster, node, QUORIS)
+        cluster.wait(lambda: "OK" in first.reply(*create), "all upgrades are known", KNOWN_S)
+        primary = cluster.sequencer()
+        newcomer = cluster.add(seeds=[primary.cluster_address])
+        newcomer.binary = self.older
+        newcomer.begin()
+        cluster.wait(lambda: "data format 12" in newcomer.output(), "it is refused", JOIN_S)
+        self.assertEqual(primary.terminate(), 0)
+        primary.binary = self.older
+        self.assertIn("format 12", primary.run_to_the_end()[1])
+
+    def test_move_needs_a_new_format_only_after_the_last_upgrade(self):
+        cluster = self.older_cluster(3)
+        *upgraded, last = cluster.nodes
+        for node in upgraded:
+            self.restart_as(cluster, node, QUORIS)
+        if self.PARTITIONS is None and cluster.sequencer() is last:
+            self.restart_as(cluster, last, self.older)
+        primary = cluster.sequencer() if self.PARTITIONS is None else upgraded[0]
+        self.assertIn(primary, upgraded)
+        for elements in (2, 500):
+            key = key_at(cluster, primary, f"key:{elements}:")
+            self.assertGreater(self.move_and_rename(primary, key, elements), elements * 1000)
+        wanted = data_of(primary)
+        self.assertEqual(len(wanted), 2)
+        for node in upgraded:
+            self.restart_as(cluster, node, self.older)
+        self.check_same(cluster.nodes, wanted)
+
+        for node in cluster.nodes:
+            self.restart_as(cluster, node, QUORIS)
+        primary = cluster.primary_of("key:last")
+        cluster.wait(lambda: all(member["version"] != self.VERSION
+                                 for member in primary.members().values()),
+                     "the primary knows of all upgrades", KNOWN_S)
+        self.assertLess(self.move_and_rename(primary, "key:last", 500), 5000)
+        self.check_same(cluster.nodes, data_of(primary))
+        newcomer = cluster.add(seeds=[primary.cluster_address])
+        newcomer.binary = self.older
+        newcomer.begin()
+        cluster.wait(lambda: "data format 11" in newcomer.output(), "it is refused", JOIN_S)
+        self.assertEqual(primary.terminate(), 0)
+        primary.binary = self.older
+        self.assertIn("format 11", primary.run_to_the_end()[1])
+
+
+class From040(Release040, AnyRelease, MovingTest, Ends):
+    pass
+
+
+class UnsplitFrom040(Release040, Unsplit, MovingTest, Ends):
+    def test_a_newcomer_waits_until_a_dead_older_member_is_removed(self):
+        cluster = self.older_cluster(3)
+        first, _, dead = cluster.nodes
+        dead.kill()
+        cluster.wait(lambda: cluster.all_say(dead.name, "DOWN"), "it is down", DOWN_S)
+        new, = cluster.begin(1)
+        cluster.wait(lambda: "use CLUSTER REMOVE" in (new.ask("INFO", "conditions") or ""),
+                     "it advises the removal", JOIN_S)
+        self.assertIn("healing-off", new.ask("INFO", "conditions"))
+        self.assertEqual(new.ask("CONFIG", "GET", "heal-after"), {"heal-after": "0"})
+        first.call("CLUSTER", "REMOVE", dead.name)
+        cluster.wait_agreed(3, JOIN_S)
+        cluster.wait(lambda: "newcomer-waiting" not in new.ask("INFO", "conditions"),
+                     "it is ready", JOIN_S)
+
     def test_the_upgrade_applies_no_ignored_flag_but_auto_split(self):
         cluster = self.older_cluster(3)
         cluster.nodes[0].call("CONFIG", "SET", "repair-interval", "50")
@@ -464,26 +514,28 @@ class UnsplitFrom040(AnyLayout, MovingTest, Ends):
         self.assertEqual(values_of(cluster.nodes, "repair-interval"), ["50"] * 3)
 
 
-class From030(AnyRelease, MovingTest, Ends):
+class From030(OlderRelease, MovingTest, Ends):
+    """Its nodes are refused, but its data opens."""
+
     VERSION = "0.3.0"
 
-    def test_hosts_are_unknown_while_a_member_cannot_identify_its_own(self):
-        cluster = self.older_cluster(3)
-        first, _, last = cluster.nodes
-
-        def wait_for(answer):
-            cluster.wait(lambda: first.ask("CLUSTER", "PLAN")["survives-host-loss"] == answer,
-                         f"the answer is {answer}", JOIN_S)
-
-        for node in cluster.nodes:
-            node.environment["QUORIS_HOST_ID"] = f"host-{node.name}"
-            self.restart_as(cluster, node, QUORIS)
-        wait_for("yes")
-        del last.environment["QUORIS_HOST_ID"]
-        # At the address of the others it would be known to share a host with one of them.
-        last.host = last.environment["QUORIS_ANNOUNCE_HOST"] = "127.0.0.3"
-        self.restart_as(cluster, last, self.older)
-        wait_for("unknown")
+    def test_a_stopped_cluster_keeps_its_data_and_its_source(self):
+        source, cluster = self.source(), self.older_cluster(3, partitions=8)
+        first = cluster.nodes[0]
+        self.follow(first, source)
+        client = self.enterContext(source.client())
+        client.call("INCR", "count")
+        self.wait_in_line(first, source)
+        self.restart_all_as(cluster, QUORIS)
+        client.call("INCR", "count")
+        self.wait_in_line(first, source)
+        self.assertEqual(first.ask("GET", "count"), "2")
+        self.assertEqual(info_of(source, "stats")["sync_full"], "1")
+        newcomer = cluster.add(seeds=[first.cluster_address])
+        newcomer.binary = self.older
+        newcomer.begin()
+        cluster.wait(lambda: "from release 0.3.0 to 0.5.0 first" in newcomer.output(),
+                     "it is refused", JOIN_S)
 
     def test_an_older_log_that_may_show_a_swap_is_not_trusted(self):
         cluster = self.older_cluster(1, partitions=1)

@@ -1,4 +1,4 @@
-"""Upgrades and rollbacks of a source and its standby, which both begin with the last release."""
+"""Upgrades and rollbacks of a source and its standby, which both begin with an older release."""
 
 import contextlib
 import json
@@ -25,10 +25,12 @@ def wait_in_service(site):
 
 
 class TwoSites(FollowingTest, ToolTest):
+    VERSION = "0.5.0"
+
     @classmethod
     def setUpClass(cls):
         need_quoris()
-        cls.older = older_release("0.4.0")
+        cls.older = older_release(cls.VERSION)
 
     def setUp(self):
         super().setUp()
@@ -142,7 +144,8 @@ class EachShape:
         for site in self.standby, self.source:
             self.install(QUORIS, site, site.nodes[:2])
         disks = json.loads(self.source.nodes[0].ask("STATUS", "DISKS"))["nodes"]
-        self.assertEqual([disk["id"] for disk in disks], ["n1", "n2"])
+        self.assertEqual([disk["id"] for disk in disks],
+                         ["n1", "n2"] if self.VERSION == "0.4.0" else ["n1", "n2", "n3"])
         for index in 0, 2, 2, 0:
             self.switch_over(self.source.nodes[index])
 
@@ -185,6 +188,12 @@ class EachShape:
 
 
 class OnePartition(EachShape, TwoSites):
+    pass
+
+
+class OnePartitionFrom040(EachShape, TwoSites):
+    VERSION = "0.4.0"
+
     def test_an_early_index_reaches_an_older_backup_but_no_older_standby(self):
         source, standby = self.source.nodes[0], self.standby.nodes[0]
         create = "FT.CREATE index SCHEMA tag TAG".split()
@@ -225,3 +234,7 @@ class OnePartition(EachShape, TwoSites):
 
 class Sharded(EachShape, TwoSites):
     SHAPE = SHARDED
+
+
+class ShardedFrom040(Sharded):
+    VERSION = "0.4.0"
