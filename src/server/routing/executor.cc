@@ -150,7 +150,7 @@ bool Executor::reports_newer_batch(const RemoteRequestReader& request,
   member::BatchId newest{0};
   for (const PartitionIndex one : partitions)
     newest = std::max(newest, requests.newest_applied(one));
-  if (newest <= *known || QUORIS_PLANTED("transactions: a split read ignores newer batches")) {
+  if (newest <= *known || QUORIS_PLANTED("transactions: an export ignores newer batches")) {
     return false;
   }
   reply = newer_batch_reply(newest);

@@ -76,7 +76,7 @@ struct JournalRequest {
 enum class JournalOutcome : uint8_t {
   done = 1,
   unavailable = 2,  // the request may or may not have run, and may be repeated
-  unsupported = 3,  // a member's release has no journal
+  unsupported = 3,  // this member does not replicate data yet
   mismatch = 4,     // there is no journal, or its id, offsets or role don't fit the request
   trimmed = 5,      // the history matches, but the bytes are no longer kept
   fenced = 6,       // the link has another generation

@@ -1,5 +1,5 @@
 // The isolation of transactions: docs/internals/transactions.md, "A batch", "Locks at a primary"
-// and "Split reads".
+// and "Exports".
 #include <catch2/catch.hpp>
 
 #include "tests/sim/stories/scripted_cluster.h"
@@ -189,36 +189,44 @@ TEST_CASE("locks: the sequencer does not use a replica that lacks the granted ve
   });
 }
 
-// --- split reads --------------------------------------------------------------------------------
+// --- exports ------------------------------------------------------------------------------------
 
-// Returns the reply of an MGET that reaches y before the writes, and x after them. An older
-// member turns validation off, which would hide these bugs.
-std::string read_around(void (*write)(Connection&)) {
-  ScriptedCluster cluster({.older_release = "0.3.0"});
+// Returns true if an export that reaches y before the writes, and x after them, has their key y.
+bool exports_y_around(void (*write)(Connection&)) {
+  ScriptedCluster cluster;
   Connection& reader = cluster.connect();
   Connection& writer = cluster.connect(kSequencer);
   writer.expect("SET x 1", "OK");
+  reader.expect("REPLCONF capa eof", "OK");
   const Hold& part = cluster.hold<data::Request>(kCoordinator, {kPrimaryX});
-  reader.send("MGET x y");
+  reader.send("SYNC");
   write(writer);
   cluster.release(part);
-  return reader.replies();
+  // The file is between two copies of a mark.
+  constexpr std::string_view kTag = "$EOF:";
+  constexpr size_t kMarkBytes = 40;
+  const std::string& file = reader.unparsed();
+  cluster.run_until("the end of the export", [&] {
+    return file.size() > 2 * kMarkBytes &&
+           file.ends_with(file.substr(file.find(kTag) + kTag.size(), kMarkBytes));
+  });
+  return file.find("\x01y") != std::string::npos;  // a key follows its length
 }
 
-TEST_CASE("locks: a split read does not see half of a transaction", "[sim][stories]") {
-  tell("transactions: a split read ignores newer batches", [] {
-    return read_around([](Connection& writer) { writer.expect("MSET x 2 y 2", "OK"); }) == "2 2";
+TEST_CASE("locks: an export does not see half of a transaction", "[sim][stories]") {
+  tell("transactions: an export ignores newer batches", [] {
+    return exports_y_around([](Connection& writer) { writer.expect("MSET x 2 y 2", "OK"); });
   });
 }
 
-TEST_CASE("locks: a split read is ordered with a transaction that only read one of its keys",
+TEST_CASE("locks: an export is ordered with a transaction that only read one of its keys",
           "[sim][stories]") {
   tell("transactions: read locks end before the commit", [] {
     const auto copy_then_overwrite = [](Connection& writer) {
       writer.expect("COPY x y", "1");
       writer.expect("SET x 2", "OK");
     };
-    return read_around(copy_then_overwrite) == "2 1";
+    return exports_y_around(copy_then_overwrite);
   });
 }
 

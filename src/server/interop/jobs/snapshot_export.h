@@ -1,7 +1,7 @@
 // SnapshotExport: the export of a node or a cluster, with every transaction whole or absent.
 //
 // It begins a snapshot at the primary of each partition (server/exec/exports), and then reads them
-// page by page while clients go on. The `begin` requests are the parts of a split read, so they all
+// page by page while clients go on. The `begin` requests name the newest known batch, so they all
 // see the same batches of transactions, or one of them says that it has applied a newer batch. In
 // that case the sequencer is paused until an attempt succeeds. Correctness does not depend on the
 // pause. docs/internals/transactions.md, "Exports".

@@ -69,7 +69,6 @@ void LinkHolder::make_replayer() {
 
 void LinkHolder::tick() {
   if (replayer_->has_lost_writes()) copy_anew("a partition has lost writes");
-  if (stage_ == Stage::following && end_ == End::none) stream_.start_storing();
   if (now_ns() >= checkpoint_ns_ + kNsPerSecond) {
     checkpoint_ns_ = now_ns();
     if (replayer_->has_room()) replayer_->add_checkpoint();

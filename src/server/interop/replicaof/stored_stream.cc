@@ -63,12 +63,6 @@ void StoredStream::restart(const LinkCheckpoint& start) {
   enqueue(Action::reset);
 }
 
-void StoredStream::start_storing() {
-  if (journal_.is_on() || id_.empty() || !is_idle() || !can_store_stream(parts_)) return;
-  QUORIS_REACHED("server: a running link begins to store its stream");
-  enqueue(Action::reset);
-}
-
 void StoredStream::follow(const std::string& id) {
   const bool is_new = std::exchange(received_.replication_id, id) != id;
   if (is_new || !journal_.header.is_following) enqueue(Action::follow);

@@ -55,8 +55,6 @@ class StoredStream {
   void resume(std::string id);
   // The stream begins here, and replaces the journal.
   void restart(const LinkCheckpoint& start);
-  // Starts a journal for what is received from now on, if there is none and that is possible.
-  void start_storing();
   // The source continues the stream under this id.
   void follow(const std::string& id);
   // Drops the stream and the journal.
