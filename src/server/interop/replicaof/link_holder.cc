@@ -69,7 +69,6 @@ void LinkHolder::make_replayer() {
 
 void LinkHolder::tick() {
   if (replayer_->has_lost_writes()) copy_anew("a partition has lost writes");
-  if (stage_ == Stage::following && end_ == End::none) stream_.start_storing();
   if (now_ns() >= checkpoint_ns_ + kNsPerSecond) {
     checkpoint_ns_ = now_ns();
     if (replayer_->has_room()) replayer_->add_checkpoint();
@@ -131,7 +130,7 @@ void LinkHolder::hold_stream() {
 
 void LinkHolder::connect() {
   if (stage_ != Stage::following || source_.is_promoting || !stop_reason_.empty()) return;
-  // Without a lease the map may be stale, and nothing stops the full copy of an unfenced link.
+  // Without a lease the map may be stale, and name a link that has ended.
   if (now_ns() < retry_ns_ || (runtime_.cluster() != nullptr && !runtime_.cluster()->has_lease()))
     return;
   Transport* const transport = runtime_.edge().transport();

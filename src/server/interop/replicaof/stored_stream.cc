@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "base/fault_point.h"
 #include "cluster/member/replication.h"
-#include "cluster/topology/features.h"
 #include "server/interop/journal/journal_client.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
@@ -24,8 +23,7 @@ constexpr uint64_t kStreamRetryUs = 20'000;
 bool can_store_stream(const LinkParts& parts) {
   Runtime& runtime = parts.runtime;
   if (runtime.cluster() == nullptr) return parts.storage.journal().is_owner();
-  return runtime.upstream().generation() != 0 && runtime.replication() != nullptr &&
-         runtime.replication()->supports(topology::Feature::journal);
+  return runtime.replication() != nullptr;
 }
 
 DbIndex stream_database(uint64_t database) {
@@ -62,12 +60,6 @@ void StoredStream::resume(std::string id) {
 
 void StoredStream::restart(const LinkCheckpoint& start) {
   move_to(start);
-  enqueue(Action::reset);
-}
-
-void StoredStream::start_storing() {
-  if (journal_.is_on() || id_.empty() || !is_idle() || !can_store_stream(parts_)) return;
-  QUORIS_REACHED("server: a running link begins to store its stream");
   enqueue(Action::reset);
 }
 

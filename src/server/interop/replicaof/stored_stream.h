@@ -23,8 +23,7 @@
 
 namespace quoris::server {
 
-// Returns false while a member's release lacks the journal, for an unfenced link, and without a
-// data directory.
+// Returns false without a data directory, and on a member that does not replicate data yet.
 [[nodiscard]] bool can_store_stream(const LinkParts& parts);
 
 // A database that no node has stays one.
@@ -56,8 +55,6 @@ class StoredStream {
   void resume(std::string id);
   // The stream begins here, and replaces the journal.
   void restart(const LinkCheckpoint& start);
-  // Starts a journal for what is received from now on, if there is none and that is possible.
-  void start_storing();
   // The source continues the stream under this id.
   void follow(const std::string& id);
   // Drops the stream and the journal.
