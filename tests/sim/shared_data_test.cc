@@ -2,8 +2,10 @@
 #include <fmt/format.h>
 
 #include <catch2/catch.hpp>
+#include <memory>
 #include <string>
 
+#include "sim/cluster_looks.h"
 #include "tests/sim/runs.h"
 
 namespace quoris::sim {
@@ -27,6 +29,48 @@ TEST_CASE("shared data: seeds of every profile of faults", "[sim]") {
   INFO(complaints_of(report) << "\n" << replay_command(options, 1));
   CHECK(report.passed());
   CHECK(report.shared.asked > 200);
+}
+
+// Anti-entropy repairs what it finds, which could hide a faulty resync from the checkers.
+class AntiEntropyWatch final : public Observer {
+ public:
+  struct Seen {
+    bool comparison = false;
+    bool difference = false;
+  };
+
+  explicit AntiEntropyWatch(Seen& seen) : seen_(seen) {}
+
+ private:
+  void on_turn(Machine& machine) override {
+    const data::Replicator* const replicator = replicator_of(machine);
+    if (replicator == nullptr) return;
+    const auto& total = replicator->total();
+    if (total.replicas_compared > 0) seen_.comparison = true;
+    if (total.replicas_differed + total.leaves_differed > 0) seen_.difference = true;
+  }
+
+  Seen& seen_;
+};
+
+TEST_CASE("shared data: five replicas stay equal through crashes, dropped changes and slow resyncs",
+          "[sim]") {
+  constexpr std::string_view kOverflow = "data: a send queue overflows";
+  SimOptions options =
+      options_of({"--shared", "--nodes", "5", "--replication-factor", "5", "--partitions", "2",
+                  "--clients", "1", "--faults", "kill,power_cut,lead_alone", "--time", "15s"});
+  options.settings = {{"repair-interval", "1"}, {"repl-backlog-size", "16kb"}};
+  options.fault_gap_us = 750'000;
+  options.has_fault_points = true;
+  options.favoured_fault_points = {kOverflow, "data: resyncs go in tiny slices"};
+  AntiEntropyWatch::Seen seen;
+  const SimReport report =
+      run_simulation(options, 1, [&](World&) { return std::make_unique<AntiEntropyWatch>(seen); });
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.reached.contains(kOverflow));
+  CHECK(seen.comparison);
+  CHECK_FALSE(seen.difference);
 }
 
 TEST_CASE("shared data: writes at ANY come to their primaries", "[sim]") {

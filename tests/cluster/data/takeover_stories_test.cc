@@ -28,6 +28,19 @@ TEST_CASE("takeovers: a copy that may lack its end counts for nothing", "[data]"
   tell("data: a majority is enough where none is whole", waits);
 }
 
+TEST_CASE("takeovers: a replica that has lost its whole log does not count", "[data]") {
+  tell("data: a shortened copy counts in a takeover", [] {
+    Bench bench;
+    bench.replicator->restore({}, false, true);
+    bench.begin_epoch(kSecond, kAll);
+    bench.begin_epoch(kSelf, kAll);
+    bench.open();
+    bench.report_position(kThird, state_at(Epoch{1}, 3));
+    bench.report_position(kSecond, state_at(Epoch{1}, 5));
+    return bench.heard<Fetch>(kThird).empty() && bench.heard<Fetch>(kSecond).size() == 1;
+  });
+}
+
 TEST_CASE("takeovers: a fetched copy stays shortened until its epoch begins", "[data]") {
   const bool has_timed_out = GENERATE(false, true);
   Bench bench;

@@ -33,6 +33,7 @@ World::Options world_options(const Setup& setup) {
                          .shares_data = true,
                          .settings = {{"protected-mode", "no"}, {"save", ""}},
                          .partitions = kPartitionCount,
+                         .replication_factor = setup.replication_factor,
                          .link = {.latency_us = kLatencyUs},
                          .is_growable = setup.is_unsplit};
   if (setup.is_unsplit) options.settings.emplace_back("auto-split", "no");

@@ -80,6 +80,7 @@ struct Setup {
   bool is_unsplit = false;              // partition 0 has all keys until the split
   std::string_view older_release = {};  // which kReplica2 announces
   bool has_large_items = false;         // items may span frames, and then hold() is unavailable
+  uint8_t replication_factor = 3;       // `replicas` must not name fewer nodes
 };
 
 class ScriptedCluster;
