@@ -61,8 +61,6 @@ quoris_test(search LIBS quoris_search quoris_sim_env)
 quoris_test(access LIBS quoris_access)
 quoris_test(script LIBS quoris_script)
 quoris_test(data DIR cluster/data LIBS quoris_data quoris_sim_env)
-target_sources(data_tests PRIVATE ${CMAKE_SOURCE_DIR}/src/sim/check/linearizability.cc
-                                  ${CMAKE_SOURCE_DIR}/src/sim/history.cc)
 quoris_test(membership DIR cluster/membership LIBS quoris_membership quoris_sim_env)
 quoris_test(server LIBS quoris_node quoris_sim_env)
 target_sources(server_tests PRIVATE cluster/control/control_world.cc)

@@ -1,9 +1,10 @@
 #include "tests/cluster/data/bench.h"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 
+#include "cluster/topology/departures.h"
 #include "persistence/mutation_codec.h"
-#include "tests/cluster/data/given_up.h"
 
 namespace quoris::data::testing {
 
@@ -117,7 +118,9 @@ void Bench::remove(NodeNumber member) {
 
 void Bench::give_up(NodeNumber member) {
   remove(member);
-  set_given_up(map_, member);
+  const auto state = std::get<topology::SetSetting>(topology::mark_given_up(map_, member).value());
+  map_.settings.push_back({.name = state.name, .value = state.value.value()});
+  std::ranges::sort(map_.settings, {}, &topology::Setting::name);
   declare_down(member);  // applies the map again
 }
 
