@@ -8,15 +8,15 @@ namespace quoris::store {
 
 namespace {
 
-// What a segment holds on average: between half of it and all of it. Leaves the largest segment
-// room for what chance brings above the average, so that few are split.
-constexpr size_t kItemsPerSegment = 650;
 // Room above the average, in standard deviations of it. More: memory; less: more segments grow.
 constexpr double kSpareFactor = 2;
 
 }  // namespace
 
 void Dictionary::reserve(size_t count) {
+  // On average a segment gets between half of this and all of it. More: chance overfills segments,
+  // which are then split. Fewer: random() misses more often, since it assumes the largest size.
+  constexpr size_t kItemsPerSegment = kBucketCountMax * kSlotsPerBucket * 4 / 5;
   QUORIS_ASSERT(size_ == 0);
   if (count == 0 || directory_ != nothing_directory()) return;
   make_room(0);

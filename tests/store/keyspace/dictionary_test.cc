@@ -589,6 +589,33 @@ TEST_CASE("dictionary: random items are uniform", "[dictionary]") {
   }
 }
 
+TEST_CASE("dictionary: a random item of a reserved table takes few attempts", "[dictionary]") {
+  struct CountingRng : TestRng {
+    using TestRng::TestRng;
+
+    uint64_t next() override {
+      ++calls;
+      return TestRng::next();
+    }
+
+    size_t calls = 0;
+  };
+
+  const size_t count = GENERATE(1'000, 3'000, 10'000);
+  CountingRng rng(count);
+  ItemPool pool;
+  Dictionary dictionary(kItemTraits, 0);
+  dictionary.reserve(count);
+  for (uint64_t key = 0; key < count; ++key) {
+    Item* item = pool.make(key, rng.next());
+    dictionary.insert(item->hash, item, item->due);
+  }
+  rng.calls = 0;
+  for (size_t i = 0; i < count; ++i) REQUIRE(dictionary.random(rng) != nullptr);
+  const size_t attempts = rng.calls / 2;  // each draws a segment and a slot
+  CHECK(attempts < 3 * count);
+}
+
 TEST_CASE("dictionary: a random item is found in a table that was nearly emptied in slices",
           "[dictionary]") {
   TestRng rng(71);
