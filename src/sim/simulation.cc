@@ -206,10 +206,7 @@ Run::Run(const SimOptions& options, uint64_t seed, const std::vector<FaultDriver
                        .nodes_at_start = options.nodes,
                        .plan = plan}),
       counter_(report_),
-      losses_(world_, {.policy = options.appendfsync,
-                       .disks_fail = has_fault(options, FaultKind::failing_writes) ||
-                                     has_fault(options, FaultKind::failing_syncs) ||
-                                     has_fault(options, FaultKind::full_disk)}),
+      losses_(world_, {.policy = options.appendfsync}),
       time_(world_),
       registers_(world_, losses_, {.policy = options.appendfsync, .time = &time_}),
       order_(world_),
@@ -288,7 +285,8 @@ void Run::add_clients() {
                                   .faults = faults_,
                                   .losses = losses_,
                                   .time = time_,
-                                  .upgrade = upgrade_};
+                                  .upgrade = upgrade_,
+                                  .service = service_};
   for (const std::string& name : options_.scenarios) {
     scenarios_.push_back(find_scenario(name)->make(context));
   }

@@ -119,6 +119,7 @@ TEST_CASE("client scenarios: each reports a planted bug", "[sim]") {
       {"own-keys", "kill", "8", "server: a write overtakes a batched read"},
       {"pipelines", "crash_at_write", "1", "data: a write is sent twice"},
       {"queues", "kill", "2", "server: a blocked client relies on notifications"},
+      {"queues", "none", "2", "server: a blocked client relies on polls"},
       {"quick-restarts", "clock_drift", "2", "data: a restart discards writes at ONE"},
       {"replicaof", "kill", "1", "store: a transaction is many batches"},
       {"replicaof", "kill", "4", "server: a transaction of the source is applied twice"},

@@ -439,6 +439,7 @@ void RemoteWaits::age_registrations() {
 
 void RemoteWaits::key_filled(DbIndex db, std::string_view key) {
   if (!runtime_.layout().holds_keys(db)) return;
+  if (QUORIS_PLANTED("server: a blocked client relies on polls")) return;
   std::set<NodeNumber> nodes = registrations_.take(db, key);
   update_listener();
   const DbIndex database = runtime_.layout().number_of(db);

@@ -29,20 +29,19 @@ namespace quoris::sim {
   X(commits_second_cluster, "commits: a second cluster exists (skipped)") \
   X(convergence_field_expiry, "convergence: hash fields may have expired") \
   X(copies_slow_resync, "copies: resyncs run in tiny slices") \
-  X(damage_read, "damaged-values: a read shows damage that is not outvoted") \
-  X(damage_repair, "damaged-values: the damage is not outvoted (skipped)") \
+  X(damage_read, "damaged-values: a read shows damage that half of the replicas have") \
+  X(damage_repair, "damaged-values: half of the replicas have the damage (skipped)") \
   X(health_fault, "health: a member is degraded after a fault") \
-  X(health_flapping, "health: a member is degraded for flapping") \
-  X(health_repeated, "health: a member is degraded again (skipped)") \
+  X(health_flapping, "health: a member is flapping after two faults") \
   X(hints_later_epoch, "hints: the write's epoch has ended (skipped)") \
   X(indexes_clocks, "indexes: wrong clocks have moved an expiry") \
   X(liveness_relay, "liveness: a slow reply may have been relayed (skipped)") \
-  X(liveness_thin_link, "liveness: a thin or lossy link stays below degraded-latency") \
+  X(liveness_thin_link, "liveness: the primary's link is mildly thin or lossy") \
   X(long_script_failure, "long-scripts: a write is uncertain after a failure") \
   X(loss_discarded, "losses: the operator has discarded replicas") \
   X(loss_power_cut, "losses: a power cut without appendfsync always") \
-  X(loss_failing_disk, "losses: announced in a run with failing disks") \
-  X(loss_broken_start, "losses: announced after a crash during startup") \
+  X(loss_failing_disk, "losses: announced after a replica's disk has failed") \
+  X(loss_broken_start, "losses: announced after a replica's crash during startup") \
   X(loss_deposed, "losses: announced by a deposed primary") \
   X(loss_incomplete, "losses: announced after torn logs or damage") \
   X(loss_second_cluster, "losses: announced by a second cluster") \
@@ -69,7 +68,7 @@ namespace quoris::sim {
   X(registers_clocks, "registers: wrong clocks have moved an expiry") \
   X(ttl_clocks, "renewed-ttls: most clocks were wrong") \
   X(replicaof_full_sync, "replicaof: a full sync after an allowed loss") \
-  X(replicaof_torn, "replicaof: half a transaction after an allowed loss") \
+  X(replicaof_torn, "replicaof: the missing write is in an allowed loss") \
   X(replication_loss, "replication: an epoch begins with an allowed loss") \
   X(replication_ping, "replication: the final power cut loses a journal's PINGs") \
   X(replication_deposed, "replication: an old primary's write after a loss (skipped)") \
@@ -86,10 +85,10 @@ namespace quoris::sim {
   X(service_replicaof, "service: -LOADING during the full sync of REPLICAOF") \
   X(service_tiny_backlog, "service: ALL awaits a resync that a tiny backlog caused") \
   X(session_ended, "sessions: the node has stopped or is leaving") \
-  X(session_failure, "sessions: some request has failed") \
+  X(session_failure, "sessions: the client's node or primary has failed a request") \
   X(session_forming, "sessions: the cluster was forming") \
   X(session_cut_off, "sessions: a node was cut off") \
-  X(session_turn_lost, "sessions: the map has changed, or a node has missed its turn") \
+  X(session_turn_lost, "sessions: the primary has changed, or has skipped a delayed node") \
   X(spread_uneven, "spread: racks or weights are uneven") \
   X(stamps_lost_hint, "stamps: a hint was lost with its node's disk") \
   X(stamps_conflict_overflow, "stamps: the conflict log has overflowed") \

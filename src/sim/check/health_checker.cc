@@ -10,10 +10,15 @@
 
 namespace quoris::sim {
 
-void HealthChecker::on_turn(Machine& /*machine*/) {
-  if (!world().shares_data() || world().now_us() < next_look_us_) return;
+void HealthChecker::on_turn(Machine& machine) {
+  if (!world().shares_data()) return;
+  const control::Control* const control = machine.control();
+  if (control != nullptr && raw(control->map().version) > map_version_) {
+    map_version_ = raw(control->map().version);
+    check_marks(control->map());
+  }
+  if (world().now_us() < next_look_us_) return;
   next_look_us_ = world().now_us() + 100 * kUsPerMs;
-  if (const topology::ClusterMap* const map = newest_map(world())) check_marks(*map);
   if (Machine* const leader = leader_of(world())) check_leader(*leader);
 }
 
@@ -23,13 +28,16 @@ void HealthChecker::check_marks(const topology::ClusterMap& map) {
   bool has_new = false;
   for (const topology::Member& member : map.members) {
     Seen& seen = members_[member.number];
+    const bool was_down = std::exchange(seen.is_down, member.state == topology::MemberState::down);
+    if (was_down && !seen.is_down && had_fault(member.number))
+      seen.returns_us.push_back(world().now_us());
     const topology::Degradation reason = topology::degradation_of(map, member.number);
     const bool was_marked = std::exchange(seen.is_marked, reason != topology::Degradation::none);
     if (seen.is_marked) ++marked;
     if (!seen.is_marked || was_marked) continue;
     has_new = true;
     ++seen.marks;
-    if (!excuse_if(seen.marks > 1, Excuse::health_repeated)) check_reason(member, reason);
+    check_reason(member, reason);
   }
   if (!has_new || 2 * marked < map.members.size()) return;
   complain(fmt::format("{} us: {} of {} members are degraded", world().now_us(), marked,
@@ -37,15 +45,24 @@ void HealthChecker::check_marks(const topology::ClusterMap& map) {
 }
 
 // A verdict may come well after its fault: TCP backs off, and the symptom has to be confirmed.
-void HealthChecker::check_reason(const topology::Member& member, topology::Degradation reason) {
+bool HealthChecker::had_fault(NodeNumber node) {
   const uint64_t now_us = world().now_us();
-  const uint64_t from_us = now_us - std::min<uint64_t>(now_us, 10 * kUsPerSecond);
-  Machine* const machine = machine_of(world(), member.number);
-  if (machine == nullptr || disturbances_.of_node(machine->index(), from_us, now_us) ||
-      disturbances_.of_network(from_us, now_us)) {
-    return excuse(Excuse::health_fault);
-  }
-  if (reason == topology::Degradation::flapping) return excuse(Excuse::health_flapping);
+  const uint64_t from_us = now_us - std::min(now_us, kVerdictDelayUs);
+  Machine* const machine = machine_of(world(), node);
+  return machine == nullptr || disturbances_.of_node(machine->index(), from_us, now_us) ||
+         disturbances_.of_network(from_us, now_us);
+}
+
+void HealthChecker::check_reason(const topology::Member& member, topology::Degradation reason) {
+  if (had_fault(member.number)) return excuse(Excuse::health_fault);
+  // Only a minority is marked, so a flapping member may have to wait for another one's recovery.
+  const uint64_t now_us = world().now_us();
+  const auto returns =
+      std::ranges::count_if(members_[member.number].returns_us, [now_us](uint64_t at_us) {
+        return now_us <= at_us + control::HealthOptions().flap_window_us + kVerdictDelayUs;
+      });
+  if (reason == topology::Degradation::flapping && returns >= 2)
+    return excuse(Excuse::health_flapping);
   complain(fmt::format("{} us: {} is degraded ({}) without a fault", now_us, member.name,
                        topology::name_of(reason)));
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <vector>
 
 #include "cluster/topology/degraded.h"
 #include "sim/faults/disturbances.h"
@@ -24,18 +25,23 @@ class HealthChecker final : public Checker {
 
  private:
   static constexpr uint32_t kDegradedLeaderLooksMax = 80;  // ten looks per second
+  static constexpr uint64_t kVerdictDelayUs = 10'000'000;
 
   struct Seen {
     bool is_marked = false;
     uint32_t marks = 0;
+    bool is_down = false;
+    std::vector<uint64_t> returns_us;  // from DOWN, after a fault
   };
 
   void check_marks(const topology::ClusterMap& map);
+  [[nodiscard]] bool had_fault(NodeNumber node);
   void check_reason(const topology::Member& member, topology::Degradation reason);
   void check_leader(Machine& leader);
 
   const Disturbances& disturbances_;
   std::map<NodeNumber, Seen> members_;
+  uint64_t map_version_ = 0;  // the newest that was checked; a restarted node replays older ones
   uint64_t next_look_us_ = 0;
   uint32_t degraded_leader_looks_ = 0;
 };

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.h"
 #include "cluster/topology/split.h"
@@ -69,7 +70,9 @@ std::span<const Losses::Loss> Losses::of(PartitionIndex partition) const {
 
 // A slow disk can delay the fsync of a start by seconds.
 void Losses::watch_start(Machine& machine) {
-  Start& start = starts_[machine.index()];
+  Host& host = hosts_[machine.index()];
+  if (machine.control() != nullptr) host.node = machine.control()->number();
+  Start& start = host.start;
   if (!start.log_end) return;
   const persistence::AppendLog* const log = machine.node()->storage().durability().log();
   if (log != nullptr && log->synced() < *start.log_end) return;
@@ -81,11 +84,11 @@ void Losses::on_turn(Machine& machine) {
   watch_start(machine);
   if (world().now_us() < next_look_us_ || !world().shares_data()) return;
   next_look_us_ = world().now_us() + kRecoveredLookUs;
-  if (power_cuts_.empty() && incomplete_.empty() && !has_broken_start_) return;
+  if (power_cuts_.empty() && incomplete_.empty() && doubts_.empty()) return;
   if (newest_map(world()) == nullptr || !copies_in_disorder(world()).empty()) return;
   power_cuts_.clear();
   incomplete_.clear();
-  has_broken_start_ = false;
+  doubts_.clear();
   recovered_in_.clear();
   for (const topology::Partition& entry : newest_map(world())->partitions) {
     recovered_in_.push_back(entry.epoch);
@@ -98,8 +101,15 @@ bool Losses::is_before_recovery(PartitionIndex partition, Epoch epoch) const {
 
 void Losses::on_process(Machine& machine, ProcessEvent event) {
   const uint64_t now_us = world().now_us();
-  Start& start = starts_[machine.index()];
-  if (event == ProcessEvent::started) start = {};
+  Host& host = hosts_[machine.index()];
+  Start& start = host.start;
+  if (event == ProcessEvent::started) {
+    start = {};
+    // The last process may have failed to record its start, or to create its end mark.
+    if (std::exchange(host.had_disk_fault, host.disk_faults > 0)) {
+      doubts_.emplace(machine.index(), Excuse::loss_failing_disk);
+    }
+  }
   if (event == ProcessEvent::ready) {
     start.log_end = machine.node()->storage().durability().end_of_turn();
     const auto* const report = machine.node()->storage().durability().recovered();
@@ -110,7 +120,7 @@ void Losses::on_process(Machine& machine, ProcessEvent event) {
     }
   }
   const bool is_crash = event == ProcessEvent::killed || event == ProcessEvent::power_cut;
-  if (is_crash && now_us < start.until_us) has_broken_start_ = true;
+  if (is_crash && now_us < start.until_us) doubts_[machine.index()] = Excuse::loss_broken_start;
   if (event != ProcessEvent::power_cut || options_.policy == server::AppendFsync::always) return;
   is_cut_at_rest_ = is_at_rest_;
   const bool is_everysec = options_.policy == server::AppendFsync::everysec;
@@ -119,9 +129,33 @@ void Losses::on_process(Machine& machine, ProcessEvent event) {
 }
 
 void Losses::on_fault(const FaultEvent& fault) {
+  if (fault.kind == FaultKind::failing_writes || fault.kind == FaultKind::failing_syncs ||
+      fault.kind == FaultKind::full_disk) {
+    hosts_[fault.node].disk_faults += fault.begins ? 1 : -1;
+    hosts_[fault.node].had_disk_fault = true;
+  }
   if (fault.kind != FaultKind::wipe || !fault.begins) return;
   const control::Control* const control = world().machine(fault.node).control();
   if (control != nullptr) discarded_.insert(control->number());
+}
+
+// Returns why one of the replicas distrusts its log, unless at least half of them are intact.
+std::optional<Excuse> Losses::doubt_about(PartitionIndex partition,
+                                          std::span<const NodeNumber> replicas) {
+  std::optional<Excuse> reason;
+  size_t intact = 0;
+  for (const auto& [index, host] : hosts_) {
+    if (std::ranges::count(replicas, host.node) == 0) continue;
+    Machine& machine = world().machine(index);
+    if (const auto doubt = doubts_.find(index); doubt != doubts_.end()) {
+      reason = doubt->second;
+    } else if (!discarded_.contains(host.node) && !incomplete_.contains(index) &&
+               replicator_of(machine) != nullptr &&
+               partition_on(machine, partition).replica().state().is_complete()) {
+      ++intact;
+    }
+  }
+  return 2 * intact < replicas.size() ? reason : std::nullopt;
 }
 
 void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view line) {
@@ -152,8 +186,7 @@ void Losses::on_node_log(Machine& machine, LogLevel /*level*/, std::string_view 
     return allow(*partition, entry.epoch,
                  std::ranges::min(power_cuts_, {}, &PowerCut::lost_since_us).lost_since_us);
   }
-  if (options_.disks_fail) return excuse(Excuse::loss_failing_disk);
-  if (has_broken_start_) return excuse(Excuse::loss_broken_start);
+  if (const std::optional<Excuse> doubt = doubt_about(*partition, replicas)) return excuse(*doubt);
   if (is_before_recovery(*partition, entry.epoch)) return excuse(Excuse::loss_deposed);
   if (incomplete_.size() + discarded > replicas.size() / 2) return excuse(Excuse::loss_incomplete);
   complain(fmt::format("{} us: {} announces a loss that no fault explains: {}", world().now_us(),

@@ -6,9 +6,10 @@
 //  - The operator has discarded the data of replicas, by emptying a disk or by a forced REMOVE.
 //    A primary that was removed while cut off answers until it notices. Those writes are lost too.
 //    Beside a discarded replica, one that has dropped damaged values counts as discarded.
-// An announcement that nothing explains is a complaint. Failing disks, a crash during a start, torn
-// logs and damaged values can leave a primary in doubt: they explain the announcement, but excuse
-// no loss. The same holds for a deposed primary that ends its takeover after the cluster recovered.
+// An announcement that nothing explains is a complaint. A restart after a disk error, a crash during
+// a start, torn logs and damaged values can leave a replica in doubt. A majority in doubt explains
+// the announcement, but excuses no loss. The same holds for a deposed primary that ends its takeover
+// after the cluster recovered.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +31,6 @@ class Losses final : public Checker {
  public:
   struct Options {
     server::AppendFsync policy = server::AppendFsync::everysec;
-    bool disks_fail = false;
   };
 
   // Writes that were acknowledged from `since_us` to `until_us` may be gone after `at_us`.
@@ -106,6 +106,8 @@ class Losses final : public Checker {
 
   void pass_on_to_future_partitions();
   void watch_start(Machine& machine);
+  [[nodiscard]] std::optional<Excuse> doubt_about(PartitionIndex partition,
+                                                  std::span<const NodeNumber> replicas);
   [[nodiscard]] bool is_before_recovery(PartitionIndex partition, Epoch epoch) const;
   void allow(PartitionIndex partition, Epoch epoch, uint64_t since_us, bool is_partial = false);
 
@@ -119,14 +121,21 @@ class Losses final : public Checker {
     std::optional<persistence::LogPosition> log_end = {};  // while its fsync is awaited
   };
 
+  struct Host {
+    NodeNumber node{0};  // of its latest process
+    Start start = {};
+    int disk_faults = 0;          // those that have not ended
+    bool had_disk_fault = false;  // during its latest process
+  };
+
   Options options_;
   std::map<PartitionIndex, std::vector<Loss>> losses_;
   std::set<NodeNumber> discarded_;
+  std::map<size_t, Host> hosts_;  // by machine
   // Since all replicas were last in sync and their logs fsynced.
   std::vector<PowerCut> power_cuts_;
-  std::set<size_t> incomplete_;     // machines that have cut a torn log or dropped damaged keys
-  bool has_broken_start_ = false;   // a process crashed before its start was fsynced
-  std::map<size_t, Start> starts_;  // by machine
+  std::set<size_t> incomplete_;      // machines that have cut a torn log or dropped damaged keys
+  std::map<size_t, Excuse> doubts_;  // by machine: why its start may have distrusted its log
   // By partition: its epoch when the cluster last recovered from the faults above.
   std::vector<Epoch> recovered_in_;
   bool has_damage_ = false;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 namespace quoris::sim {
 
@@ -40,6 +41,7 @@ class QueueCheck {
   [[nodiscard]] std::string find_duplicate();
   [[nodiscard]] std::string find_loss() const;
   [[nodiscard]] std::string find_disorder() const;
+  [[nodiscard]] std::string find_late_wake_up() const;
 
  private:
   [[nodiscard]] std::string describe(size_t element) const;
@@ -122,6 +124,30 @@ std::string QueueCheck::find_disorder() const {
   return {};
 }
 
+std::string QueueCheck::find_late_wake_up() const {
+  std::set<uint64_t> served_us = {0};
+  for (const QueueHistory::Pop& pop : history_.pops) {
+    if (pop.element) served_us.insert(pop.ended_us);
+  }
+  for (const QueueHistory::Pop& pop : history_.pops) {
+    if (pop.outcome != Outcome::ok) continue;
+    for (size_t element = 0; element < fates_.size(); ++element) {
+      const QueueHistory::Push& push = history_.pushes[element];
+      const uint64_t from_us = std::max({push.ended_us, pop.sent_us, pop.undelayed_since_us});
+      const uint64_t to_us = pop.element == element
+                                 ? pop.ended_us
+                                 : std::min(pop.ended_us, fates_[element].taken_after_us());
+      if (push.outcome != Outcome::ok || from_us >= to_us) continue;
+      const uint64_t waited_us =
+          to_us - std::max(from_us, *std::prev(served_us.lower_bound(to_us)));
+      if (waited_us <= history_.wake_us_max) continue;
+      return fmt::format("a late wake-up: at {} us a pop has waited for {} us beside {}", to_us,
+                         waited_us, describe(element));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 std::string QueueHistory::check_origins() const {
@@ -141,7 +167,8 @@ std::string QueueHistory::check_queue() const {
   QueueCheck check(*this);
   std::string violation = check.find_duplicate();
   if (violation.empty()) violation = check.find_loss();
-  return violation.empty() ? check.find_disorder() : violation;
+  if (violation.empty()) violation = check.find_disorder();
+  return violation.empty() ? check.find_late_wake_up() : violation;
 }
 
 }  // namespace quoris::sim

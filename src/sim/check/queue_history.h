@@ -3,7 +3,7 @@
 // A pop either returns its element (BLPOP) or also moves it to a second list (BLMOVE). No element
 // is taken twice, none is lost unless an uncertain pop can have taken it, elements leave in the
 // order in which they came, and a pop times out only if the queue can have been empty meanwhile.
-// Pure.
+// While nothing delays requests, no pop waits long beside an element. Pure.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +30,7 @@ struct QueueHistory {
     std::optional<size_t> element = {};  // nullopt with ok: it timed out
     uint64_t sent_us = 0;
     uint64_t ended_us = 0;
+    uint64_t undelayed_since_us = ~uint64_t{0};  // no fault has delayed it from then to its end
   };
 
   // An element is the index of its push. A connection's pushes are in the order sent.
@@ -37,6 +38,8 @@ struct QueueHistory {
   std::vector<Pop> pops;
   std::vector<size_t> queued;  // in the end
   std::vector<size_t> moved;   // in the end
+  // How long a pop may wait beside an element while no other pop is served.
+  uint64_t wake_us_max = 0;
 
   // No element shows whose push was refused or never sent. This holds even if data was lost.
   // Returns the violation, or an empty string.

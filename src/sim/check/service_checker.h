@@ -30,6 +30,9 @@ class ServiceChecker final : public Checker {
 
   [[nodiscard]] std::string_view name() const override { return "service"; }
 
+  // Returns a time in the far future while the cluster is not calm.
+  [[nodiscard]] uint64_t calm_since_us() const { return calm_since_us_; }
+
  private:
   static constexpr uint64_t kNever = ~uint64_t{0};
 

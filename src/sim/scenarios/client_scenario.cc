@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "sim/check/service_checker.h"
 #include "sim/cluster_looks.h"
 
 namespace quoris::sim {
@@ -129,6 +130,21 @@ std::optional<size_t> ClientScenario::primary_of(std::string_view key) {
   const PartitionIndex partition = map->partition_of(topology::slot_of(key));
   const Machine* const machine = machine_of(world(), map->partitions[raw(partition)].primary.node);
   return machine == nullptr ? std::nullopt : std::optional(machine->index());
+}
+
+uint64_t ClientScenario::undelayed_since_us() const {
+  const SimOptions& options = context().options;
+  return std::max(context().service.calm_since_us(),
+                  options.has_fault_points ? options.quiet_at_us() + Disturbances::kGraceUs : 0);
+}
+
+// The transaction may have to wait for the batch before its own.
+uint64_t ClientScenario::transaction_us_max() const {
+  constexpr uint64_t kHops = 30;
+  constexpr uint64_t kDiskJobs = 20;
+  const SimOptions& options = context().options;
+  return kHops * (options.link.latency_us + options.link.jitter_us) +
+         kDiskJobs * options.disk_latency_us;
 }
 
 void ClientScenario::roam(ScriptedClient& client, const Replies& replies) {

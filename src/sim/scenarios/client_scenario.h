@@ -87,6 +87,12 @@ class ClientScenario : public Scenario {
   // The machine of the key's primary in the newest map, if it runs.
   [[nodiscard]] std::optional<size_t> primary_of(std::string_view key);
 
+  // Returns since when no fault or fault point can have delayed a request. That may be in the future.
+  [[nodiscard]] uint64_t undelayed_since_us() const;
+
+  // Returns how long this run's healthy network and disks may take for a transaction.
+  [[nodiscard]] uint64_t transaction_us_max() const;
+
   // Moves the client to another connection: often after an error, seldom otherwise.
   static void roam(ScriptedClient& client, const Replies& replies);
 

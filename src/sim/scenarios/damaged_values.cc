@@ -4,8 +4,8 @@
 // at ALL until no replica has the damage. No read may return the damaged value, and once the faults
 // are over the reads must repair it. The values are strings and lists, some large or with a TTL.
 //
-// A resync copies what the primary has, damaged or not. So a round is excused as soon as a second
-// node has the damage, or the partition has fewer than three replicas.
+// A resync copies what the primary has, damaged or not. So a round is excused once the damage has
+// reached half of the partition's replicas: the others can no longer outvote it.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -69,12 +69,18 @@ class DamagedValuesScenario final : public ClientScenario {
     std::string key = {};
     PartitionIndex partition{0};
     bool is_list = false;
-    Words items = {};               // a string has one
-    std::set<size_t> damaged = {};  // the machines that have ever had the damage
+    Words items = {};                   // a string has one
+    std::set<NodeNumber> damaged = {};  // the members that have ever had the damage
     bool is_excused = false;
     bool is_read = false;
     Epoch epoch{0};  // in which it was damaged
     uint64_t read_from_us = 0;
+
+    [[nodiscard]] bool is_outvoted_in(const topology::Partition& entry) const {
+      const auto count = std::ranges::count_if(
+          entry.replicas, [this](NodeNumber node) { return damaged.contains(node); });
+      return count == 0 || 2 * count < std::ssize(entry.replicas);
+    }
   };
 
   // --- a round
@@ -120,8 +126,8 @@ class DamagedValuesScenario final : public ClientScenario {
     }
     QUORIS_REACHED("sim: a value is damaged");
     context().losses.note_damage();
-    round.damaged = {machine->index()};
-    round.is_excused = entry.replicas.size() < kOutvotingReplicasMin;
+    round.damaged = {machine->member()->number()};
+    round.is_excused = !round.is_outvoted_in(entry);
     round.epoch = entry.epoch;
     // Some values are first read during a takeover or a move, if one comes soon.
     round.read_from_us = world().now_us() + (rng.chance(400) ? kEpochWaitUs : 0);
@@ -169,8 +175,8 @@ class DamagedValuesScenario final : public ClientScenario {
     for (const resp::Value& item : reply.value.items) items.push_back(item.text);
     if (items.empty() || items == round.items) return;
     if (round.is_excused) return excuse(Excuse::damage_read);
-    complain(fmt::format("a read of {} at ALL returns the value that is damaged on node {} ({})",
-                         round.key, *round.damaged.begin() + 1, describe(reply)));
+    complain(fmt::format("a read of {} at ALL returns the value that is damaged on member {} ({})",
+                         round.key, raw(*round.damaged.begin()), describe(reply)));
   }
 
   void await_repair(uint64_t until_us) {
@@ -223,11 +229,9 @@ class DamagedValuesScenario final : public ClientScenario {
     }
     std::erase_if(watched_, [](const auto& round) { return round.use_count() == 1; });
     for (const std::shared_ptr<Round>& round : watched_) {
-      if (has_damage(machine, *round)) round->damaged.insert(machine.index());
-      const size_t replicas = partition_on(machine, round->partition).entry().replicas.size();
-      if (round->is_excused || (round->damaged.size() < 2 && replicas >= kOutvotingReplicasMin)) {
-        continue;
-      }
+      if (has_damage(machine, *round)) round->damaged.insert(machine.member()->number());
+      const topology::Partition& entry = partition_on(machine, round->partition).entry();
+      if (round->is_excused || round->is_outvoted_in(entry)) continue;
       QUORIS_REACHED("sim: a damaged value may have a majority");
       round->is_excused = true;
     }

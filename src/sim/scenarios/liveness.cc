@@ -110,7 +110,7 @@ class LivenessScenario final : public OutageScenario {
     const Words shown = {command[0], command[1]};
     send(client, {command}, [this, &client, node, shown](const Replies& replies) {
       if (!replies[0].is_ok()) check_error(shown, replies[0]);
-      record(replies[0]);
+      record(shown[1], replies[0]);
       pause(client, 2 * kProbePauseMeanUs, [this, &client, node] { probe(client, node); });
     });
   }
@@ -125,7 +125,7 @@ class LivenessScenario final : public OutageScenario {
     direct_replies_ = slow_replies_ = tolerated_replies_ = 0;
   }
 
-  void record(const Reply& reply) {
+  void record(const std::string& key, const Reply& reply) {
     notice_split();
     const uint64_t latency_us = reply.ended_us - reply.sent_us;
     if (began_us_ == kNotYet) return before_.push_back(latency_us);
@@ -142,31 +142,30 @@ class LivenessScenario final : public OutageScenario {
     ++direct_replies_;
     if (after_.back() <= slow_us_) return;
     ++slow_replies_;
-    if (after_.back() <= slow_us_ + tolerated_delay_us(reply.node)) ++tolerated_replies_;
+    if (after_.back() <= slow_us_ + tolerated_delay_us(key, reply.node)) ++tolerated_replies_;
   }
 
-  // A node may keep its partitions if its thin link carries the largest value within
-  // `degraded-latency`. Returns that setting while `node` has a link to such a node, or else 0.
-  // A node may also keep them if it loses too few packets to delay a third of the probes.
-  [[nodiscard]] uint64_t tolerated_delay_us(size_t node) {
+  // Returns the delay that the key's primary may add for a client of `node`. A sick node may keep its
+  // partitions if its thin link carries the largest value within `degraded-latency`, or if it loses
+  // too few packets to delay a third of the probes.
+  [[nodiscard]] uint64_t tolerated_delay_us(const std::string& key, size_t node) {
     constexpr uint64_t kMildLossPermille = 150;
+    constexpr uint64_t kHops = 4;  // to the primary, to a replica, and back
     const topology::ClusterMap* const map = newest_map(world());
-    if (map == nullptr) return 0;
+    const std::optional<size_t> primary = primary_of(key);
+    if (map == nullptr || !primary || fault_.is_in_core(*primary)) return 0;
+    const topology::Member* const member = member_of(world().machine(*primary), *map);
+    if (member == nullptr || topology::is_degraded(*map, member->number)) return 0;
     const uint64_t limit_us = topology::degraded_latency_us(*map);
     const HostId own = world().machine(node).host();
-    for (size_t sick = 0; sick < world().nodes(); ++sick) {
-      if (fault_.is_in_core(sick)) continue;
-      const topology::Member* const member = member_of(world().machine(sick), *map);
-      if (member == nullptr || topology::is_degraded(*map, member->number)) continue;
-      const HostId other = world().machine(sick).host();
-      for (const auto& [from, to] : {std::pair(own, other), std::pair(other, own)}) {
-        const uint64_t rate = world().network().quality(from, to).bytes_per_second;
-        const bool is_thin = rate != world().options().link.bytes_per_second;
-        if (is_thin && kLargeValueBytes * kUsPerSecond < rate * limit_us) return limit_us;
-        const uint64_t loss = world().network().quality(from, to).loss_permille;
-        if (loss > world().options().link.loss_permille && loss < kMildLossPermille)
-          return kUsPerSecond;  // two retransmissions
-      }
+    const HostId other = world().machine(*primary).host();
+    for (const auto& [from, to] : {std::pair(own, other), std::pair(other, own)}) {
+      const uint64_t rate = world().network().quality(from, to).bytes_per_second;
+      const bool is_thin = rate != world().options().link.bytes_per_second;
+      if (is_thin && kLargeValueBytes * kUsPerSecond < rate * limit_us) return limit_us;
+      const uint64_t loss = world().network().quality(from, to).loss_permille;
+      if (loss > world().options().link.loss_permille && loss < kMildLossPermille)
+        return kHops * NetworkLimits().first_retry_us;
     }
     return 0;
   }

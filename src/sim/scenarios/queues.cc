@@ -74,6 +74,8 @@ class QueuesScenario final : public ClientScenario {
   static constexpr uint64_t kForeverUs = 1'000'000'000'000;
   // A waiting client's node looks at the key once a second, in case a notification was lost.
   static constexpr uint64_t kWakeUs = 4'000'000;
+  // In a calm cluster no client may depend on that poll.
+  static constexpr uint64_t kCalmWakeUs = 500'000;
   static constexpr uint64_t kWakePollUs = 50'000;
 
   struct Queue {
@@ -146,12 +148,13 @@ class QueuesScenario final : public ClientScenario {
     }
     const size_t index = queue.history.pops.size();
     queue.history.pops.push_back({.moves = moves});
-    auto record = [&queue, index, done = std::move(done)](const Replies& replies) {
+    auto record = [this, &queue, index, done = std::move(done)](const Replies& replies) {
       const Reply& reply = replies[0];
       QueueHistory::Pop& pop = queue.history.pops[index];
       pop.outcome = reply.outcome;
       pop.sent_us = reply.sent_us;
       pop.ended_us = reply.ended_us;
+      pop.undelayed_since_us = undelayed_since_us();
       if (reply.is_ok() && !reply.is_null()) {
         pop.element =
             element_of(reply.value.items.empty() ? reply.value : reply.value.items.back());
@@ -233,6 +236,7 @@ class QueuesScenario final : public ClientScenario {
     if (const std::string violation = history.check_origins(); !violation.empty()) {
       return complain(fmt::format("{}: {}", queue.key, violation));
     }
+    history.wake_us_max = kCalmWakeUs + transaction_us_max();
     const std::string violation = history.check_queue();
     const auto is_excused = [&](const std::string& key) {
       return losses_ && losses_->excuses(key, queue.period.from_us, queue.period.to_us);

@@ -110,6 +110,13 @@ class Replicaof final : public Scenario {
 
   using Primary = std::tuple<size_t, PartitionIndex, Epoch>;  // the first is the machine
 
+  struct Write {
+    uint64_t step = 0;
+    std::string key = {};
+
+    auto operator<=>(const Write&) const = default;
+  };
+
   // As one machine sees the link.
   struct Orphaned {
     uint64_t looked_us = 0;
@@ -135,6 +142,7 @@ class Replicaof final : public Scenario {
     } else {
       append(rng_.chance(200) ? baton_key(baton_) : log_key(rng_.below(kLogs)));
     }
+    written_us_.resize(steps_ + 1, world().now_us());
     if (rng_.below(kStepsPerLease) == 0) {
       // By the cluster's clock the key has expired long before the source keeps it.
       persist_lease();
@@ -286,24 +294,40 @@ class Replicaof final : public Scenario {
     });
   }
 
+  // Returns true if an allowed loss can have taken `missing`, but left a write to `kept_key` that is
+  // no older. Partition 0 holds the commit records of transactions across partitions.
+  [[nodiscard]] bool is_torn_by_loss(const Write& missing, const std::string& kept_key) {
+    if (missing.step >= written_us_.size()) return false;
+    const uint64_t since_us = written_us_[missing.step];
+    const PartitionIndex own = final_partition_of(world(), missing.key);
+    Losses& losses = context().losses;
+    if (own == final_partition_of(world(), kept_key)) return losses.excuses_tear(own, since_us);
+    const auto has_lost = [&](PartitionIndex partition) {
+      return losses.excuses_period(partition, since_us, world().now_us(), Excuse::replicaof_torn);
+    };
+    return has_lost(own) || has_lost(PartitionIndex{0});
+  }
+
+  [[nodiscard]] static uint64_t step_of(std::string_view text) {
+    return parse_uint64(text).value_or(0);
+  }
+
   // The entries of all logs are numbered in the order in which the source wrote them.
   void check_one_moment(const Replies& logs) {
-    uint64_t newest = 0;
-    uint64_t first_missing = UINT64_MAX;
+    Write newest;
+    Write first_missing{.step = UINT64_MAX};
     for (size_t i = 0; i < kLogs; ++i) {
       const std::string_view have = logs[i].value.text;
       const std::string_view all = source_.keys[log_key(i)];
-      newest = std::max(newest, parse_uint64(have.substr(have.rfind(',') + 1)).value_or(0));
+      newest = std::max(newest, {step_of(have.substr(have.rfind(',') + 1)), log_key(i)});
       if (have.size() >= all.size()) continue;
       const std::string_view rest = all.substr(have.size() + 1);
       first_missing =
-          std::min(first_missing, parse_uint64(rest.substr(0, rest.find(','))).value_or(0));
+          std::min(first_missing, {step_of(rest.substr(0, rest.find(','))), log_key(i)});
     }
-    if (first_missing >= newest ||
-        excuse_if(context().losses.allowed() > 0, Excuse::replicaof_torn))
-      return;
+    if (first_missing.step >= newest.step || is_torn_by_loss(first_missing, newest.key)) return;
     complain(fmt::format("the promoted cluster has the source's write {}, but lacks write {}",
-                         newest, first_missing));
+                         newest.step, first_missing.step));
   }
 
   void overwrite(size_t log) {
@@ -421,10 +445,13 @@ class Replicaof final : public Scenario {
     const std::vector<Words> reads{{"MULTI"}, {"GET", "pair:a"}, {"GET", "pair:b"}, {"EXEC"}};
     reader_.send(reads, [this](const Replies& replies) {
       const std::vector<resp::Value>& pair = replies.back().value.items;
-      if (pair.size() == 2 && pair[0].text != pair[1].text && phase_ <= Phase::following &&
-          !excuse_if(context().losses.allowed() > 0, Excuse::replicaof_torn)) {
-        complain(fmt::format("node {} shows half of a transaction of the source: {} and {}",
-                             replies.back().node, pair[0].text, pair[1].text));
+      if (pair.size() == 2 && pair[0].text != pair[1].text && phase_ <= Phase::following) {
+        const auto [older, newer] = std::minmax(
+            {Write{step_of(pair[0].text), "pair:a"}, Write{step_of(pair[1].text), "pair:b"}});
+        if (!is_torn_by_loss({newer.step, older.key}, newer.key)) {
+          complain(fmt::format("node {} shows half of a transaction of the source: {} and {}",
+                               replies.back().node, pair[0].text, pair[1].text));
+        }
       }
       if (!replies.back().is_ok()) reader_.reconnect();
       reader_.after(rng_.below(kReadPauseMaxUs), [this] { read(); });
@@ -507,6 +534,7 @@ class Replicaof final : public Scenario {
   uint32_t cross_slot_permille_ = 0;
   size_t baton_ = 0;
   uint64_t steps_ = 0;
+  std::vector<uint64_t> written_us_;  // at the source, by step
   uint64_t burst_until_us_ = 0;
   std::string lease_;  // the key that has an expiry time at the source
   std::set<std::string> seen_;

@@ -18,6 +18,8 @@
 
 namespace quoris::sim {
 
+class ServiceChecker;
+
 class Scenario : public Checker {
  public:
   // Everything in here outlives the scenario.
@@ -29,6 +31,7 @@ class Scenario : public Checker {
     Losses& losses;
     const TimeChecker& time;
     const RollingUpgrade& upgrade;
+    const ServiceChecker& service;
   };
 
   explicit Scenario(const Context& context) : Checker(context.world), context_(context) {}

@@ -3,7 +3,10 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/units.h"
+#include "sim/check/health_checker.h"
 #include "sim/check/progress_checker.h"
+#include "sim/cluster_looks.h"
 #include "sim/world.h"
 
 namespace quoris::sim::excuses_test {
@@ -48,6 +51,25 @@ TEST_CASE("excuses: failures count only if the success rate would not allow them
   };
   CHECK(counts_after(5).empty());
   CHECK(counts_after(6) == ExcuseCounts{{Excuse::progress_own_node, 6}});
+}
+
+TEST_CASE("excuses: neither flapping nor an earlier mark explains a degraded member", "[sim]") {
+  using enum topology::Degradation;
+  World world({.nodes = 3, .is_cluster = true, .shares_data = true, .settings = {}});
+  const Disturbances disturbances(3);
+  HealthChecker checker(world, disturbances);
+  world.start();
+  world.queue().run_until(3 * kUsPerSecond);
+  Machine& leader = *leader_of(world);
+  for (const topology::Degradation reason : {flapping, none, slow}) {
+    leader.post([reason](control::Control& control) {
+      control.propose(topology::mark_degraded(NodeNumber{2}, reason),
+                      [](const auto& /*result*/) {});
+    });
+    world.queue().run_until(world.now_us() + 200 * kUsPerMs);
+    checker.on_turn(leader);
+  }
+  CHECK(checker.complaints().size() == 2);
 }
 
 }  // namespace

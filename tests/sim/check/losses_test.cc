@@ -10,13 +10,15 @@
 namespace quoris::sim {
 namespace {
 
-// A cluster of one node, which has formed.
+// A cluster that has formed.
 struct LossesBench {
   static constexpr PartitionIndex kPartition{0};
 
-  explicit LossesBench(bool is_discarded = true) {
+  explicit LossesBench(bool is_discarded = true, size_t nodes = 1)
+      : world(
+            {.seed = 1, .nodes = nodes, .is_cluster = true, .shares_data = true, .settings = {}}) {
     world.start();
-    run_a_second();
+    for (size_t i = 0; i < nodes; ++i) run_a_second();
     entry = newest_map(world)->partitions.at(0);
     if (is_discarded) observer.on_discarded(entry.primary.node);
   }
@@ -28,7 +30,7 @@ struct LossesBench {
                          "Partition 0: acknowledged writes may be lost");
   }
 
-  World world{{.seed = 1, .is_cluster = true, .shares_data = true, .settings = {}}};
+  World world;
   Losses losses{world, {}};
   Observer& observer = losses;
   topology::Partition entry;
@@ -54,6 +56,33 @@ TEST_CASE("losses: dropped keys explain an announcement only after damage", "[si
   bench.announce_loss();
   CHECK(bench.losses.complaints().empty() == (has_damage && has_dropped));
   CHECK(bench.losses.of(LossesBench::kPartition).empty());
+}
+
+TEST_CASE("losses: only a majority of broken starts explains an announcement", "[sim]") {
+  LossesBench bench(false, 3);
+  for (size_t i = 0; i < 3; ++i) bench.observer.on_turn(bench.world.machine(i));
+  for (const size_t crashed : {1U, 2U}) {
+    bench.observer.on_process(bench.world.machine(crashed), ProcessEvent::killed);
+    bench.announce_loss();
+    CHECK(bench.losses.complaints().size() == 1);
+  }
+  CHECK(bench.world.excuses() == ExcuseCounts{{Excuse::loss_broken_start, 1}});
+}
+
+TEST_CASE("losses: a failing disk explains an announcement from restart to recovery", "[sim]") {
+  LossesBench bench(false);
+  const auto complaints_after_loss = [&bench] {
+    bench.announce_loss();
+    return bench.losses.complaints().size();
+  };
+  bench.observer.on_turn(bench.world.machine(0));
+  bench.observer.on_fault({.kind = FaultKind::full_disk, .detail = {}});
+  CHECK(complaints_after_loss() == 1);
+  bench.observer.on_process(bench.world.machine(0), ProcessEvent::started);
+  CHECK(complaints_after_loss() == 1);
+  bench.run_a_second();
+  bench.observer.on_turn(bench.world.machine(0));
+  CHECK(complaints_after_loss() == 2);
 }
 
 TEST_CASE("losses: one lasts while a discarded primary of an earlier epoch answers", "[sim]") {

@@ -29,6 +29,18 @@ TEST_CASE("queue history: only an uncertain BLPOP explains a missing element", "
   CHECK(history.check_queue().empty());
 }
 
+TEST_CASE("queue history: only a fault or other pops explain a late wake-up", "[sim]") {
+  QueueHistory history = two_pushes();
+  history.wake_us_max = 100;
+  history.pops = {pop_at(20, 0),
+                  {.outcome = Outcome::ok, .element = 1, .ended_us = 200, .undelayed_since_us = 0}};
+  CHECK_THAT(history.check_queue(), Catch::Contains("a late wake-up"));
+  SECTION("a fault") { history.pops[1].undelayed_since_us = 100; }
+  SECTION("another pop") { history.pops[0].ended_us = 100; }
+  SECTION("a late push") { history.pushes[1].ended_us = 100; }
+  CHECK(history.check_queue().empty());
+}
+
 TEST_CASE("queue history: an element is in one place", "[sim]") {
   QueueHistory history = two_pushes();
   history.pops = {pop_at(30, 0), pop_at(50, 1, true)};

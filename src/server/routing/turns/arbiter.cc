@@ -285,7 +285,9 @@ void TurnArbiter::offer(const TurnQueue& queue, Entries& entries) {
   }
   if (front == SIZE_MAX) return;
   if (offered_.empty()) {
-    static_cast<void>(runtime_.env().timers.schedule(kOfferCheckUs, [this] { check_offers(); }));
+    const uint64_t wait_us =
+        QUORIS_PLANTED("turns: a healthy node is skipped") ? 100 : kOfferCheckUs;
+    static_cast<void>(runtime_.env().timers.schedule(wait_us, [this] { check_offers(); }));
   }
   offered_.insert(queue);
 }

@@ -58,7 +58,7 @@ class HangUps final : public TransactionScenario {
     std::array<Words, kDatabases.size()* kKeys> expected = {};  // by database and key
     Reply greeting = {};
     ActivePeriod period = {};
-    std::optional<Excuse> excuse = Excuse::session_failure;
+    std::optional<Excuse> excuse = {};
   };
 
   void connect_later(ScriptedClient& client) {
@@ -93,7 +93,11 @@ class HangUps final : public TransactionScenario {
     // A node that shuts down may close the idle connection before the pipeline arrives.
     const bool has_ended = sessions_.has_ended(visit.greeting) ||
                            world().machine(visit.greeting.node).node()->runtime().is_leaving();
-    visit.excuse = has_ended ? Excuse::session_ended : sessions_.excuse_since(visit.period.from_us);
+    visit.excuse = has_ended ? Excuse::session_ended
+                             : sessions_.excuse_at(visit.greeting.node, visit.period.from_us);
+    if (!visit.excuse && sessions_.has_primary_refused(visit.keys, visit.period.from_us)) {
+      visit.excuse = Excuse::session_failure;
+    }
     if (!visit.excuse) QUORIS_REACHED("sim: the pipeline of a closed connection is judged");
     end_visit(client);
   }

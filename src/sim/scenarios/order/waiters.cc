@@ -1,16 +1,18 @@
 // Scenario: blocked clients are served in the order of their arrival.
 //
 // In each round a few clients block on a new list, sorted set or consumer group, one after the
-// other, some with a second key. Then a producer at any node pushes one element for each. A round
-// is void if a request fails meanwhile, because a waiter whose retry has failed may be overtaken.
+// other, some with a second key. Then a producer at any node pushes one element for each. A waiter
+// may be overtaken if a request fails at its node, because that may have been its retry.
 //
 // In most rounds the clients use different nodes, and the producer ends its pipeline with one more
-// element and a pop of its own. These rounds also need one primary, which skips no node.
+// element and a pop of its own. Then a waiter may also be overtaken if the primary changes, or if
+// it skips a node that a fault has delayed.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
 #include <deque>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -18,6 +20,7 @@
 #include "cluster/member/member.h"
 #include "server/connection/session.h"
 #include "server/routing/shared_data.h"
+#include "sim/cluster_looks.h"
 #include "sim/scenarios/order/session_watch.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
 
@@ -37,11 +40,7 @@ class WaiterOrder final : public TransactionScenario {
 
   void audit() override {
     for (const Round& round : rounds_) {
-      if (round.is_void || std::ranges::is_sorted(round.served)) continue;
-      if (round.excuse) {
-        excuse(*round.excuse);
-        continue;
-      }
+      if (round.is_void || is_in_order(round)) continue;
       complain_unless_any_lost(
           {round.queue.key}, round.period,
           fmt::format("the waiters for {} got the elements {} ({} to {} us)", round.queue.key,
@@ -53,6 +52,7 @@ class WaiterOrder final : public TransactionScenario {
   static constexpr size_t kWaitersMax = 5;
   static constexpr uint64_t kPauseMaxUs = 500'000;
   static constexpr uint64_t kPollUs = 2'000;
+  static constexpr uint64_t kSkipUs = 200'000;  // no node is skipped sooner after an offer
   static constexpr const char* kTimeoutS = "3";
 
   using TurnQueue = server::TurnQueue;
@@ -60,10 +60,17 @@ class WaiterOrder final : public TransactionScenario {
   struct Arbiter {
     size_t machine = 0;
     uint64_t life = 0;
-    uint64_t map_version = 0;
-    uint64_t places_lost = 0;
+    uint16_t partitions = 0;
+    Epoch epoch{0};
+    Epoch sequencer_epoch{0};
 
     bool operator==(const Arbiter&) const = default;
+  };
+
+  struct Waiter {
+    size_t node = 0;
+    uint64_t served_us = 0;
+    std::optional<Excuse> excuse = {};  // for being overtaken
   };
 
   struct Round {
@@ -74,9 +81,30 @@ class WaiterOrder final : public TransactionScenario {
     Words served;                                  // the elements, by waiter
     size_t open_steps = 0;                         // requests and polls
     bool is_void = false;
-    std::optional<Excuse> excuse = {};
+    std::map<size_t, Waiter> waiters = {};  // by index in `served`, without the producer
+    uint64_t places_lost = 0;               // the arbiter's count at the start
+    uint64_t pushed_us = 0;
     ActivePeriod period = {};
   };
+
+  // Returns true if every waiter that was overtaken has an excuse.
+  [[nodiscard]] bool is_in_order(const Round& round) {
+    for (const auto& [index, waiter] : round.waiters) {
+      if (round.served[index] == std::ranges::min(std::span(round.served).subspan(index))) continue;
+      if (!waiter.excuse) return false;
+      excuse(*waiter.excuse);
+    }
+    return true;
+  }
+
+  [[nodiscard]] bool may_have_lost_turn(const Round& round, const Waiter& waiter) {
+    if (!round.arbiter) return false;
+    if (round.arbiter != arbiter_for(round.queue.key)) return true;
+    const bool may_be_slow =
+        undelayed_since_us() > round.pushed_us || transaction_us_max() >= kSkipUs;
+    return may_be_slow && waiter.served_us >= round.pushed_us + kSkipUs &&
+           places_lost(*round.arbiter) != round.places_lost;
+  }
 
   void begin_later() {
     pause(producer_, kPauseMaxUs, [this] {
@@ -89,6 +117,7 @@ class WaiterOrder final : public TransactionScenario {
                                      .node = world().random_node(rng),
                                      .served = Words(rng.between(2, kWaitersMax))});
       if (rng.chance(700)) round.arbiter = arbiter_for(round.queue.key);
+      if (round.arbiter) round.places_lost = places_lost(*round.arbiter);
       if (round.queue.type != store::Type::stream) return block(round, 0);
       round.queue.group = "g";
       ++round.open_steps;
@@ -106,11 +135,11 @@ class WaiterOrder final : public TransactionScenario {
       if (!reply.is_ok() || reply.is_null()) round.is_void = true;
     }
     if (--round.open_steps > 0) return;
-    round.excuse = sessions_.excuse_since(round.period.from_us);
-    if (!round.excuse && round.arbiter && round.arbiter != arbiter_for(round.queue.key)) {
-      round.excuse = Excuse::session_turn_lost;
-    }
-    if (!round.is_void && !round.excuse) {
+    for (auto& [index, waiter] : round.waiters) {
+      waiter.excuse = sessions_.excuse_at(waiter.node, round.period.from_us);
+      if (!waiter.excuse && may_have_lost_turn(round, waiter))
+        waiter.excuse = Excuse::session_turn_lost;
+      if (round.is_void || waiter.excuse) continue;
       QUORIS_REACHED("sim: the order of waiters is judged");
       if (round.arbiter) QUORIS_REACHED("sim: the order of waiters is judged across nodes");
     }
@@ -158,8 +187,14 @@ class WaiterOrder final : public TransactionScenario {
   [[nodiscard]] std::optional<Arbiter> arbiter_for(const std::string& key) {
     Machine* const primary = primary_of(key);
     if (primary == nullptr) return std::nullopt;
-    return Arbiter{primary->index(), primary->lives(), raw(primary->member()->map().version),
-                   arbiter_of(*primary).places_lost()};
+    const topology::ClusterMap& map = primary->member()->map();
+    return Arbiter{primary->index(), primary->lives(), partitions_on(*primary),
+                   entry_in(map, final_partition_of(world(), key)).epoch,
+                   entry_in(map, PartitionIndex{0}).epoch};
+  }
+
+  [[nodiscard]] uint64_t places_lost(const Arbiter& arbiter) {
+    return arbiter_of(world().machine(arbiter.machine)).places_lost();
   }
 
   // A wait across partitions reaches the primary after its client has blocked. Its arrival is read
@@ -194,6 +229,8 @@ class WaiterOrder final : public TransactionScenario {
              send(waiter, {draw_pop(waiter.rng(), round.queue)},
                   [this, &round, index](const Replies& replies) {
                     round.served[index] = element_of(replies[0].value);
+                    round.waiters[index] = {.node = replies[0].node,
+                                            .served_us = replies[0].ended_us};
                     end_step(round, replies);
                   });
              await_blocked(round, index, greetings[1], session);
@@ -233,6 +270,7 @@ class WaiterOrder final : public TransactionScenario {
     }
     if (round.arbiter) commands.push_back(draw_pop(producer_.rng(), queue));
     ++round.open_steps;
+    round.pushed_us = world().now_us();
     producer_.reconnect();
     send(producer_, commands, [this, &round](const Replies& replies) {
       if (round.arbiter) round.served.back() = element_of(replies.back().value);
