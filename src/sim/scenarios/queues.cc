@@ -17,8 +17,10 @@
 #include <vector>
 
 #include "base/text.h"
+#include "cluster/member/contract/timing.h"
 #include "sim/check/queue_history.h"
 #include "sim/check/transaction_losses.h"
+#include "sim/cluster_looks.h"
 #include "sim/scenarios/client_scenario.h"
 #include "sim/scenarios/transactions/across_partitions.h"
 
@@ -74,7 +76,7 @@ class QueuesScenario final : public ClientScenario {
   static constexpr uint64_t kForeverUs = 1'000'000'000'000;
   // A waiting client's node looks at the key once a second, in case a notification was lost.
   static constexpr uint64_t kWakeUs = 4'000'000;
-  // In a calm cluster no client may depend on that poll.
+  // In a calm cluster, only a new primary may depend on that poll.
   static constexpr uint64_t kCalmWakeUs = 500'000;
   static constexpr uint64_t kWakePollUs = 50'000;
 
@@ -86,6 +88,11 @@ class QueuesScenario final : public ClientScenario {
     [[nodiscard]] std::string destination() const { return key + ":moved"; }
   };
 
+  struct Primary {
+    Epoch epoch{0};
+    uint64_t polled_us = 0;  // by then it knows which nodes wait for its keys
+  };
+
   struct Sleeper {
     Sleeper(World& world, Queue& own) : client(world), queue(own) {}
 
@@ -94,6 +101,19 @@ class QueuesScenario final : public ClientScenario {
     size_t node = 0;
     uint64_t life = 0;  // of that node's machine when the wait began
   };
+
+  void on_turn(Machine& machine) override {
+    if (machine.member() == nullptr) return;
+    const topology::ClusterMap& map = machine.member()->map();
+    if (map.partitions.empty() || raw(map.version) <= map_version_) return;
+    map_version_ = raw(map.version);
+    for (uint16_t i = 0; i < world().options().partitions; ++i) {
+      const Epoch epoch = entry_in(map, PartitionIndex{i}).epoch;
+      Primary& primary = primaries_[PartitionIndex{i}];
+      if (primary.epoch == epoch) continue;
+      primary = {epoch, world().now_us() + member::timing().blocked_poll_interval_us};
+    }
+  }
 
   [[nodiscard]] ScriptedClient& add_worker() {
     ScriptedClient& client = add_client();
@@ -154,7 +174,8 @@ class QueuesScenario final : public ClientScenario {
       pop.outcome = reply.outcome;
       pop.sent_us = reply.sent_us;
       pop.ended_us = reply.ended_us;
-      pop.undelayed_since_us = undelayed_since_us();
+      pop.undelayed_since_us = std::max(
+          undelayed_since_us(), primaries_[final_partition_of(world(), queue.key)].polled_us);
       if (reply.is_ok() && !reply.is_null()) {
         pop.element =
             element_of(reply.value.items.empty() ? reply.value : reply.value.items.back());
@@ -257,6 +278,8 @@ class QueuesScenario final : public ClientScenario {
   std::vector<ScriptedClient*> producers_;
   std::deque<Sleeper> sleepers_;
   std::map<std::string, Queue> queues_;  // by name
+  std::map<PartitionIndex, Primary> primaries_;
+  uint64_t map_version_ = 0;
   bool is_waking_ = false;
 };
 
