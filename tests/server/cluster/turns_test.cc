@@ -203,6 +203,24 @@ TEST_CASE("turns: a window serves the earliest clients that are still there", "[
   CHECK(push(3, 100).substr(43) == ".xx..");
 }
 
+TEST_CASE("turns: no worker of a busy queue starves", "[server]") {
+  fails_with("turns: a poll counts as a pop");
+  TurnBench bench(8);
+  const std::string pop = "BLMOVE {0} other LEFT LEFT 0";
+  for (size_t i = 0; i < 9; ++i) bench.blocked(i % 3, pop);
+  bench.producer.send(bench.with_queue("RPUSH {0} job job job job"));
+  std::vector<int> waited_ms(bench.clients.size());
+  for (int ms = 0; ms < 1'500; ++ms) {
+    bench.run(1);
+    for (size_t i = 0; i < waited_ms.size(); ++i) {
+      REQUIRE(++waited_ms[i] < 250);
+      if (!has(bench.clients[i].received(), "job")) continue;
+      waited_ms[i] = 0;
+      bench.clients[i].send(bench.with_queue("RPUSH {0} job;" + pop));
+    }
+  }
+}
+
 TEST_CASE("turns: the order survives a failover", "[server]") {
   TurnBench bench(1);
   for (const size_t node : {2, 1, 1, 2}) bench.blocked(node);

@@ -4,6 +4,7 @@
 
 #include "base/fault_point.h"
 #include "base/field_codec.h"
+#include "base/planted.h"
 
 namespace quoris::server {
 
@@ -40,7 +41,9 @@ bool RequestTurn::begin(DbIndex keyspace) {
 std::optional<TurnAnswer> RequestTurn::end(const BlockingAnswer& answer) {
   if (!turn_) return std::nullopt;
   if (turn_->report) {
-    if (!answer.reply.empty()) {
+    // A poll has no ticket. It gets a reply if the key has elements, but its client still waits.
+    const bool is_poll = turn_->ticket == 0 && !QUORIS_PLANTED("turns: a poll counts as a pop");
+    if (!answer.reply.empty() && !is_poll) {
       turn_->report->first = turn_->next;
       arbiter_.note_served(turn_->report->queue, node_, turn_->arrival);
     }
