@@ -17,6 +17,8 @@
 
 namespace quoris::sim {
 
+class ServiceChecker;
+
 class Scenario : public Checker {
  public:
   // Everything in here outlives the scenario.
@@ -27,6 +29,7 @@ class Scenario : public Checker {
     FaultDriver& faults;  // for a scenario that plays its own
     Losses& losses;
     const TimeChecker& time;
+    const ServiceChecker& service;
   };
 
   explicit Scenario(const Context& context) : Checker(context.world), context_(context) {}

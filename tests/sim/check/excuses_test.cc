@@ -3,7 +3,10 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/units.h"
+#include "sim/check/health_checker.h"
 #include "sim/check/progress_checker.h"
+#include "sim/cluster_looks.h"
 #include "sim/world.h"
 
 namespace quoris::sim::excuses_test {
@@ -80,6 +83,25 @@ TEST_CASE("excuses: a fault point excuses only what it can have hit", "[sim]") {
     later.sent_us = Bench::kCalmUs;
     CHECK_FALSE(bench.hits.explains(later));
   }
+}
+
+TEST_CASE("excuses: neither flapping nor an earlier mark explains a degraded member", "[sim]") {
+  using enum topology::Degradation;
+  World world({.nodes = 3, .is_cluster = true, .shares_data = true, .settings = {}});
+  const Disturbances disturbances(3);
+  HealthChecker checker(world, disturbances);
+  world.start();
+  world.queue().run_until(3 * kUsPerSecond);
+  Machine& leader = *leader_of(world);
+  for (const topology::Degradation reason : {flapping, none, slow}) {
+    leader.post([reason](control::Control& control) {
+      control.propose(topology::mark_degraded(NodeNumber{2}, reason),
+                      [](const auto& /*result*/) {});
+    });
+    world.queue().run_until(world.now_us() + 200 * kUsPerMs);
+    checker.on_turn(leader);
+  }
+  CHECK(checker.complaints().size() == 2);
 }
 
 }  // namespace
