@@ -45,7 +45,12 @@ function(quoris_test room)
                                               Catch2::Catch2WithMain)
   target_compile_options(${room}_tests PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/optimised_std.h)
   add_dependencies(test_programs ${room}_tests)
-  catch_discover_tests(${room}_tests TEST_PREFIX "${room}: ")
+  # Only the module net has real clocks and sockets. scripts/test runs its users on an idle machine.
+  set(label simulated)
+  if(quoris_net IN_LIST ARG_LIBS)
+    set(label real-time)
+  endif()
+  catch_discover_tests(${room}_tests TEST_PREFIX "${room}: " PROPERTIES LABELS ${label})
 endfunction()
 
 quoris_test(base LIBS quoris_base)

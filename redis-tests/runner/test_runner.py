@@ -92,6 +92,14 @@ class Runner(unittest.TestCase):
     def test_smoke_runs_only_its_tests_and_imports_only_their_files(self):
         self.assertEqual(self.run_samples("--jobs", "2", "--smoke"), (0, "2 passed, 0 failed"))
 
+    def test_durations_cover_parallel_and_serial_tests(self):
+        with tempfile.NamedTemporaryFile("r") as file:
+            self.run_samples("--jobs", "2", "--smoke", "--durations", file.name)
+            rows = [line.split() for line in file]
+        self.assertCountEqual([row[1] for row in rows], ["test_sample.Sample.test_alone",
+                                                         "test_sample.Sample.test_in_a_worker"])
+        self.assertGreaterEqual(float(rows[0][0]), float(rows[1][0]))
+
     def test_selection_by_name_and_file(self):
         for name in ("test_sample.py", "good", "redis-tests/good/test_sample.py"):
             self.assertEqual(self.run_samples("-k", "Sample.test_alone", name),

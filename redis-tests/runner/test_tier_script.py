@@ -17,7 +17,12 @@ ensure_packages() { call install "$@"; }
 configure() { call configure "$@"; }
 cmake() { call cmake "$1"; }
 build_preset() { call build "$@"; }
-ctest() { call ctest "$@" && echo "100% tests passed, 0 tests failed out of 10"; }
+ctest() {
+  echo " 1/10 Test  #1: base:a quick one ........   Passed    9.50 sec"
+  echo " 2/10 Test #10: sim:from 0.4.0 ...   Passed   10.25 sec"
+  call ctest "$@" && echo "100% tests passed, 0 tests failed out of 10"
+}
+jobs=2
 """
 SHELL_STAND_IN = '#!/usr/bin/env bash\ncall {} "$@" && echo "1 passed, 0 failed"\n'
 PYTHON_STAND_IN = """import subprocess, sys
@@ -25,6 +30,7 @@ status = subprocess.call(["bash", "-c", 'call "$@"', "bash", "{}", *sys.argv[1:]
 print(f"{{1 - status}} passed, {{status}} failed{}")
 sys.exit(status)
 """
+DURATIONS = "--durations build/test-logs/durations-redis.txt"
 PROGRAMS = {
     "scripts/peers": SHELL_STAND_IN.format("peers"),
     "scripts/older-release": SHELL_STAND_IN.format("older"),
@@ -36,19 +42,21 @@ PROGRAMS = {
 
 
 class Tiers(unittest.TestCase):
-    def run_script(self, script, *options, fails=""):
+    def run_script(self, script, *options, fails="", compilers=4):
         """Returns the exit status and the last line; keeps the output and the calls."""
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         files = {name: pathlib.Path(ROOT, name).read_text()
                  for name in (".ci/run", "scripts/test", "scripts/lib.sh")} | PROGRAMS
         files["scripts/lib.sh"] += STAND_INS
+        files["build/asan/CMakeCache.txt"] = f"QUORIS_COMPILERS:INTERNAL={compilers}\n"
+        files["build/test-logs/unit-simulated.log"] = "1000 passed, 0 failed\n"  # an earlier run
         for name, text in files.items():
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text)
             (root / name).chmod(0o755)
         done = subprocess.run([root / script, *options], stdout=subprocess.PIPE, text=True,
                               env={**clean_environment(), "FAILS": fails}, check=False)
-        self.output = done.stdout
+        self.output, self.logs = done.stdout, root / "build/test-logs"
         self.calls = (root / "calls").read_text().replace(f"{root}/", "").splitlines()
         return done.returncode, done.stdout.splitlines()[-1]
 
@@ -60,7 +68,7 @@ class Tiers(unittest.TestCase):
         self.assertEqual(self.arguments_of("build"),
                          ["release quoris quoris-sim resp_tests store_tests persistence_tests"])
         self.assertEqual([self.arguments_of(name) for name in ("peers", "older", "tidy", "redis")],
-                         [["python"], [], ["--text-only"], ["--smoke"]])
+                         [["python"], [], ["--text-only"], [f"{DURATIONS} --smoke"]])
         self.assertIn("-R ^(resp|store|persistence): -E soak one|soak two ",
                       self.arguments_of("ctest")[0])
         self.assertNotRegex(" ".join(self.arguments_of("install")), "git|npm|chromium|clang")
@@ -80,19 +88,43 @@ class Tiers(unittest.TestCase):
                 self.assertRegex(last_line, r"^\d+ passed, 1 failed$")
 
     def test_ci_runs_every_suite_without_the_slow_tests(self):
-        self.assertEqual(self.run_script(".ci/run"), (0, "13 passed, 0 failed, 2 skipped"))
+        self.assertEqual(self.run_script(".ci/run"), (0, "23 passed, 0 failed, 2 skipped"))
         self.assertEqual([self.arguments_of(name) for name in ("tidy", "redis", "fuzz")],
-                         [["--build build/tidy"], ["--quick"], ["replay"]])
-        self.assertRegex(self.arguments_of("ctest")[0], r"build/asan .* 900 -E soak one\|soak two ")
+                         [["--build build/tidy"], [f"{DURATIONS} --quick"], ["replay"]])
+        simulated, real_time = self.arguments_of("ctest")
+        self.assertRegex(simulated, r"build/asan .* 3600 -LE real-time -E soak one\|soak two ")
+        self.assertRegex(real_time, r"build/asan .* 900 -L real-time -E soak one\|soak two ")
+
+    def test_a_failure_of_any_step_fails_ci(self):
+        for step in ("install g++", "peers", "configure", "tidy", "build release", "older", "redis",
+                     "build asan hiredis", "build asan test", "ctest*-LE", "ctest*-L ", "fuzz"):
+            with self.subTest(step=step):
+                status, last_line = self.run_script(".ci/run", fails=step + "*")
+                self.assertEqual(status, 1)
+                self.assertRegex(last_line, r"^\d\d? passed, 1 failed")
+
+    def test_two_builds_overlap_only_if_they_fit_into_memory(self):
+        for compilers, order in ((4, "sanitizers starts.*== build-release"),
+                                 (3, "build-older.*== sanitizers starts.*== redis")):
+            self.run_script(".ci/run", compilers=compilers)
+            self.assertRegex(self.output, f"(?s)== {order}")
+            self.assertEqual(self.calls.count("build asan test_programs"), 1)
+
+    def test_it_reports_the_times_of_stages_and_tests(self):
+        self.run_script(".ci/run")
+        for stage in ("peers", "build-release", "build-asan", "unit-simulated", "redis"):
+            self.assertRegex(self.output, rf"\n{stage}( +\d+){{3}}\n")
+        self.assertEqual((self.logs / "durations-asan-simulated.txt").read_text(),
+                         "10.25 sim:from 0.4.0\n9.50 base:a quick one\n")
 
     def test_full_leaves_nothing_out(self):
         self.assertEqual(self.run_script(".ci/run", "--full")[0], 0)
-        self.assertEqual(self.arguments_of("redis"), [""])
-        self.assertNotRegex(self.arguments_of("ctest")[0], " -[ER] ")
+        self.assertEqual(self.arguments_of("redis"), [DURATIONS])
+        self.assertNotRegex(" ".join(self.arguments_of("ctest")), " -[ER] ")
 
     def test_only_selects_a_suite_of_all(self):
         self.assertEqual(self.run_script("scripts/test", "--only", "unit"),
-                         (0, "10 passed, 0 failed"))
+                         (0, "20 passed, 0 failed"))
         self.assertEqual(self.arguments_of("build"), ["asan test_programs"])
 
 
