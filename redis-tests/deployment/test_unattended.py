@@ -1,5 +1,6 @@
 """A platform that looks only at /health/ready maintains a cluster while BullMQ runs jobs."""
 
+import contextlib
 import http.client
 import json
 import os
@@ -71,9 +72,10 @@ class Platform:
         draft.write_text(json.dumps(list(self.endpoints.values())), encoding="ascii")
         draft.replace(self.endpoints_file)
 
-    def replace_machines(self, is_clean):
+    def replace_machines(self, killed):
+        """Replaces all machines in turn. Those that are not in `killed` stop cleanly."""
         for node in list(self.machines):
-            self.stop(node, is_clean)
+            self.stop(node, is_clean=node not in killed)
             node.wipe()
             self.machines.remove(node)
             self.start(self.allocate())
@@ -98,7 +100,23 @@ class Platform:
 
 @unittest.skipIf(quoris_is_oracle(), "a cluster of Redis does not heal itself")
 class UnattendedCluster(ClusterTest):
+    def test_every_job_runs_once_while_all_machines_are_replaced(self):
+        with self.platform_with_jobs() as platform:
+            platform.replace_machines(killed=[platform.machines[1]])
+
     def test_every_job_runs_once_through_new_machines_a_new_password_and_damaged_files(self):
+        with self.platform_with_jobs() as platform:
+            platform.replace_machines(killed=[])
+            platform.rotate_password("rotated")
+            # The repaired node is replaced last, so the others' successors depend on its data.
+            platform.damage_files(platform.machines[-1])
+            platform.replace_machines(killed=list(platform.machines))
+        for node in platform.machines:
+            self.assertIn("WRONGPASS", node.reply("AUTH", "leaked"))
+
+    @contextlib.contextmanager
+    def platform_with_jobs(self):
+        """Checks at the end that each job ran once, and that the cluster is green and unsplit."""
         if reason := node_packages.install():
             self.skipTest(reason)
         cluster = self.cluster()
@@ -116,11 +134,7 @@ class UnattendedCluster(ClusterTest):
             wait(lambda: application.counters()["run"] >= goal, "jobs run")
 
         wait_for_more_jobs()
-        platform.replace_machines(is_clean=True)
-        platform.rotate_password("rotated")
-        # The repaired node is replaced last, so the others' successors depend on its data.
-        platform.damage_files(platform.machines[-1])
-        platform.replace_machines(is_clean=False)
+        yield platform
         wait_for_more_jobs()
 
         def count(state):
@@ -134,10 +148,9 @@ class UnattendedCluster(ClusterTest):
 
         def is_green(node):
             return subprocess.run([QUORIS, "status", node.address], capture_output=True,
-                                  env={**clean_environment(), "REDISCLI_AUTH": "rotated"},
+                                  env={**clean_environment(), "REDISCLI_AUTH": platform.password},
                                   check=False).returncode == 0
 
         wait(lambda: all(map(is_green, platform.machines)), "every verdict is green")
         for node in platform.machines:
             self.assertEqual(node.info("cluster")["cluster_split_state"], "unsplit")
-            self.assertIn("WRONGPASS", node.reply("AUTH", "leaked"))

@@ -79,6 +79,34 @@ class FixedSeeds(unittest.TestCase):
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
 
+class Scenarios(unittest.TestCase):
+    """One run of each scenario whose unit test is in tests/soak_tests.txt."""
+
+    def check(self, scenarios: list[str], options: str = "") -> None:
+        for scenario in scenarios:
+            with self.subTest(scenario=scenario):
+                done = simulate("--search", "--seed", "1", "--split", "no", "--follower", "no",
+                                "--scenario", scenario, *options.split())
+                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_availability(self) -> None:
+        self.check(["degraded-nodes", "large-transfers", "pin-expiry", "rolling-restart",
+                    "standby", "worker-hang-ups"])
+
+    def test_liveness(self) -> None:
+        kinds = ("disk", "flap", "links", "mtu", "pairs", "rack", "slow")
+        self.check([f"liveness-{kind}" for kind in kinds],
+                   "--nodes 3 --partitions 4 --replication-factor 3")
+
+    def test_overload(self) -> None:
+        self.check(["full-node", "large-renames", "overload"],
+                   "--nodes 3 --replication-factor 2 --time 12s")
+
+    def test_one_partition(self) -> None:
+        self.check(["platform-reconfigure", "platform-replace", "renames"],
+                   "--nodes 3 --partitions 1 --time 10s")
+
+
 class Search(unittest.TestCase):
     def test_it_sums_every_excuse_over_its_seeds(self) -> None:
         options = ("--nodes", "1", "--time", "10s", "--faults", "kill", "--scenario", "none")
