@@ -140,6 +140,8 @@ add_executable(quoris_null_server EXCLUDE_FROM_ALL tests/bench/null_server.cc)
 target_link_libraries(quoris_null_server PRIVATE quoris_net quoris_options quoris_allocator)
 # Load of several commands in one write.
 add_executable(quoris_rounds EXCLUDE_FROM_ALL tests/bench/rounds.cc)
+# For clang-tidy. The search benchmark compiles this baseline with flags of its own.
+add_executable(quoris_hnswlib_peer EXCLUDE_FROM_ALL tests/bench/hnswlib_peer.cc)
 # The keyspace by itself: bytes per key, inserts, lookups, expiry.
 add_executable(quoris_dictionary_bench EXCLUDE_FROM_ALL tests/bench/dictionary_bench.cc)
 target_link_libraries(quoris_dictionary_bench PRIVATE quoris_store quoris_net quoris_options)
@@ -173,6 +175,7 @@ elseif(QUORIS_TEST_TARGETS)
   if(Catch2_FOUND)
     enable_testing()
     add_subdirectory(tests EXCLUDE_FROM_ALL)
+    add_subdirectory(tests/fuzz EXCLUDE_FROM_ALL)
   endif()
 endif()
 if(QUORIS_FUZZERS OR QUORIS_TESTS)

@@ -32,7 +32,8 @@ pinned_python_packages=(python3-redis python3-rq python3-celery python3-yaml pyt
 # The linters are pinned to Debian 12's versions; elsewhere tests/tidy skips them.
 lint_packages=()
 if is_debian_12; then
-  lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript)
+  lint_packages=(clang-format-14 clang-tidy-14 flake8 mypy shellcheck eslint node-typescript
+    libhnswlib-dev)
 fi
 fuzz_packages=(clang libclang-rt-dev)
 package_packages=(dpkg-dev patchelf)

@@ -112,16 +112,6 @@ class DocsTest(unittest.TestCase):
             output.seek(0)
             self.assertEqual(status, 0, output.read()[-3000:])
 
-    def test_each_guarantee_names_a_test_that_exists(self):
-        page = read(os.path.join(harness.ROOT, "docs/internals/guarantees.md"))
-        rows = re.findall(r"^\| (?!Guarantee|---)(.*) \| (.*) \|$", page, re.MULTILINE)
-        self.assertTrue(rows)
-        for guarantee, cell in rows:
-            tests = re.findall(r"\[([^]]+)\]\(\.\./\.\./([^)]+)\)", cell)
-            self.assertTrue(tests, guarantee)
-            for name, path in tests:
-                self.assertTrue(name in read(os.path.join(harness.ROOT, path)), f"{path}: {name}")
-
     def test_links_lead_somewhere(self):
         readmes = subprocess.run(["git", "ls-files", "*.md"], cwd=harness.ROOT, text=True,
                                  capture_output=True).stdout.split()

@@ -35,6 +35,7 @@ void search(const std::string& name, const hnswlib::AlgorithmInterface<float>& i
 
 }  // namespace
 
+// NOLINTNEXTLINE(bugprone-exception-escape): an exception should end the benchmark
 int main(int argc, char** argv) {
   if (argc < 3) return 2;
   std::ios::sync_with_stdio(false);

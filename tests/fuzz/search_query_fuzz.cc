@@ -60,6 +60,7 @@ void run_patterns(std::string_view text, std::string_view term) {
 }  // namespace
 }  // namespace quoris::search
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls it by this name
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size < 1) return 0;
   const std::string_view text(reinterpret_cast<const char*>(data) + 1, size - 1);

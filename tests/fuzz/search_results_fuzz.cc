@@ -73,6 +73,7 @@ void run_input(std::string_view input) {
 }  // namespace
 }  // namespace quoris::search
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls it by this name
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   quoris::search::run_input({reinterpret_cast<const char*>(data), size});
   return 0;

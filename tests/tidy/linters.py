@@ -85,3 +85,10 @@ def run_linters(files, root):
     yield lint("tsc", product("javascript"), beside)
     yield "unlinted.txt is current", [(EXEMPT, 1, f"no file {path}")
                                       for path in sorted(exempt - set(files))]
+
+
+def check_test_sources(files, compiled, exempt):
+    """Finds the C++ sources of tests that clang-tidy should read, but has no flags for."""
+    return [(path, 1, "clang-tidy cannot read this source: add it to a target of the preset tidy")
+            for path in sorted(set(files) - compiled - exempt)
+            if path.startswith(TEST_FOLDERS) and path.endswith(".cc")]

@@ -38,10 +38,13 @@ def format_entries(entries):
 
 
 class Record:
-    """The committed record, plus the one in the build directory, which every run extends."""
+    """The committed record, plus the one in the build directory, which every run extends.
 
-    def __init__(self, root, build, sources):
-        self.root, self.sources = root, sorted(sources)
+    An exempt file is never recorded. It is read only for the sake of a header that is not exempt.
+    """
+
+    def __init__(self, root, build, sources, exempt=frozenset()):
+        self.root, self.sources, self.exempt = root, sorted(sources), exempt
         self.local = os.path.join(build, os.path.basename(COMMITTED))
         self.passed = read_entries(os.path.join(root, COMMITTED)) | read_entries(self.local)
         self.hashes, self.includes = {}, {}
@@ -74,15 +77,15 @@ class Record:
     def _own_files(self, source):
         """Without the headers that belong to another source: that one has to be read for them."""
         others = {path.removesuffix(".cc") + ".h" for path in self.sources if path != source}
-        return self.files_of(source) - others
+        return self.files_of(source) - others - self.exempt
 
     def changed(self):
         return {path for path, digest in self.hashes.items() if (path, digest) not in self.passed}
 
-    def sources_to_check(self):
+    def sources_to_check(self, is_all_changed=False):
         """Each changed source, the source of each changed header, and for a changed header
         without a source one that includes it."""
-        changed = self.changed()
+        changed = (set(self.hashes) if is_all_changed else self.changed()) - self.exempt
         chosen = [source for source in self.sources
                   if {source, source.removesuffix(".cc") + ".h"} & changed]
         unread = changed.difference(*map(self._own_files, chosen))
@@ -107,4 +110,5 @@ class Record:
     def commit(self):
         """Rewrites the committed record: the files that have passed as they are now."""
         with open(os.path.join(self.root, COMMITTED), "w", encoding="utf-8") as file:
-            file.write(HEAD + format_entries(self.passed & set(self.hashes.items())))
+            current = {entry for entry in self.hashes.items() if entry[0] not in self.exempt}
+            file.write(HEAD + format_entries(self.passed & current))

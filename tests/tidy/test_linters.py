@@ -46,6 +46,11 @@ class Linters(ScratchTreeTest):
         self.assertIn("F401", results["flake8"][0][2])
         self.assertIn("no-undef", results["eslint"][0][2])
 
+    def test_a_test_source_must_be_in_the_build_or_exempt(self):
+        files = ["tests/built.cc", "tests/exempt.cc", "tests/header.h", "tests/stray.cc"]
+        (finding,) = linters.check_test_sources(files, {"tests/built.cc"}, {"tests/exempt.cc"})
+        self.assertEqual(finding[0], "tests/stray.cc")
+
     def test_a_linter_that_cannot_run_fails(self):
         for command in (["/nonexistent/linter"], ["false"]):
             self.assertEqual(len(linters.run_linter(command, ["a.py"], self.root)), 1)

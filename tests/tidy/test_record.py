@@ -49,6 +49,15 @@ class Record(ScratchTreeTest):
             self.write(source, '#include "moved/b.h"\n')
         self.assertEqual(self.due(), ["src/a.cc"])
 
+    def test_an_exempt_source_is_read_only_for_a_header_that_is_not(self):
+        self.write(".clang-tidy", "Checks: '*'\n")
+        passed = record.Record(self.root, self.root, SOURCES, {"src/a.cc", "src/c.cc"})
+        self.assertEqual(passed.sources_to_check(), ["src/b.cc", "src/c.cc"])
+        passed.note(["src/b.cc", "src/c.cc"], [])
+        self.assertEqual(passed.sources_to_check(), [])
+        self.assertEqual(passed.sources_to_check(is_all_changed=True), ["src/b.cc", "src/c.cc"])
+        self.assertEqual(self.due(), ["src/a.cc", "src/c.cc"], "without the exemption")
+
     def test_other_checks_apply_to_every_source(self):
         self.write(".clang-tidy", "Checks: '*'\n")
         self.assertEqual(self.due(), SOURCES)

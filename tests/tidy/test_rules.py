@@ -207,22 +207,23 @@ class Tools(ScratchTreeTest):
         result = tools.run_clang_format(["src/a.cc", "src/b.cc"], self.root)
         self.assertEqual({(path, line) for path, line, _ in result}, {("src/a.cc", 3)})
 
-    def tidy(self, **sources):
+    def tidy(self, folder="src", exempt=(), **sources):
         """What clang-tidy finds in sources of these names."""
         pinned.require("clang-tidy")
         self.write(".clang-tidy", "Checks: '-*,readability-identifier-naming,"
                    "bugprone-suspicious-include,clang-analyzer-core.*'\n"
                    "HeaderFilterRegex: 'src/.*'\nWarningsAsErrors: '*'\nCheckOptions:\n  - { key: "
                    "readability-identifier-naming.FunctionCase, value: lower_case }\n")
-        paths = [f"src/{name}.cc" for name in sources]
+        paths = [f"{folder}/{name}.cc" for name in sources]
         for path, text in zip(paths, sources.values()):
             self.write(path, text)
         self.write("compile_commands.json", json.dumps(
-            [{"directory": self.root, "file": path, "command": f"g++ -o {path}.o -c {path}"}
+            [{"directory": self.root, "file": path,
+              "command": f"g++ -Wall -Werror -o {path}.o -c {path}"}
              for path in paths]))
         self.assertEqual(tools.compiled_sources(self.root, self.root), set(paths))
         return [(path, line) for path, line, _ in
-                tools.run_clang_tidy(paths, self.root, self.root)]
+                tools.run_clang_tidy(paths, self.root, self.root, exempt=exempt)]
 
     def test_clang_tidy_finds_a_bad_name(self):
         self.assertEqual(self.tidy(a="int good_name();\nint BadName();\n"), [("src/a.cc", 2)])
@@ -238,6 +239,15 @@ class Tools(ScratchTreeTest):
         source = "static int same() { return 1; }\nint %s() { return same(); }\n"
         self.assertEqual(self.tidy(a=source % "good_name", b=source % "BadName"),
                          [("src/b.cc", 2)])
+
+    def test_clang_tidy_reads_tests_and_reports_only_errors_in_exempt_files(self):
+        self.write("tests/old.h", "int OldName();\n")
+        self.write("tests/new.h", "int NewName();\n")
+        source = '#include "old.h"\n#include "new.h"\nint BadName();\nstatic int unused;\n'
+        self.assertEqual(self.tidy("tests", {"tests/old.h"}, a=source),
+                         [("tests/a.cc", 3), ("tests/new.h", 1)])
+        self.write("tests/old.h", "unknown_type value;\n")
+        self.assertIn(("tests/old.h", 1), self.tidy("tests", {"tests/old.h"}, a=source))
 
     def test_clang_tidy_fails_when_its_time_is_over(self):
         self.assertEqual(self.tidy(a="int good_name();\n"), [])

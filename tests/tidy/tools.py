@@ -10,11 +10,17 @@ import tempfile
 import time
 
 import pinned
+from linters import TEST_FOLDERS
 
 GROUP_SIZE = 12  # sources that clang-tidy reads at once; each takes memory until the last is done
 # The static analyzer's budget of path nodes for one function. Its default of 225,000 takes most
 # of clang-tidy's time, so only a deep run uses that.
 QUICK_ANALYSIS = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
+# The analyzer does not know that a failed REQUIRE ends a test, and the sanitizers watch every path
+# that a test takes. Without the analyzer, -Werror would apply to clang's own warnings.
+TEST_OPTIONS = ["--checks=-clang-analyzer-*", "--header-filter=.*", "--extra-arg=-Wno-error",
+                "--extra-arg=-DQUORIS_PLANTED_BUGS"]
+COMPILER_ERROR = "[clang-diagnostic-error"
 COMPLAINT = re.compile(r"^(\S+?):(\d+):\d+: (?:error|warning): (.*)$")
 
 
@@ -72,7 +78,8 @@ def compile_flags(build, root):
             at = words.index("-o")
             del words[at:at + 2]
         path = os.path.relpath(os.path.join(entry["directory"], entry["file"]), root)
-        flags[path] = tuple(word for word in words if word not in ("-c", entry["file"]))
+        # A test program may compile a source of the product again; its module comes first.
+        flags.setdefault(path, tuple(word for word in words if word not in ("-c", entry["file"])))
     return flags
 
 
@@ -80,7 +87,7 @@ def group_sources(files, flags):
     """Lists of at most GROUP_SIZE sources; those of one list are compiled with the same flags."""
     alike = {}
     for path in files:
-        alike.setdefault(flags[path], []).append(path)
+        alike.setdefault((flags[path], path.startswith(TEST_FOLDERS)), []).append(path)
     groups = []
     for paths in alike.values():
         size = -(-len(paths) // -(-len(paths) // GROUP_SIZE))  # lists of nearly equal length
@@ -88,12 +95,13 @@ def group_sources(files, flags):
     return groups
 
 
-def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False):
+def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False, exempt=()):
     """Findings in the sources `files` and in the headers that they include.
 
     Reading headers takes most of the time, so a group of sources is checked as one file that
     includes them all. "UnifiedSource" in its name makes clang's analyzer look into them.
     `note` gets each finished group and its findings. No group starts after `seconds`.
+    In the files of `exempt`, only compiler errors count.
     """
     tool = pinned.PROGRAMS["clang-tidy"]
     build = os.path.abspath(build)
@@ -101,6 +109,7 @@ def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False):
     analysis = [] if is_deep else QUICK_ANALYSIS
 
     def check(group):
+        options = TEST_OPTIONS if group[0].startswith(TEST_FOLDERS) else []
         with tempfile.TemporaryDirectory(prefix="tidy-", dir=build) as folder:
             unified = os.path.join(folder, "UnifiedSource.cc")
             with open(unified, "w", encoding="utf-8") as file:
@@ -108,17 +117,19 @@ def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False):
             with open(os.path.join(folder, "compile_commands.json"), "w", encoding="utf-8") as file:
                 json.dump([{"directory": build, "file": unified,
                             "arguments": [*flags[group[0]], *analysis, "-c", unified]}], file)
-            done = subprocess.run([tool, "-p", folder, "--quiet",
+            done = subprocess.run([tool, "-p", folder, "--quiet", *options,
                                    f"--config-file={root}/.clang-tidy", unified],
                                   cwd=root, text=True, capture_output=True, check=False)
         found = list(complaints(done.stdout, root))
-        if len(group) > 1 and any("[clang-diagnostic-error" in text for _, _, text in found):
+        if len(group) > 1 and any(COMPILER_ERROR in text for _, _, text in found):
             # Two sources use one name, or one does not compile: each is checked by itself.
             return [finding for path in group for finding in check([path])]
         if done.returncode != 0 and not found:
             return [(path, 1, (done.stdout + done.stderr).strip()) for path in group]
         # What remains in the unified file are complaints that it includes sources.
-        return [finding for finding in found if finding[0] != os.path.relpath(unified, root)]
+        return [(path, line, text) for path, line, text in found
+                if path != os.path.relpath(unified, root)
+                and (path not in exempt or COMPILER_ERROR in text)]
 
     begin = time.monotonic()
 
@@ -126,7 +137,7 @@ def run_clang_tidy(files, build, root, note=None, seconds=None, is_deep=False):
         return None if seconds is not None and time.monotonic() - begin >= seconds else check(group)
 
     findings, unread = set(), 0
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         groups = group_sources(files, flags)
         for group, found in zip(groups, pool.map(check_in_time, groups)):
             if found is None:

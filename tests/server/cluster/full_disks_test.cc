@@ -13,7 +13,7 @@ constexpr std::string_view kFull = "-MISCONF The disk is too full";
 class SmallDisks : public ThreeMembers {
  public:
   // Node 0 is the first primary of the keys that write() uses.
-  explicit SmallDisks(std::initializer_list<size_t> small)
+  SmallDisks(std::initializer_list<size_t> small)
       : ThreeMembers(0, kPartitions, "0.5.0"), tag_("{" + key_led_by(0) + "}") {
     for (const size_t index : small) machine(index).disk().set_capacity(2'000'000);
     run(1'100);
