@@ -157,6 +157,7 @@ bool Replica::may_shrink() const {
 }
 
 Replica::Worked Replica::continue_installation(NodeNumber primary) {
+  if (installation_->is_queued()) return {};
   const Installation::State progress = installation_->step(state_, context_.now_ms());
   if (progress == Installation::State::waiting) return {};
   if (tombstones_ && installation_->is_promised()) {

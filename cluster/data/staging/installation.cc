@@ -34,6 +34,12 @@ Installation::Installation(ReplicaStore& replica_store, StagingArea& area, Parti
   area.attach(note_memory_);
 }
 
+bool Installation::is_queued() const {
+  return uses_file_ && !is_promised_ && writer_ == nullptr &&
+         area_.take_write_permit() == nullptr &&
+         !QUORIS_PLANTED("data: queued installations take a step in every turn");
+}
+
 Installation::State Installation::step(ReplicaState& state, int64_t now_ms) {
   if (!area_.has_log_room()) return State::waiting;
   replica_store_.begin();

@@ -31,6 +31,10 @@ class Installation {
 
   enum class State : uint8_t { going_on, waiting, through, failed };
 
+  // Returns true while other installations hold all permits to write a file. Hundreds may be queued,
+  // and each is asked in every turn.
+  [[nodiscard]] bool is_queued() const;
+
   // Saves or applies the next batch, and persists the replica's `state` with it. A failure before
   // the commit record leaves the replica unchanged. A later one leaves it partial.
   [[nodiscard]] State step(ReplicaState& state, int64_t now_ms);
