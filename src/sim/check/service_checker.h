@@ -48,8 +48,7 @@ class ServiceChecker final : public Checker {
 
   const Disturbances& disturbances_;
   const FaultPointHits& hits_;
-  uint64_t faulty_until_us_ =
-      0;  // the end of the last fault that Disturbances may not know; 0: none
+  uint64_t faulty_until_us_ = 0;  // the end of the last fault that Disturbances may not know
   uint64_t calm_since_us_ = kNever;
   uint64_t next_check_us_ = 0;
   uint64_t outrun_until_us_ = 0;  // the end of the last resync that a tiny backlog caused
