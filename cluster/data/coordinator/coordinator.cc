@@ -239,6 +239,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, u
   request.sent_us = now_us;
   request.outdated_us = request.not_before_us = 0;
   request.executor_busy_us = request.suspected_us = request.blocked_us = 0;
+  request.has_failed_over = false;
   request.effect_if_lost = command.is_read ? Effect::ran : Effect::in_doubt;
   request.set_state(Attempt::sent);
   request.position = delegate_.send(entry.primary.node, message);
@@ -399,19 +400,25 @@ void Coordinator::lose(OpenRequest& request) {
   pump(*request.lane);
 }
 
+bool Coordinator::may_have_caused_failover(const OpenRequest& request) const {
+  const Command& command = request.command;
+  const bool may_be_long = (request.blocked_us != 0 && command.runs_script && !command.is_read) ||
+                           request.suspected_us > request.sent_us + command.timeout_us;
+  if (!may_be_long || QUORIS_PLANTED("busy: a script is retried after its failover")) return false;
+  return request.has_failed_over || delegate_.has_failed(request.executor.node) ||
+         !delegate_.is_current(request.executor) ||
+         QUORIS_PLANTED("busy: a transfer counts as a failover");
+}
+
 void Coordinator::retry(OpenRequest& request) {
   const Command& command = request.command;
   request.raise(request.effect_if_lost);
   if (request.effect_if_lost == Effect::in_doubt) {
     request.lane->written = std::max(request.lane->written, request.id);
   }
-  // The request may be the long command that has blocked its primary and caused the failover. A
-  // retry would block the next primary too.
-  const bool is_endless = (request.blocked_us != 0 && command.runs_script && !command.is_read) ||
-                          request.suspected_us > request.sent_us + command.timeout_us;
   // A request of a closed connection is not retried: it might pop an element that nobody receives.
-  if (is_endless || request.demand() != Demand::wanted || command.content.empty() ||
-      is_batched(request)) {
+  if (may_have_caused_failover(request) || request.demand() != Demand::wanted ||
+      command.content.empty() || is_batched(request)) {
     return end(request, Outcome::refused);
   }
   request.set_state(Attempt::lost);
@@ -444,8 +451,13 @@ bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry
     return false;
   }
   const uint64_t now_us = delegate_.now_us();
+  // The node may have recovered by the time its answer arrives.
+  if (delegate_.has_failed(request.executor.node)) request.has_failed_over = true;
+  // This node reads no answer while it is busy itself.
+  const uint64_t clock_us =
+      QUORIS_PLANTED("busy: a coordinator's script counts as silence") ? now_us : working_us;
   if (request.outdated_us == 0 || delegate_.is_busy(request.executor.node))
-    request.outdated_us = now_us;
+    request.outdated_us = clock_us;
   const bool is_there =
       delegate_.is_current(request.executor) || delegate_.is_busy(request.executor.node);
   const bool was_busy_here =
@@ -454,9 +466,9 @@ bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry
     request.set_state(Attempt::reconnecting);
   }
   if (request.state() == Attempt::reconnecting) {
-    return now_us > request.outdated_us + member::timing().reconnect_wait_us;
+    return clock_us > request.outdated_us + member::timing().reconnect_wait_us;
   }
-  if (is_there) return now_us > request.outdated_us + member::timing().linked_silence_us;
+  if (is_there) return clock_us > request.outdated_us + member::timing().linked_silence_us;
   return now_us > request.sent_us + member::timing().unlinked_silence_us;
 }
 
@@ -593,7 +605,12 @@ void Coordinator::tick() {
     } else if (entry != nullptr && is_lost(request, *entry, working_us)) {
       lost.push_back(request.id);
     } else if (entry != nullptr && request.is_sent() && request.epoch != entry->epoch) {
-      unsettled.insert(request.lane);
+      // The whole lane waits for the old primary, which may no longer be a replica.
+      if (unsettled.insert(request.lane).second && entry->primary != request.executor &&
+          (delegate_.is_busy(request.executor.node) || request.state() == Attempt::reconnecting) &&
+          !QUORIS_PLANTED("busy: a lane times out behind its old primary")) {
+        restart_timeouts(*request.lane);
+      }
     }
   });
   // Retry a lane's requests only together, or a later request's answer could overtake a retry.

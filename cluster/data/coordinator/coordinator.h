@@ -82,6 +82,10 @@ class Coordinator {
 
     // Called when a script was redirected. It waits for redirect() or end_parked().
     virtual void on_parked(const OpenRequest& /*request*/) {}
+
+    // --- failovers
+    // Tells a failover from a transfer. BusyWatch implements it.
+    [[nodiscard]] virtual bool has_failed(NodeNumber /*node*/) const { return false; }
   };
 
   // `sequencer` is the index under which transactions are submitted.
@@ -210,6 +214,9 @@ class Coordinator {
   void lose(OpenRequest& request);
   // Queues a retry of a request whose last attempt may have run, or ends it if no retry is allowed.
   void retry(OpenRequest& request);
+  // Returns true if the request may be a long command that has made its primary fail. A retry would
+  // do the same to the next primary.
+  [[nodiscard]] bool may_have_caused_failover(const OpenRequest& request) const;
   // Tries to withdraw the request's last attempt. Returns true if that attempt can never run.
   bool take_back(OpenRequest& request);
   [[nodiscard]] bool is_blocked(const OpenRequest& request) const;

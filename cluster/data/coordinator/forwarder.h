@@ -40,6 +40,10 @@ class Forwarder final : public Coordinator::Delegate {
     return context_.busy().runs_script(node);
   }
 
+  [[nodiscard]] bool has_failed(NodeNumber node) const override {
+    return context_.busy().has_failed(node);
+  }
+
   [[nodiscard]] bool is_blocked(PartitionIndex partition, Level level) const override {
     return context_.is_blocked(partition, level);
   }

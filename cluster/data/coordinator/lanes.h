@@ -78,6 +78,7 @@ class OpenRequest {
 
   // --- the last attempt
   Effect effect_if_lost = Effect::ran;
+  bool has_failed_over = false;  // a tick has seen the primary replaced and failed
   Epoch epoch{0};
   topology::Primary executor;
   uint64_t position = 0;  // the attempt's position in the send queue, for take_back()
@@ -85,7 +86,7 @@ class OpenRequest {
   uint64_t executor_busy_us = 0;  // when the primary was last seen busy; 0 if never
   uint64_t suspected_us = 0;      // the same, unless it was running another request's script
   uint64_t blocked_us = 0;        // when a script was last seen to block the primary; 0 if never
-  uint64_t outdated_us = 0;       // when a tick first saw a newer epoch; 0 if none has
+  uint64_t outdated_us = 0;       // when the wait for a replaced primary began, like `due_us`; or 0
 
   // --- time
   uint64_t held_us = 0;  // this node's total busy time when the request arrived

@@ -15,10 +15,13 @@ bool BusyWatch::is_any_busy() const {
 }
 
 bool BusyWatch::is_busy(NodeNumber node) const {
-  if (!is_any_busy() || parts_.busy->activity_of(node) == Activity::normal) return false;
+  return is_any_busy() && parts_.busy->activity_of(node) != Activity::normal && !has_failed(node);
+}
+
+bool BusyWatch::has_failed(NodeNumber node) const {
   const topology::Member* member = map_.find(node);
-  return member != nullptr && member->state != topology::MemberState::down &&
-         member->state != topology::MemberState::stale;
+  return member == nullptr || member->state == topology::MemberState::down ||
+         member->state == topology::MemberState::stale;
 }
 
 bool BusyWatch::runs_script(NodeNumber node) const {

@@ -35,6 +35,8 @@ class BusyWatch {
   [[nodiscard]] bool is_any_busy() const;
   // Returns true if the node is running a long command and has not lost its partitions.
   [[nodiscard]] bool is_busy(NodeNumber node) const;
+  // Returns true if the map has the node as DOWN or STALE, or no longer has it.
+  [[nodiscard]] bool has_failed(NodeNumber node) const;
   // Returns true if the node's long command is a script.
   [[nodiscard]] bool runs_script(NodeNumber node) const;
   // Returns how much to extend request timeouts: the time since the last tick if the partition

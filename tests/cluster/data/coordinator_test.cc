@@ -43,6 +43,8 @@ struct Desk : Coordinator::Delegate {
 
   [[nodiscard]] bool is_busy(NodeNumber node) const override { return node == busy; }
 
+  [[nodiscard]] bool has_failed(NodeNumber node) const override { return node == failed; }
+
   [[nodiscard]] bool runs_script(NodeNumber /*node*/) const override { return is_in_script; }
 
   [[nodiscard]] bool is_blocked(PartitionIndex /*partition*/, Level /*level*/) const override {
@@ -99,6 +101,7 @@ struct Desk : Coordinator::Delegate {
   uint64_t now = 1'000;
   uint64_t held_us = 0;  // by long commands on this node
   NodeNumber busy{0};
+  NodeNumber failed{0};
   bool is_in_script = false;
   bool is_quiet = false;
   bool is_heard = true;
@@ -473,6 +476,24 @@ TEST_CASE("coordinator: a request that may be the long command is not retried", 
   desk.lose_primary();
   CHECK(desk.sent.size() == (is_suspect ? 1 : 2));
   CHECK(ended == (is_suspect ? std::optional(Outcome::uncertain) : std::nullopt));
+}
+
+TEST_CASE("coordinator: a long command is not retried if its failed primary answers", "[data]") {
+  Desk desk;
+  desk.ask("SORT a STORE b");
+  desk.busy = NodeNumber{1};
+  desk.now += desk.held_us = member::Timeouts::kDefaultUs + 1;
+  desk.coordinator.tick();
+  desk.failed = std::exchange(desk.busy, NodeNumber{0});
+  desk.entry_.primary.node = NodeNumber{2};
+  desk.begin_epoch(2);
+  const bool has_recovered = GENERATE(false, true);
+  if (has_recovered) {
+    desk.coordinator.tick();
+    desk.failed = NodeNumber{0};
+  }
+  desk.answer(0, Outcome::uncertain);
+  CHECK(desk.ends == Ends{"SORT a STORE b: uncertain"});
 }
 
 TEST_CASE("coordinator: a read that was given up ignores its answer", "[data]") {
