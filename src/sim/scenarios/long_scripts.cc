@@ -1,13 +1,14 @@
 // Scenario: scripts hold nodes for seconds, while clients increment keys that are each used once.
 // In most runs, other clients send scripts across partitions, which hold a node each time they run.
 //
-// No reply is -UNCERTAIN until a fault is played or a script causes a failover. At the end each
-// acknowledged INCR has run once, no refused one has run, and none has run twice.
+// A reply is -UNCERTAIN only if its request has met a fault, or a failover that a script caused. At
+// the end each acknowledged INCR has run once, no refused one has run, and none has run twice.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <deque>
 #include <limits>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "sim/check/transaction_losses.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/scenario.h"
+#include "sim/search/seeded_fault_points.h"
 
 namespace quoris::sim {
 
@@ -36,13 +38,6 @@ class LongScripts final : public Scenario {
   [[nodiscard]] std::string_view name() const override { return "long-scripts"; }
 
   void start() override {
-    // This fault point makes writes uncertain by itself.
-    if (QUORIS_LIMIT(data::kLateWritePoint, false, true)) failed_us_ = 0;
-    // So do these two together: the retry after a lost answer finds its result dropped.
-    if (QUORIS_LIMIT(data::kLostAnswerPoint, false, true) &&
-        QUORIS_LIMIT("data: the result table is full", false, true)) {
-      failed_us_ = 0;
-    }
     world().queue().schedule(kFormedUs, [this] {
       for (ScriptedClient& client : clients_) write(client);
       run_script_later();
@@ -80,6 +75,17 @@ class LongScripts final : public Scenario {
       "if ARGV[2] == 'slow' then os.clock() end "
       "redis.call('INCR', ARGV[1]) redis.call('INCR', KEYS[1])";
 
+  static constexpr std::string_view kFullTablePoint = "data: the result table is full";
+  static constexpr std::string_view kMissingResultMark =
+      "data: a retry can neither run nor get a result";
+  static constexpr std::string_view kLapsedHoldPoint = "server: a hold lapses early";
+  static constexpr std::string_view kForkMark = "data: a fork ends an open request";
+
+  struct Hits {
+    uint64_t count = 0;
+    uint64_t last_us = 0;
+  };
+
   struct Write {
     Outcome outcome = Outcome::unknown;
     bool is_transaction = false;
@@ -89,8 +95,22 @@ class LongScripts final : public Scenario {
 
   [[nodiscard]] static std::string key_of(size_t index) { return fmt::format("busy:{}", index); }
 
-  void on_fault(const FaultEvent& /*fault*/) override {
-    failed_us_ = std::min(failed_us_, world().now_us());
+  void on_process(Machine& machine, ProcessEvent /*event*/) override {
+    if (machine.is_leaving()) note_failure(world().now_us(), world().now_us());
+  }
+
+  void on_turn(Machine& /*machine*/) override {
+    const auto* const points = dynamic_cast<const SeededFaultPoints*>(FaultPoints::installed);
+    if (points == nullptr) return;
+    for (auto& [name, hits] : hits_) {
+      const auto reached = points->reached().find(name);
+      if (reached == points->reached().end() || reached->second == hits.count) continue;
+      hits = {.count = reached->second, .last_us = world().now_us()};
+    }
+  }
+
+  void note_failure(uint64_t from_us, uint64_t to_us) {
+    failures_.push_back({.from_us = from_us, .to_us = to_us + Disturbances::kGraceUs});
   }
 
   void on_cpu_clock(Machine& machine) override {
@@ -109,7 +129,7 @@ class LongScripts final : public Scenario {
       script.threshold_us = now_us + rng_.below(kScriptMaxUs / 2);
       if (rng_.chance(200)) script.failover_us = script.threshold_us + kUsPerSecond;
     }
-    if (script.failover_us < script.ends_us) failed_us_ = std::min(failed_us_, script.failover_us);
+    if (script.failover_us < script.ends_us) note_failure(script.failover_us, script.ends_us);
     machine.run_long_script(script);
   }
 
@@ -162,12 +182,34 @@ class LongScripts final : public Scenario {
   // A request may wait behind any number of scripts.
   [[nodiscard]] uint64_t patience_us() const { return context().options.time_us; }
 
+  // Any node may matter: a write can wait for the lock of a transaction, or for the Raft leader.
+  [[nodiscard]] bool has_met_failure(const Reply& reply) {
+    const Disturbances::Span open{.from_us = reply.sent_us, .to_us = reply.ended_us};
+    const Disturbances& faults = context().disturbances;
+    for (size_t node = 0; node < world().nodes(); ++node) {
+      // A spare machine counts as disturbed for as long as it is unused.
+      if (world().machine(node).is_deployed() && faults.of_node(node, open.from_us, open.to_us))
+        return true;
+    }
+    return faults.of_network(open.from_us, open.to_us) ||
+           std::ranges::any_of(failures_, [&](const auto& one) { return one.meets(open); });
+  }
+
+  [[nodiscard]] bool has_met_fault_point(const Reply& reply) const {
+    const auto has_met = [&](std::string_view name) {
+      return hits_.at(name).last_us >= reply.sent_us;
+    };
+    return has_met(data::kLateWritePoint) ||
+           (has_met(kFullTablePoint) && has_met(kMissingResultMark)) ||
+           (hits_.at(kLapsedHoldPoint).count > 0 && has_met(kForkMark));
+  }
+
   void check_certain(std::string_view key, const Reply& reply) {
     if (reply.outcome != Outcome::unknown) return;
-    if (reply.ended_us >= failed_us_) return excuse(Excuse::long_script_failure);
-    complain(
-        fmt::format("INCR {}, sent to node {} at {} us, ends as {} although nothing has failed",
-                    key, reply.node + 1, reply.sent_us, reply.code()));
+    if (has_met_failure(reply) || has_met_fault_point(reply))
+      return excuse(Excuse::long_script_failure);
+    complain(fmt::format("INCR {}, sent to node {} at {} us, ends as {} although it met no failure",
+                         key, reply.node + 1, reply.sent_us, reply.code()));
   }
 
   void note(size_t index, const Reply& reply) {
@@ -207,10 +249,15 @@ class LongScripts final : public Scenario {
   bool has_threshold_;  // false: busy-reply-threshold is off
   std::deque<ScriptedClient> clients_;
   std::vector<Write> writes_;
-  uint64_t failed_us_ = kNever;  // the first fault or failover
+  std::vector<Disturbances::Span> failures_;  // scripts' failovers, and the exits of leaving nodes
+  std::map<std::string_view, Hits> hits_ = {{data::kLateWritePoint, {}},
+                                            {kFullTablePoint, {}},
+                                            {kMissingResultMark, {}},
+                                            {kLapsedHoldPoint, {}},
+                                            {kForkMark, {}}};
 };
 
-// Only runs without faults can show that no reply is uncertain.
+// Faults are frequent enough to meet most of the requests that wait for a script.
 void configure_long_scripts(SimRng& rng, SimOptions& options) {
   if (!options.is_given("faults") && rng.chance(600)) options.fault_kinds.clear();
 }
