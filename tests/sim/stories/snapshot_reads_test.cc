@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/sim/stories/scripted_cluster.h"
@@ -100,6 +101,28 @@ TEST_CASE("snapshot reads: the third attempt runs at the sequencer", "[sim][stor
       f.reader.replies(),
       Catch::Matchers::Matches(
           "old 2 .*route: snapshot.*validation.*validation.*the sequencer.*nothing to commit.*"));
+}
+
+// A slow cluster that rebalances has some partition in a takeover at any moment.
+TEST_CASE("snapshot reads: a read succeeds while takeovers overlap", "[sim][stories]") {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  client.expect("MSET x 1 y 1", "OK");
+  std::vector<const Hold*> reports;
+  const auto switch_takeover_to = [&](std::string_view key, Role primary) {
+    const std::vector<const Hold*> earlier = std::exchange(reports, {});
+    for (const Role replica : kReplicas)
+      reports.push_back(&cluster.hold<data::PositionReport>(replica, {primary}));
+    cluster.set_primary(key, primary);
+    for (const Hold* const report : earlier) cluster.release(*report);
+  };
+  switch_takeover_to("x", kPrimaryX);
+  client.send("EXISTS x y");
+  for (int round = 0; round < 50 && !client.has_reply(); ++round) {
+    switch_takeover_to("y", kPrimaryY);
+    switch_takeover_to("x", kPrimaryX);
+  }
+  CHECK(client.replies() == "2");
 }
 
 }  // namespace
