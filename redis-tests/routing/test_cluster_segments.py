@@ -77,33 +77,14 @@ class Segments(SegmentTest):
         self.assertEqual(counter(self.primary, "request_segments"), before[0] + 1)
         self.assertEqual(counter(self.primary, "request_segment_commands"), before[1] + 10)
 
-    def test_blocking_commands_that_find_data_and_keys_share_a_request(self):
-        steps = [(("RPUSH", "q", "a", "b"), 2), (("BLMOVE", "q", "q", "LEFT", "RIGHT", 0), b"a"),
-                 (("BLPOP", "none", "q", 0), [b"q", b"b"]), (("XADD", "s", 1, "f", "v"), b"1-0"),
-                 (("XREAD", "BLOCK", 0, "STREAMS", "s", 0), [[b"s", [[b"1-0", [b"f", b"v"]]]]]),
+    def test_xread_without_block_and_keys_share_a_request(self):
+        steps = [(("XADD", "s", 1, "f", "v"), b"1-0"),
                  (("XREAD", "STREAMS", "s", 1), None), (("KEYS", "s"), [b"s"])]
         commands, replies = zip(*steps, strict=True)
         before = counter(self.primary, "request_segment_commands")
         with self.primary.client() as client:
             self.assertEqual([reply.plain() for reply in client.pipeline(commands)], list(replies))
         self.assertEqual(counter(self.primary, "request_segment_commands"), before + len(steps))
-
-    def test_a_pipelined_blocking_read_reports_no_extra_misses(self):
-        self.primary.call("CONFIG", "SET", "notify-keyspace-events", "Kml")
-        read = ("XREAD", "BLOCK", 1, "STREAMS", "s", 0)
-        with self.primary.client() as listener, self.primary.client() as client:
-            listener.call("SUBSCRIBE", "__keyspace@0__:s")
-
-            def misses(commands):
-                client.pipeline(commands)
-                client.call("RPUSH", "s", "end")
-                count = 0
-                while listener.read().plain()[2] != b"rpush":
-                    count += 1
-                client.call("DEL", "s")
-                return count
-
-            self.assertEqual(misses([read, ("PING",)]), misses([read]))
 
     def test_a_long_pipeline_returns_to_segments_behind_an_ordinary_request(self):
         self.primary.call("FAULT", "DELAY", 20, "TO", "ALL")

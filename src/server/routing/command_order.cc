@@ -6,8 +6,6 @@
 #include "server/connection/session.h"
 #include "server/exec/key_use.h"
 #include "server/runtime/formation_gate.h"
-#include "server/runtime/runtime.h"
-#include "store/events.h"
 
 namespace quoris::server {
 
@@ -65,13 +63,6 @@ Sequencing sequencing_of(const Session& session, const command::Command& command
   return group == command::CommandGroup::string || reads_only_metadata(command)
              ? Sequencing::always
              : Sequencing::if_replicated;
-}
-
-bool may_pop_in_place(const Runtime& runtime, const Session& session) {
-  const bool reports_misses = (runtime.values().notify_keyspace_events &
-                               static_cast<uint32_t>(store::EventClass::key_miss)) != 0;
-  return session.input_end() > session.next_command() + 1 && !session.is_leaving() &&
-         !reports_misses;
 }
 
 Work work_of(Session& session, const command::Command* command) {

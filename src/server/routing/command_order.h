@@ -12,7 +12,6 @@
 
 namespace quoris::server {
 
-class Runtime;
 class Session;
 struct Transaction;
 
@@ -37,11 +36,6 @@ struct Transaction;
          std::ranges::any_of(
              arguments, [](std::string_view word) { return equals_ignoring_case(word, "BLOCK"); });
 }
-
-// Returns true if a blocking command should be tried in place, because it would delay the next
-// command by a round trip. A client that has hung up needs the deadline of a pop. A failed try
-// would repeat the command's keymiss events.
-[[nodiscard]] bool may_pop_in_place(const Runtime& runtime, const Session& session);
 
 // Returns the row of the order table that decides when the session may take up this command.
 // `command` is null if it is unknown.

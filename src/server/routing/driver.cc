@@ -113,11 +113,6 @@ uint64_t Driver::elapsed_ns(uint64_t began_ns) {
   return ended_ns_ - began_ns;
 }
 
-bool Driver::has_left(SessionId id) const {
-  const Session* const session = connections_.clients().find(id);
-  return session == nullptr || session->is_leaving();
-}
-
 void Driver::begin_writes(Session& session, uint32_t writes) {
   session.open_writes += writes;
   open_writes_ += writes;

@@ -90,7 +90,6 @@ class Driver {
   void end_all(SessionId id, const SegmentJournal& journal, uint64_t began_ns);
   // Counts and ends one command. If it has failed, the response gets its error.
   void end_one(SessionId id, const AskedAt& asked, uint64_t began_ns, Response& response);
-  [[nodiscard]] bool has_left(SessionId id) const;
   [[nodiscard]] uint64_t elapsed_ns(uint64_t began_ns);
   [[nodiscard]] std::string_view error_reply(member::Outcome outcome, SessionId id) const;
 

@@ -64,7 +64,6 @@ struct KeyPlacement {
   bool is_oversized = false;    // the command may exceed `transaction-size-limit`
   bool is_interleaved = false;  // see interleaved_reads.h
   bool may_block = false;       // see command_order.h
-  bool may_pop_in_place = false;
   // It continues work of the sequencer: a transaction's SCAN cursor, or the link's transactions.
   bool is_sequenced = false;
 };

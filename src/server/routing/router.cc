@@ -364,10 +364,6 @@ Route Router::send_whole(Route route, PartitionIndex partition, Session& session
         bundles_.begin(session, command, arguments)) [[unlikely]]
       return Route::primary;
     if (run_in_place(session, work, command, arguments, key, reply)) return route;
-    if (may_block(command, arguments)) {
-      block(session, partition, command, arguments);
-      return Route::blocking;
-    }
   }
   if (Scripts::is_debugged(session, command)) {
     const auto address = remote_primary(session, partition);
@@ -597,7 +593,6 @@ KeyPlacement Router::placement_of(Session& session, const ConnectionPolicy& poli
   placement.is_primary = requests.is_primary(placement.partition);
   placement.is_cut_off = replication_.is_cut_off();
   placement.may_block = may_block(command, arguments);
-  placement.may_pop_in_place = placement.may_block && may_pop_in_place(runtime_, session);
   if (policy.routes_itself && !placement.is_primary && placement.spread <= KeySpread::one_slot) {
     placement.is_moved = !is_replica_read(session, command, placement.partition) &&
                          remote_primary(session, placement.partition);

@@ -127,12 +127,9 @@ TEST_CASE("route: commands that can be split by key", "[server]") {
 }
 
 TEST_CASE("route: blocking commands", "[server]") {
-  constexpr KeyPlacement kPipelined{
-      .is_primary = true, .may_block = true, .may_pop_in_place = true};
   check_rows({
-      {"BLPOP", kDefault, kPipelined, "in place"},
       {"BLPOP", kDefault, {.is_primary = true, .may_block = true}, "blocking"},
-      {"BLPOP", kDefault, {.may_block = true, .may_pop_in_place = true}, "blocking"},
+      {"BLPOP", kDefault, {.may_block = true}, "blocking"},
       {"BLPOP", kDefault, {.spread = several_slots, .may_block = true}, "blocking"},
       {"BLPOP", kSlots, {.spread = one_slot, .is_moved = true, .may_block = true}, "moved"},
       {"XREAD", kDefault, {.has_replica = true, .may_block = true}, "blocking"},

@@ -97,24 +97,35 @@ TEST_CASE("segments: a retry has its database and its watched versions", "[sim][
   }
 }
 
-TEST_CASE("segments: the retry of a blocking pop takes one element or fails", "[sim][stories]") {
-  const auto fail_over = [](const std::string& jobs, bool hangs_up) {
+// Sends a pipeline whose pop of x is undone by a failover. Another client then takes that job.
+Connection& lose_pop(ScriptedCluster& cluster, const std::vector<std::string>& pipeline) {
+  Connection& worker = cluster.connect(kPrimaryX);
+  Connection& other = cluster.connect();
+  other.expect("RPUSH x first", "1");
+  const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
+  worker.send_pipeline(pipeline);
+  cluster.set_primary("x", kReplica1);
+  other.expect("LPOP x", "first");
+  cluster.release(change);
+  return worker;
+}
+
+TEST_CASE("segments: a pop that a failover undoes blocks its pipeline", "[sim][stories]") {
+  const auto blocks_behind = [](const std::string& command) {
     ScriptedCluster cluster;
-    Connection& client = cluster.connect(kPrimaryX);
-    Connection& other = cluster.connect();
-    other.ask("RPUSH x " + jobs);
-    const Hold& change = cluster.hold<data::Change>(kPrimaryX, kReplicas);
-    client.send_pipeline({"BLPOP x 0", "EXISTS a"});
-    if (hangs_up) client.hang_up();
-    cluster.set_primary("x", kReplica1);
-    other.expect("LPOP x", "first");
-    cluster.release(change);
-    const std::string replies = hangs_up ? "" : client.replies();
-    return replies + "; " + other.ask("LLEN x");
+    Connection& worker = lose_pop(cluster, {command, "BLPOP x 0", "INCR a", "INCR y"});
+    Connection& producer = cluster.connect();
+    const bool has_waited = producer.ask("EXISTS a y") == "0";
+    producer.ask("RPUSH x second");
+    return worker.replies() == "OK, x second, 1, 1" && has_waited;
   };
-  CHECK(fail_over("first second third", false) == "x second, 0; 1");
-  CHECK(fail_over("first", false) == "-NOPRIMARY, 0; 0");
-  CHECK(fail_over("first second third", true) == "; 2");
+  tell("segments: a blocking command runs in place", [&] { return blocks_behind("SELECT 0"); });
+  CHECK(blocks_behind("SET {x}earlier 1"));
+}
+
+TEST_CASE("segments: a pop that a failover undoes still times out", "[sim][stories]") {
+  ScriptedCluster cluster;
+  CHECK(lose_pop(cluster, {"BLPOP x 1", "INCR a"}).replies() == "nil, 1");
 }
 
 TEST_CASE("segments: no reply leaves before its own condition is met", "[sim][stories]") {

@@ -76,10 +76,6 @@ void SegmentJournal::add(const Entry& entry, Session& session,
     session.transaction()->for_each(
         [this](const command::Command& /*command*/, auto words) { content_.words(words); });
   } else {
-    if (entry.waiting_node) {
-      content_.number(raw(*entry.waiting_node));
-      content_.number(0);  // a first attempt
-    }
     content_.words(arguments);
   }
   entries_.emplace_back(entry).content_end = static_cast<uint32_t>(bytes());
@@ -128,7 +124,6 @@ member::Command SegmentJournal::command_at(size_t index) const {
     content.append(content_.bytes(), 0, header_bytes_);
     content.append(content_.bytes(), begin, entry.content_end - begin);
     if (entry.is_exec) set_request_kind(content, RemoteRequestKind::transaction);
-    if (entry.waiting_node) set_request_kind(content, RemoteRequestKind::blocking);
   }
   return {.connection = connection_,
           .partition = partition_,

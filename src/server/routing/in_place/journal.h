@@ -8,7 +8,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -40,8 +39,6 @@ class SegmentJournal {
     size_t reply_begin = 0;
     size_t reply_end = 0;
     uint32_t content_end = 0;  // set by the journal
-    // This node, if the command may block. Its retry is then a RemoteRequestKind::blocking.
-    std::optional<NodeNumber> waiting_node = {};
     Level write = Level::quorum;
     WriteRank rank = WriteRank::none;
     WriteRank lower_rank = WriteRank::none;
@@ -77,7 +74,7 @@ class SegmentJournal {
 
   // Returns a command without content that stands for all entries in the connection's order.
   [[nodiscard]] member::Command summary() const;
-  // Returns one request with all entries. REQUIRES: none is an EXEC or may block.
+  // Returns one request with all entries. REQUIRES: none is an EXEC.
   [[nodiscard]] member::Command bundle() const;
   [[nodiscard]] member::Command command_at(size_t index) const;
 

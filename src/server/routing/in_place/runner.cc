@@ -66,19 +66,12 @@ bool has_only_queue_replies(Session& session) {
          session.output().awaiting.empty();
 }
 
-struct TrialBlocker final : command::Blocker {
-  void wait(const command::WaitRequest& /*request*/) override { must_wait = true; }
-
-  bool must_wait = false;
-};
-
 }  // namespace
 
 InPlaceRunner::InPlaceRunner(const Parts& parts, RequestOf request_of)
     : parts_(parts),
       request_of_(std::move(request_of)),
-      segments_(parts.replies, parts.driver, parts.shared),
-      tried_(parts.runtime) {}
+      segments_(parts.replies, parts.driver, parts.shared) {}
 
 // --- which commands -----------------------------------------------------------------------------
 
@@ -102,7 +95,7 @@ bool InPlaceRunner::accepts(const Call& call) {
           : parts_.runtime.partitions() == 1 && !is_limited_before_split(parts_.runtime, session);
   const bool may_be_hint = session.consistency.write == Level::any && command.may_change_data();
   if (!is_in_partition || may_be_hint || is_too_large_in_place(call.arguments) ||
-      (may_block(command, call.arguments) && !may_pop_in_place(parts_.runtime, session))) {
+      may_block(command, call.arguments)) {
     segments_.close();
     return false;
   }
@@ -116,7 +109,8 @@ bool InPlaceRunner::append(const Call& call) {
       .partition = segments_.partition(),
       .order = {.rank = rank_of(session, command), .is_strict = session.strict_order}};
   const auto run = admit_next(session, work, write_level(session.consistency));
-  if (!run || !run_entry(call, work, *run)) return false;
+  if (!run) return false;
+  run_entry(call, work, *run);
   if (command.has(command::readonly)) ++appended_reads_;
   return true;
 }
@@ -130,12 +124,12 @@ bool InPlaceRunner::run(const Call& call, const member::OrderedWork& work, uint6
   }
   if (script != 0 && parts_.replication.requests().is_redirected(script)) return false;
   const bool is_entry = may_have_segments(session) && may_be_single_entry(call.command);
-  if (!is_entry && may_block(call.command, call.arguments)) return false;
   const auto run = admit(session, work, write_level(session.consistency));
   if (!run) return false;
   return parts_.shared.tracer().run_in_place(work.partition, [&] {
-    return is_entry ? run_entry(call, work, *run)
-                    : run_alone(call, work, *run, script, reply.out());
+    if (!is_entry) return run_alone(call, work, *run, script, reply.out());
+    run_entry(call, work, *run);
+    return true;
   });
 }
 
@@ -178,7 +172,10 @@ bool InPlaceRunner::run_exec(const Call& call, PartitionIndex partition) {
   const auto run =
       segments_.is_growing() ? admit_next(session, work, write) : admit(session, work, write);
   if (!run) return false;
-  parts_.shared.tracer().run_in_place(partition, [&] { return run_entry(call, work, *run); });
+  parts_.shared.tracer().run_in_place(partition, [&] {
+    run_entry(call, work, *run);
+    return true;
+  });
   session.end_transaction();
   session.unwatch();
   constexpr std::string_view kExec = "EXEC";
@@ -249,30 +246,7 @@ void InPlaceRunner::execute(const Call& call, PartitionIndex partition, ByteChai
   dispatcher.run_for(caller, *session.transaction(), watched, writer);
 }
 
-// A failed try may have removed expired keys, or created a consumer. So would the next attempt.
-bool InPlaceRunner::try_execute(const Call& call, PartitionIndex partition, ByteChain& out) {
-  LocalCaller caller(call.session, parts_.replication.keyspace(partition, call.session.db));
-  const TurnArbiter& arbiter = parts_.shared.router().waits().arbiter();
-  if (arbiter.defers(caller.db, call.command, call.arguments)) return false;
-  TrialBlocker blocker;
-  caller.blocker = &blocker;
-  resp::ReplyWriter writer(out, call.session.protocol);
-  Dispatcher& dispatcher = parts_.exec.dispatcher();
-  store::KeyspaceStats& stats = parts_.runtime.stats().keyspace;
-  const store::KeyspaceStats before = stats;
-  HeldStats* const outer = dispatcher.reporter().hold_in(&tried_);
-  dispatcher.run_for(caller, call.command, call.arguments, writer, call.key);
-  dispatcher.reporter().hold_in(outer);
-  if (blocker.must_wait) {
-    tried_.drop_all();
-    stats.hits = before.hits;
-    stats.misses = before.misses;
-  }
-  tried_.release();
-  return !blocker.must_wait;
-}
-
-bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
+void InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                               const member::LocalRun& run) {
   Session& session = call.session;
   ByteChain& out = session.out();
@@ -284,19 +258,11 @@ bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
   const uint64_t began_ns = parts_.exec.dispatcher().clock_ns();
   size_t begin = out.size();
   ByteChain apart;
-  std::optional<NodeNumber> waiting_node;
-  if (!may_block(call.command, call.arguments)) [[likely]] {
-    execute(call, work.partition, is_apart ? apart : out);
-  } else if (try_execute(call, work.partition, is_apart ? apart : out)) {
-    waiting_node = parts_.runtime.cluster()->number();
-  } else {
-    segments_.close();
-    return false;
-  }
+  execute(call, work.partition, is_apart ? apart : out);
   record_local_write(parts_.runtime, session, work.partition, run);
   if (!is_appended && settle_now(session, work.partition, run, began_ns)) {
     if (is_apart) out.splice(std::move(apart));
-    return true;
+    return;
   }
   const member::RunResult result = parts_.replication.requests().result_of(work.partition, run);
   const bool is_first = !is_appended || !segments_.fits(result);
@@ -312,7 +278,6 @@ bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                  .after = result.count,
                  .reply_begin = begin,
                  .reply_end = out.size(),
-                 .waiting_node = waiting_node,
                  .write = run.write,
                  .rank = work.order.rank,
                  .lower_rank = work.order.lower_rank,
@@ -320,7 +285,6 @@ bool InPlaceRunner::run_entry(const Call& call, const member::OrderedWork& work,
                  .is_exec = call.command.has(command::runs_queue),
                  .may_retry = !has_blocked(began_ns)},
                 result, call.arguments);
-  return true;
 }
 
 void InPlaceRunner::begin_segment(const Call& call, const member::OrderedWork& work,

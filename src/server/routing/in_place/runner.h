@@ -1,8 +1,7 @@
 // InPlaceRunner: runs a client's command at once, because this node is the primary of its keys.
 //
 // A reply that has to wait for replicas begins a segment (segments.h). The connection's next data
-// commands and MULTI blocks in that partition are appended to it, without being routed. A blocking
-// command is only tried: if it finds nothing, it takes the route `blocking`.
+// commands and MULTI blocks in that partition are appended to it, without being routed.
 // docs/internals/requests.md, "Segments".
 #pragma once
 
@@ -14,7 +13,6 @@
 #include <string_view>
 
 #include "command/table.h"
-#include "server/exec/held_stats.h"
 #include "server/exec/planned_key.h"
 #include "server/routing/in_place/segments.h"
 
@@ -88,11 +86,8 @@ class InPlaceRunner {
                                                            Level write);
 
   // Runs an admitted command or EXEC. Unless its reply may leave, it becomes a segment's entry.
-  // Returns false, and closes the growing segment, if the command has to block.
-  bool run_entry(const Call& call, const member::OrderedWork& work, const member::LocalRun& run);
+  void run_entry(const Call& call, const member::OrderedWork& work, const member::LocalRun& run);
   void execute(const Call& call, PartitionIndex partition, ByteChain& out);
-  // Runs a blocking command. If it finds nothing, returns false, and neither replies nor counts it.
-  [[nodiscard]] bool try_execute(const Call& call, PartitionIndex partition, ByteChain& out);
   void begin_segment(const Call& call, const member::OrderedWork& work, uint64_t began_ns);
   [[nodiscard]] bool run_alone(const Call& call, const member::OrderedWork& work,
                                const member::LocalRun& run, uint64_t script, ByteChain& out);
@@ -105,7 +100,6 @@ class InPlaceRunner {
   RequestOf request_of_;
   Segments segments_;
   uint64_t appended_reads_ = 0;
-  HeldStats tried_;  // of the command in try_execute()
 
   // --- the growing segment
   std::bitset<raw(WriteRank::message)> admitted_;  // the ranks that need no further admission

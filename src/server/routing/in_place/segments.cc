@@ -8,7 +8,6 @@
 
 #include "base/assert.h"
 #include "base/fault_point.h"
-#include "base/field_codec.h"
 #include "server/connection/session.h"
 #include "server/routing/driver.h"
 #include "server/routing/shared_data.h"
@@ -20,15 +19,6 @@ namespace {
 
 // The memory of ended segments that is kept for reuse.
 constexpr size_t kSpareSegmentBytesMax = size_t{512} << 10;
-
-// Turns the answer to a blocking command's retry into its reply. The command can't block any more,
-// because later commands of its connection have run.
-void unwrap_blocking_answer(Response& response) {
-  BlockingAnswer answer;
-  if (!FieldReader(response.reply).get(answer)) return;
-  if (answer.reply.empty()) response.outcome = member::Outcome::refused;
-  response.reply = std::move(answer.reply);
-}
 
 }  // namespace
 
@@ -136,19 +126,12 @@ std::vector<member::SegmentEntry> Segments::expand(Open& segment) {
                        .ended = ended,
                        .before = entry.before,
                        .after = entry.after});
-    // Nobody would receive the element. A request without content is not retried.
-    if (entry.waiting_node && !entry.is_read && driver_.has_left(segment.slot.session)) {
-      entries.back().command.content.clear();
-    }
   }
   return entries;
 }
 
 void Segments::on_entry_ended(const Open& segment, size_t index, Response& response) {
   const SegmentJournal::Entry& entry = segment.journal.entries()[index];
-  if (entry.waiting_node && response.outcome == member::Outcome::done && !response.reply.empty()) {
-    unwrap_blocking_answer(response);
-  }
   driver_.end_one(segment.slot.session, asked_at(segment.journal.levels(), !entry.is_read),
                   segment.began_ns, response);
 }

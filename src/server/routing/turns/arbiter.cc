@@ -139,12 +139,6 @@ std::optional<TurnQueue> TurnArbiter::obstacle(DbIndex keyspace, const PopDemand
   return std::nullopt;
 }
 
-bool TurnArbiter::defers(DbIndex keyspace, const command::Command& command,
-                         std::span<const std::string_view> words) const {
-  return !queues_.empty() &&
-         obstacle(keyspace, PopDemand::of(command, words), runtime_.cluster()->number(), {});
-}
-
 TurnArbiter::Entry* TurnArbiter::find_or_add(const TurnQueue& queue, NodeNumber node,
                                              Arrival first) {
   if (Entries* const found = queues_.find(queue)) {

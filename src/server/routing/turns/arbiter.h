@@ -47,9 +47,6 @@ class TurnArbiter {
   // the sequencer too.
   [[nodiscard]] std::optional<TurnQueue> obstacle(DbIndex keyspace, const PopDemand& demand,
                                                   NodeNumber node, const TurnRequest& turn) const;
-  // Returns true if a new command of this node must wait.
-  [[nodiscard]] bool defers(DbIndex keyspace, const command::Command& command,
-                            std::span<const std::string_view> words) const;
   // Adds a client whose first attempt has to wait.
   void join(const TurnQueue& queue, NodeNumber node, uint64_t ticket, TurnWaiter waiter);
   // Notes that a client's pop has run. Call update() next.
