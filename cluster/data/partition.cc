@@ -487,7 +487,11 @@ void Partition::on_item(NodeNumber from, Item& item) {
         constexpr bool kGoesElsewhere =
             std::is_base_of_v<Request, Message> || std::is_base_of_v<ReplicaReadReply, Message>;
         if constexpr (!kGoesElsewhere && requires { message.where; }) {
-          if (is_current(message.where.epoch)) on(from, message);
+          const Epoch epoch = message.where.epoch;
+          // A batch goes on for as long as the partition keeps its primary.
+          const bool goes_on =
+              std::is_same_v<Message, BatchStep> && epoch < entry_.epoch && is_primary_since(epoch);
+          if (is_current(epoch) || goes_on) on(from, message);
         }
       },
       item);

@@ -27,6 +27,7 @@ void Leadership::inherit(Leadership& last) {
   QUORIS_INVARIANT(raw(last.entry_.epoch) + 1 == raw(entry_.epoch));
   gate_.inherit(last.gate_);
   progress_.inherit(last.progress_);
+  participant_.inherit(last.participant_);
 }
 
 void Leadership::start() {
@@ -45,7 +46,10 @@ void Leadership::advance() {
   if (is_active_) return;
   takeover_.decide();
   // Fail the replies inherited from the last epoch: the fetched data may lack their writes.
-  if (takeover_.phase() == Takeover::Phase::fetching) gate_.give_up_all();
+  if (takeover_.phase() == Takeover::Phase::fetching) {
+    gate_.give_up_all();
+    participant_.on_fetching();
+  }
   if (takeover_.phase() != Takeover::Phase::complete) return;
   if (!std::exchange(has_begun_, true)) {
     const member::Continuity continuity = takeover_.continuity();

@@ -31,8 +31,8 @@ class Leadership {
   Leadership(Context& context, PartitionIndex index, Replica& replica, topology::Partition entry,
              uint64_t wait_until_us);
 
-  // Takes over the pending replies of the previous epoch, which this process also led. Call it
-  // before start().
+  // Takes over the pending replies and the locks of the previous epoch, which this process also
+  // led. Call it before start().
   void inherit(Leadership& last);
   void start();
   // Refuses or fails all pending requests. Called when a newer epoch is known.
@@ -136,7 +136,7 @@ class Leadership {
   // The parts that every request uses come first, so that they can be prefetched together.
   Progress progress_{context_, replica_, entry_};
   ReplyGate gate_{context_, index_, entry_, progress_};
-  Transfer transfer_{context_, index_, entry_, progress_, gate_};
+  Transfer transfer_{context_, index_, entry_, progress_, gate_, locks_};
   PartitionLocks locks_{context_.parts().store.db(DbIndex{0}).secret()};
   RequestRunner runner_{context_, index_, replica_, entry_, progress_, gate_, read_repair_};
   RequestQueue queue_{context_, progress_, gate_, runner_, locks_};

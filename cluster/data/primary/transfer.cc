@@ -42,9 +42,16 @@ void Transfer::advance() {
   advance_handover();
 }
 
+bool Transfer::awaits_vote(uint64_t until_us) const {
+  return locks_.awaits_vote() && context_.now_us() < until_us &&
+         !QUORIS_PLANTED("transactions: a transfer ignores locks");
+}
+
 void Transfer::advance_handover() {
   // Hand over only when a quorum has every answered write: a write at ONE may exist only here.
   if (!hands_over_ || !gate_.empty() || !progress_.is_on_quorum(gate_.answered())) return;
+  // The second half of the pause is left for the map change.
+  if (awaits_vote(pause_until_us_ - member::timing().transfer_pause_us / 2)) return;
   hands_over_ = false;
   const auto& report_drained = context_.parts().report_drained;
   if (is_pausing_ && report_drained) report_drained(index_, entry_.epoch);
@@ -65,6 +72,8 @@ void Transfer::advance_move() {
   if (!have_all) return;
   // Pause only if the primary changes. Otherwise pending replies carry over into the next epoch.
   if (!topology::contains(entry_.future, context_.self())) {
+    if (move_ready_us_ == 0) move_ready_us_ = context_.now_us();
+    if (awaits_vote(move_ready_us_ + context_.timeouts().request_us)) return;
     if (pause_until_us_ == 0) pause();
     if (is_pausing_ && !gate_.empty()) return;
   }

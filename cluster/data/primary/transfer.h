@@ -2,25 +2,28 @@
 // completing a move to new replicas.
 //
 // Before another node becomes the primary, new requests are paused until all open ones are
-// answered, so that the new epoch interrupts none.
+// answered, so that the new epoch interrupts none. A batch of transactions that holds locks gets
+// time to vote.
 // docs/internals/rebalancing.md, "Moves".
 #pragma once
 
 #include <cstdint>
 
 #include "cluster/data/primary/reply_gate.h"
+#include "cluster/data/transactions/partition_locks.h"
 
 namespace quoris::data {
 
 class Transfer {
  public:
   Transfer(Context& context, PartitionIndex index, const topology::Partition& entry,
-           Progress& progress, const ReplyGate& gate)
+           Progress& progress, const ReplyGate& gate, const PartitionLocks& locks)
       : context_(context),
         index_(index),
         entry_(entry),
         progress_(progress),
         gate_(gate),
+        locks_(locks),
         awaits_move_(entry.is_moving()) {}
 
   // Returns true while new requests are held back for the next epoch.
@@ -36,6 +39,8 @@ class Transfer {
 
  private:
   void pause();
+  // Returns true if a new primary would abort a batch, and `until_us` has not passed.
+  [[nodiscard]] bool awaits_vote(uint64_t until_us) const;
   void advance_move();
   void advance_handover();
 
@@ -44,6 +49,8 @@ class Transfer {
   const topology::Partition& entry_;
   Progress& progress_;
   const ReplyGate& gate_;
+  const PartitionLocks& locks_;
+  uint64_t move_ready_us_ = 0;   // when the move could first have ended
   uint64_t pause_until_us_ = 0;  // when the pause ends; 0 if there was none in this epoch
   bool is_pausing_ = false;
   bool hands_over_ = false;

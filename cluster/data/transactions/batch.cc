@@ -240,7 +240,10 @@ bool Batch::kill_reruns() {
 void Batch::await(LockSet::Share& share, const SentStep& sent) {
   const PartitionIndex partition = share.partition;
   if (sent.id == 0) return fail(partition);
-  if (share.epoch == Epoch{0}) share.epoch = sent.epoch;
+  if (share.epoch == Epoch{0}) {
+    share.epoch = sent.epoch;
+    share.primary = context_.entry(partition)->primary;
+  }
   share.awaited = sent.id;
   ++awaited_;
   if (purpose_of(sent.id) == Purpose::query) return;
@@ -260,16 +263,18 @@ void Batch::start_timeout(size_t bytes) {
 bool Batch::request_locks() {
   for (LockSet::Share* const share : locks_.shares()) {
     if (phase_ != Phase::locking) return true;
-    if (!locks_.needs_request(*share)) continue;
-    LockStep step = locks_.take_request(*share);
-    step.level = level_;
-    if (QUORIS_PLANTED("transactions: a later grant may come from a new lock"))
-      step.is_first = true;
-    StepAction action = fetcher_.complete(*share, std::move(step));
-    await(*share, sender_.send(Purpose::lock, share->partition, id_, std::move(action)));
+    if (locks_.needs_request(*share)) request_lock(*share);
   }
   start_timeout(fetcher_.take_requested_bytes());
   return awaited_ > 0 || phase_ != Phase::locking;
+}
+
+void Batch::request_lock(LockSet::Share& share) {
+  LockStep step = locks_.take_request(share);
+  step.level = level_;
+  if (QUORIS_PLANTED("transactions: a later grant may come from a new lock")) step.is_first = true;
+  StepAction action = fetcher_.complete(share, std::move(step));
+  await(share, sender_.send(Purpose::lock, share.partition, id_, std::move(action)));
 }
 
 void Batch::fetch_lacking() {
@@ -503,14 +508,27 @@ void Batch::exceed_limit(TransactionFailure failure) {
   for (Transaction& transaction : requests_) transaction.runs_alone = true;
 }
 
+// Safety does not depend on this function: a primary that lacks the locks votes no.
 void Batch::check_epochs() {
-  if (phase_ > Phase::voting) return;
-  for (const LockSet::Share* const share : locks_.shares()) {
+  for (LockSet::Share* const share : locks_.shares()) {
+    if (phase_ > Phase::voting) return;
     // A yes vote outlives its epoch.
     const bool is_needed =
         phase_ == Phase::locking ? share->epoch != Epoch{0} : share->awaited != 0;
-    if (is_needed && sender_.is_due(share->partition, {.id = 1, .epoch = share->epoch}))
+    const topology::Partition* const entry = context_.entry(share->partition);
+    if (!is_needed || entry == nullptr || entry->epoch == share->epoch) continue;
+    due_us_ = std::max(due_us_, sent_us_ + member::timing().transfer_pause_us);
+    if (entry->primary == share->primary) {
+      share->epoch = entry->epoch;
+    } else if (share->has_grant ||
+               QUORIS_PLANTED("transactions: a lock request ends with its primary")) {
       fail(share->partition);
+    } else {
+      QUORIS_REACHED("data: a lock request goes to the next primary");
+      --awaited_;
+      LockSet::withdraw_request(*share);
+      request_lock(*share);
+    }
   }
 }
 

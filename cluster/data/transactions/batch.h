@@ -69,7 +69,7 @@ class Batch {
   void count_local_vote(PartitionIndex index, const Partition& partition);
   // Fails the first request if it has long been finding new keys. Returns false otherwise.
   [[nodiscard]] bool kill_reruns();
-  // Fails the batch if an epoch that it relies on has ended.
+  // Follows partitions into their new epochs. Fails the batch if one has lost its locks.
   void check_epochs();
   // Fails the batch if a partition does not respond.
   void tick();
@@ -93,6 +93,7 @@ class Batch {
   void run_early();
   // Sends the missing lock requests. Returns false if there are none.
   bool request_locks();
+  void request_lock(LockSet::Share& share);
   // Sends the new queries to each node. Returns false if there are none.
   bool request_queries();
   void on_query_answers(PartitionIndex partition, std::string_view reply);

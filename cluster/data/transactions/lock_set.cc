@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace quoris::data {
 
 LockSet::Share& LockSet::add_share(PartitionIndex partition) {
@@ -70,7 +72,16 @@ LockStep LockSet::take_request(Share& share) const {
   return step;
 }
 
+void LockSet::withdraw_request(Share& share) {
+  QUORIS_ASSERT(!share.has_grant);
+  share.missing.insert(share.missing.end(), share.requested.begin(), share.requested.end());
+  share.epoch = Epoch{0};
+  share.is_whole = false;
+  share.listings = 0;
+}
+
 bool LockSet::on_grant(Share& share, Grant& grant) {
+  share.has_grant = true;
   if (grant.versions.size() != share.requested.size()) return false;
   if (grant.metadata) {
     if (grant.metadata->keys.size() != share.requested.size()) return false;

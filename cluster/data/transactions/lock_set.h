@@ -16,6 +16,7 @@
 #include "cluster/data/hints/whole_writes.h"
 #include "cluster/data/transactions/query_set.h"
 #include "cluster/data/transactions/steps.h"
+#include "cluster/topology/cluster_map.h"
 #include "store/version.h"
 
 namespace quoris::data {
@@ -66,9 +67,11 @@ class LockSet {
   // The batch's business with one partition.
   struct Share {
     PartitionIndex partition{0};
-    Epoch epoch{0};        // the epoch of the first lock request; 0 before it
+    Epoch epoch{0};  // the latest epoch of `primary`; 0 before the first lock request
+    topology::Primary primary = {};
     uint64_t awaited = 0;  // the id of the step that has no answer yet, or 0
     uint64_t partition_bytes = 0;
+    bool has_grant = false;
     bool is_whole = false;
     size_t listings = 0;                        // how many of the batch's listings were requested
     std::pmr::vector<Key*> missing;             // keys that are still to be requested
@@ -90,6 +93,8 @@ class LockSet {
 
   // Returns the request for what the share lacks, and counts that as requested.
   [[nodiscard]] LockStep take_request(Share& share) const;
+  // Undoes take_request(). REQUIRES: the share has no grant.
+  static void withdraw_request(Share& share);
   // Returns false if the grant does not fit the request.
   [[nodiscard]] bool on_grant(Share& share, Grant& grant);
 

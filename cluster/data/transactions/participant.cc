@@ -23,6 +23,12 @@ namespace {
 
 bool locks_nothing(const LockStep& step) { return step.keys.empty() && !step.is_whole; }
 
+// Returns false for an abort, and for a query that only renews the locks.
+bool needs_locks(const StepAction& action) {
+  const auto* const query = std::get_if<QueryStep>(&action);
+  return query != nullptr ? !query->queries.empty() : !std::holds_alternative<AbortStep>(action);
+}
+
 // An encoded delete has no base version. Without one it would count as the delete of an absent key,
 // which invalidates no client-side cache. REQUIRES: the mutation has not been applied.
 void restore_base_version(store::Store& store, store::Mutation& mutation) {
@@ -34,8 +40,27 @@ void restore_base_version(store::Store& store, store::Mutation& mutation) {
 
 }  // namespace
 
+void Participant::inherit(Participant& last) {
+  waiting_ = std::exchange(last.waiting_, std::nullopt);
+  if (!last.has_intact_locks(last.locks_.batch())) return;
+  if (QUORIS_PLANTED("transactions: locks end with their epoch")) return;
+  QUORIS_REACHED("data: locks go on in the next epoch");
+  locks_ = last.locks_;
+  granted_ms_ = last.granted_ms_;
+  heard_us_ = last.heard_us_;
+}
+
+void Participant::on_fetching() { locks_.release(); }
+
 void Participant::start() {
   is_started_ = true;
+  restore_prepared();
+  if (auto step = std::exchange(deferred_, std::nullopt)) {
+    on_step(step->first, std::move(step->second));
+  }
+}
+
+void Participant::restore_prepared() {
   if (!context_.records().summary(index_).is_prepared) return;
   if (QUORIS_PLANTED("transactions: a new primary ignores a prepare record")) return;
   const PartitionRecord record = context_.records().read(index_);
@@ -50,6 +75,10 @@ void Participant::start() {
 void Participant::on_step(NodeNumber from, BatchStep&& step) {
   const Call call{.from = from, .id = step.id, .batch = step.batch};
   if (step.batch == locks_.batch()) heard_us_ = context_.busy().working_us();
+  if (!is_started_ && has_intact_locks(step.batch) && needs_locks(step.action)) {
+    deferred_.emplace(from, std::move(step));
+    return;
+  }
   std::visit([&](auto& action) { this->on(call, action); }, step.action);
 }
 
@@ -94,14 +123,20 @@ bool Participant::is_outdated(BatchId batch) const {
   return sequencer == nullptr || epoch_of(batch) < sequencer->epoch;
 }
 
+bool Participant::is_stalled() const {
+  if (QUORIS_PLANTED("transactions: a paused primary refuses locks")) return !queue_.is_open();
+  return !is_started_ && context_.now_us() > created_us_ + member::timing().transfer_pause_us;
+}
+
 void Participant::on(const Call& call, LockStep& step) {
   if (!is_valid(step) || call.batch == BatchId{0} || is_outdated(call.batch)) return refuse(call);
   if (!step.is_first) return has_intact_locks(call.batch) ? grant(call, step) : refuse(call);
   // The sequencer runs one batch at a time, so the earlier ones have ended.
   if (waiting_) refuse(std::exchange(waiting_, std::nullopt)->call);
   if (locks_.is_held() && !is_prepared_) release();
-  // Don't let a batch wait for a takeover or a transfer while it holds locks elsewhere.
-  if (!queue_.is_open() && !locks_nothing(step)) return refuse(call);
+  // During rebalancing some partition is always in a transfer or a takeover, so a wide batch must
+  // wait for these. It must not wait for an outage while it holds locks elsewhere.
+  if (is_stalled() && !locks_nothing(step)) return refuse(call);
   waiting_ = Waiting{.call = call, .step = std::move(step)};
   serve_waiting();
 }
@@ -109,11 +144,16 @@ void Participant::on(const Call& call, LockStep& step) {
 void Participant::serve_waiting() {
   if (!waiting_ || locks_.is_held() || !queue_.is_open()) return;
   if (!context_.has_room_for_write(index_, 0)) return;
+  // Every epoch begins with its replicas out of sync.
+  const bool lacks_replica = waiting_->step.level == Level::all && !progress_.can_write_all();
+  if (lacks_replica &&
+      context_.now_us() < progress_.began_us() + member::timing().missing_replica_wait_us &&
+      !QUORIS_PLANTED("transactions: ALL does not wait for a replica")) {
+    return;
+  }
   const Waiting next = *std::exchange(waiting_, std::nullopt);
   if (locks_nothing(next.step)) return answer(next.call, Level::quorum);
-  if (next.step.level == Level::all && !progress_.can_write_all()) {
-    return refuse(next.call, Outcome::unavailable);
-  }
+  if (lacks_replica) return refuse(next.call, Outcome::unavailable);
   grant(next.call, next.step);
 }
 

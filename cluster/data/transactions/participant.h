@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "cluster/data/primary/request_queue.h"
 
@@ -25,8 +26,13 @@ class Participant {
         progress_(progress),
         gate_(gate),
         locks_(locks),
-        queue_(queue) {}
+        queue_(queue),
+        created_us_(context.now_us()) {}
 
+  // Continues the batches of the previous epoch, in which this process also served the partition.
+  void inherit(Participant& last);
+  // Drops the inherited locks, because the takeover replaces this node's data.
+  void on_fetching();
   // Restores the locks of a prepare record. Called after the takeover, before requests are served.
   void start();
   void on_step(NodeNumber from, BatchStep&& step);
@@ -60,10 +66,13 @@ class Participant {
   void on(const Call& call, ApplyStep& step);
   void on(const Call& call, AbortStep& step);
 
+  void restore_prepared();
   [[nodiscard]] bool is_valid(const LockStep& step) const;
   // Returns true if the batch holds locks, and nothing has changed its keys since it took them.
   [[nodiscard]] bool has_intact_locks(BatchId batch) const;
   [[nodiscard]] bool is_outdated(BatchId batch) const;
+  // Returns true during a takeover that has lasted too long for a batch to wait for it.
+  [[nodiscard]] bool is_stalled() const;
   void grant(const Call& call, const LockStep& step);
   // Applies the prepare record's mutations. REQUIRES: a batch of the outbox is open.
   void apply();
@@ -86,6 +95,7 @@ class Participant {
   ReplyGate& gate_;
   PartitionLocks& locks_;
   RequestQueue& queue_;
+  uint64_t created_us_;
   bool is_started_ = false;
   bool is_prepared_ = false;
   bool is_broken_ = false;    // a locked key has changed, so the batch must not commit
@@ -95,6 +105,8 @@ class Participant {
   uint64_t noticed_us_ = 0;   // the last PendingNotices
   uint64_t busy_us_ = 0;      // this node's total busy time at that moment
   std::optional<Waiting> waiting_;
+  // The next step under inherited locks, with its sender. It waits for the takeover.
+  std::optional<std::pair<NodeNumber, BatchStep>> deferred_;
 };
 
 }  // namespace quoris::data

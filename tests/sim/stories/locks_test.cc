@@ -222,5 +222,110 @@ TEST_CASE("locks: a split read is ordered with a transaction that only read one 
   });
 }
 
+// --- rebalancing --------------------------------------------------------------------------------
+
+// Rebalancing begins epochs all the time. If each aborted its batch, a wide one would never commit.
+bool commits_without_abort(ScriptedCluster& cluster, Connection& client) {
+  return client.replies() == "1 1" &&
+         cluster.connect(kSequencer).info_field("transaction_aborts") == 0;
+}
+
+// Holds the position reports, without which x's primary can't finish its next takeover.
+struct HeldTakeover {
+  explicit HeldTakeover(ScriptedCluster& cluster)
+      : first(cluster.hold<data::PositionReport>(kReplica1, {kPrimaryX})),
+        second(cluster.hold<data::PositionReport>(kReplica2, {kPrimaryX})) {
+    cluster.set_primary("x", kPrimaryX);
+  }
+
+  void release(ScriptedCluster& cluster) const {
+    cluster.release(first);
+    cluster.release(second);
+  }
+
+  const Hold& first;
+  const Hold& second;
+};
+
+// The step is addressed to the old epoch, and arrives during the takeover.
+template <class Step>
+bool keeps_locks_until(const std::string& command, const std::string& initial) {
+  ScriptedCluster cluster;
+  Connection& client = cluster.connect();
+  Connection& other = cluster.connect();
+  client.expect("MSET x " + initial + " y " + initial, "OK");
+  cluster.run();
+  const Hold& step = cluster.hold<Step>(kSequencer, {kPrimaryX});
+  client.send(command);
+  const HeldTakeover takeover(cluster);
+  other.send("INCR x");
+  cluster.release(step);
+  takeover.release(cluster);
+  return commits_without_abort(cluster, client) && other.replies() == "2";
+}
+
+TEST_CASE("locks: a batch keeps its locks in the primary's next epoch", "[sim][stories]") {
+  tell("transactions: locks end with their epoch",
+       [] { return keeps_locks_until<data::PrepareStep>(kIncrementXY, "0"); });
+  CHECK(keeps_locks_until<data::ValidateStep>(
+      R"lua(EVAL "return redis.call('MGET', 'x', 'y')" 2 x y)lua", "1"));
+}
+
+TEST_CASE("locks: a lock request waits for a takeover, unless that has stalled", "[sim][stories]") {
+  const auto waits_after = [](uint64_t ms) {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect();
+    const HeldTakeover takeover(cluster);
+    cluster.run(ms);
+    client.send(kIncrementXY);
+    takeover.release(cluster);
+    return commits_without_abort(cluster, client);
+  };
+  tell("transactions: a paused primary refuses locks", [&] { return waits_after(0); });
+  CHECK_FALSE(waits_after(1'100));
+}
+
+TEST_CASE("locks: a lock request goes to the next primary", "[sim][stories]") {
+  tell("transactions: a lock request ends with its primary", [] {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect();
+    const Hold& lock = cluster.hold<data::LockStep>(kSequencer, {kPrimaryX});
+    client.send(kIncrementXY);
+    cluster.set_primary("x", kReplica1);
+    cluster.release(lock);
+    return commits_without_abort(cluster, client);
+  });
+}
+
+TEST_CASE("locks: a primary hands over after its vote", "[sim][stories]") {
+  tell("transactions: a transfer ignores locks", [] {
+    ScriptedCluster cluster;
+    Connection& client = cluster.connect();
+    const Hold& lock = cluster.hold<data::LockStep>(kSequencer, {kPrimaryY});
+    client.send(kIncrementXY);
+    cluster.world().machine(kPrimaryX).stop_cleanly();
+    cluster.run(100);
+    cluster.release(lock);
+    return commits_without_abort(cluster, client);
+  });
+}
+
+TEST_CASE("locks: a move waits for a vote, but not for ever", "[sim][stories]") {
+  tell("transactions: a transfer ignores locks", [] {
+    ScriptedCluster cluster;
+    // The planner may move partition 0 too, so the batch is from an epoch that outlasts this test.
+    cluster.inject(kSequencer, kPrimaryX,
+                   data::BatchStep{.where = cluster.partition_epoch("x"),
+                                   .batch = data::batch_id(Epoch{1'000}, 1),
+                                   .action = data::LockStep{.keys = {{.name = "x"}}}});
+    const Epoch moving{raw(cluster.partition_epoch("x").epoch) + 1};
+    cluster.begin_move("x", {kReplica1, kReplica2, kCoordinator});
+    cluster.run(1'000);
+    const bool has_waited = cluster.partition_epoch("x").epoch == moving;
+    cluster.run(2'000);
+    return has_waited && cluster.partition_epoch("x").epoch > moving;
+  });
+}
+
 }  // namespace
 }  // namespace quoris::sim::stories::locks_test
