@@ -99,7 +99,12 @@ class SplitPlan final : public Plan {
     const bool has_failed = failed != responses.end();
     const bool is_outdated = responses.empty() || (!has_failed && !is_valid(responses));
     if (is_outdated && options_.isolation == ReadIsolation::snapshot) ++outdated_;
-    if (stage_ == Stage::sequencer || outdated_ == kAttemptsMax ||
+    // A new epoch counts as a change of all keys, so rebalancing would outdate the repeat.
+    const bool skips_repeat =
+        options_.isolation == ReadIsolation::snapshot &&
+        (is_outdated || (has_failed && stage_ == Stage::batched)) &&
+        std::ranges::any_of(context.map.partitions, &topology::Partition::is_moving);
+    if (stage_ == Stage::sequencer || outdated_ == kAttemptsMax || skips_repeat ||
         std::ranges::any_of(responses, is_newer)) {
       QUORIS_REACHED("server: a split read is repeated at the sequencer");
       stage_ = Stage::sequencer;
