@@ -36,6 +36,12 @@ TEST_CASE("client scenarios: transactions stay atomic under crashes and partitio
   CHECK(report.passed());
 }
 
+TEST_CASE("client scenarios: wide commands get through a rebalancing", "[sim]") {
+  check_fails_only_with({{"transactions: locks end with their epoch", {.likely = 4}}},
+                        options_of({"--shared", "--scenario", "wide-commands"}),
+                        {.checker = "wide-commands"});
+}
+
 TEST_CASE("client scenarios: values that are too large to fetch are pinned", "[sim]") {
   const SimOptions options =
       options_of({"--search", "--scenario", "transaction-values", "--nodes", "5",

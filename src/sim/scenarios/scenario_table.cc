@@ -38,6 +38,7 @@ extern const ScenarioRow kLongScriptsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
 extern const ScenarioRow kNewRacksScenario;
+extern const ScenarioRow kWideCommandsScenario;
 extern const ScenarioRow kOutOfMemoryScenario;
 extern const ScenarioRow kOverloadScenario;
 extern const ScenarioRow kOwnKeysScenario;
@@ -126,6 +127,7 @@ constexpr std::array kScenarioRows = {
     &kMinReplicasScenario,           //
     &kMixedLevelsScenario,           //
     &kNewRacksScenario,              //
+    &kWideCommandsScenario,          //
     &kOutOfMemoryScenario,           //
     &kOverloadScenario,              //
     &kOwnKeysScenario,               //

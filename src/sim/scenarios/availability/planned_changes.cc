@@ -1,9 +1,11 @@
 // Scenarios in which an operator changes a healthy cluster, and no client gets an error.
 //
 // `rolling-restart` restarts nodes behind a load balancer. `new-racks` assigns racks to the nodes
-// of a running cluster, while clients send transactions at ALL.
+// of a running cluster, while clients send transactions at ALL. `wide-commands` adds nodes while
+// clients send commands that need many partitions.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -12,6 +14,8 @@
 #include "server/admin/monitoring/readiness.h"
 #include "sim/cluster_looks.h"
 #include "sim/scenarios/fault_free_scenario.h"
+#include "sim/scenarios/transactions/pipeline.h"
+#include "sim/search/swarm.h"
 
 namespace quoris::sim {
 
@@ -117,7 +121,101 @@ class NewRacksScenario final : public FaultFreeScenario {
   uint64_t until_us_ = 0;
 };
 
+// Every write gives all keys the same value, so each MGET also checks atomicity.
+class WideCommandsScenario final : public FaultFreeScenario {
+ public:
+  using FaultFreeScenario::FaultFreeScenario;
+
+  [[nodiscard]] std::string_view name() const override { return "wide-commands"; }
+
+  static void configure(SimRng& rng, SimOptions& options) {
+    configure_fault_free(rng, options, 3, 24);
+    if (!options.is_given("partitions")) options.partitions = 512;
+    options.link.latency_us = rng.between(5'000, 25'000);
+    // This provides the spare machines. The scenario itself decides when they join.
+    add_fault(options, FaultKind::join);
+    if (!options.is_given("faults")) options.fault_gap_us = 100 * options.time_us;
+  }
+
+ private:
+  static constexpr size_t kKeys = 100;
+  static constexpr uint64_t kRequestPauseUs = 200'000;
+  static constexpr uint64_t kWaitMaxUs = 2'500'000;
+
+  void begin() override {
+    for (size_t i = 0; i < kKeys; ++i) keys_.push_back(fmt::format("wide:{}", i));
+    ScriptedClient& writer = add_client();
+    ScriptedClient& reader = add_client();
+    writer.pin(writer.rng().below(context().options.nodes));
+    reader.pin(reader.rng().below(context().options.nodes));
+    // An empty cluster would move all partitions at once.
+    writer.send({{"SET", "wide:lasting", "1"}}, [this, &writer](const Replies&) { write(writer); });
+    read(reader);
+    for (const uint64_t seconds : {2U, 4U}) {
+      after(seconds * kUsPerSecond, [this] {
+        if (world().now_us() >= context().options.quiet_at_us()) return;
+        context().faults.begin({.kind = FaultKind::join});
+      });
+    }
+  }
+
+  void write(ScriptedClient& client) {
+    Words mset = {"MSET"};
+    std::vector<Words> increments;
+    for (const std::string& key : keys_) {
+      mset.insert(mset.end(), {key, "0"});
+      increments.push_back({"INCR", key});
+    }
+    Pipeline pipeline;
+    if (client.rng().chance(500)) {
+      pipeline.add_atomic(client.rng(), increments, keys_, {});
+    } else {
+      pipeline.add(client.rng().chance(500) ? mset : join_words({"DEL"}, keys_));
+    }
+    client.send(pipeline.commands(), [this, &client](const Replies& replies) {
+      check_served("a write", replies.back());
+      pause(client, kRequestPauseUs, [this, &client] { write(client); });
+    });
+  }
+
+  void read(ScriptedClient& client) {
+    client.send({join_words({"MGET"}, keys_)}, [this, &client](const Replies& replies) {
+      check_served("MGET", replies[0]);
+      const auto& values = replies[0].value.items;
+      if (std::ranges::any_of(values,
+                              [&](const auto& one) { return one.text != values[0].text; })) {
+        report("MGET shows a part of a write: " + reply_text(replies[0].value));
+      }
+      pause(client, kRequestPauseUs, [this, &client] { read(client); });
+    });
+  }
+
+  void check_served(std::string_view what, const Reply& reply) {
+    const uint64_t waited_us = reply.ended_us - reply.sent_us;
+    if (reply.is_ok() && waited_us <= kWaitMaxUs) return;
+    report(fmt::format("{} gets '{}' after {} us ({})", what,
+                       reply.is_ok() ? "its reply" : reply.value.text, waited_us, describe(reply)));
+  }
+
+  // Unlike fail(), this does not take the joins for faults.
+  void report(const std::string& text) {
+    if (context().options.fault_kinds != std::vector{FaultKind::join}) return fail(text);
+    complain(fmt::format("{} us: {}", world().now_us(), text));
+  }
+
+  Words keys_;
+};
+
 }  // namespace
+
+extern constexpr ScenarioRow kWideCommandsScenario = {
+    .name = "wide-commands",
+    .help = "nodes join: commands with 100 keys stay atomic, and get no error and no long wait",
+    .permille = 2,
+    .is_exclusive = true,
+    .configure = &WideCommandsScenario::configure,
+    .make = &make_scenario<WideCommandsScenario>,
+    .allows_split = false};
 
 extern constexpr ScenarioRow kRollingRestartScenario = {
     .name = "rolling-restart",
