@@ -87,7 +87,9 @@ def group_sources(files, flags):
     """Lists of at most GROUP_SIZE sources; those of one list are compiled with the same flags."""
     alike = {}
     for path in files:
-        alike.setdefault((flags[path], path.startswith(TEST_FOLDERS)), []).append(path)
+        # All fuzz targets define the same function, so each is read by itself.
+        kind = path if path.endswith("_fuzz.cc") else path.startswith(TEST_FOLDERS)
+        alike.setdefault((flags[path], kind), []).append(path)
     groups = []
     for paths in alike.values():
         size = -(-len(paths) // -(-len(paths) // GROUP_SIZE))  # lists of nearly equal length
