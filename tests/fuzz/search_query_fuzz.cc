@@ -19,14 +19,14 @@ namespace quoris::search {
 namespace {
 
 const Index& empty_index() {
-  static const Index kIndex([] {
+  static const Index shared([] {
     const auto words = split_arguments(
         "FT.CREATE i SCHEMA t TEXT u TEXT NOSTEM g TAG INDEXMISSING n NUMERIC at GEO "
         "v VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC COSINE");
     const std::vector<std::string_view> arguments(words->begin(), words->end());
     return std::make_shared<const Schema>(parse_create(arguments).value());
   }());
-  return kIndex;
+  return shared;
 }
 
 void run_query(uint8_t flags, std::string_view text) {
