@@ -29,7 +29,7 @@ namespace quoris::sim {
   X(commits_second_cluster, "commits: a second cluster exists (skipped)") \
   X(convergence_field_expiry, "convergence: hash fields may have expired") \
   X(copies_slow_resync, "copies: resyncs run in tiny slices") \
-  X(damage_read, "damaged-values: a read shows damage that half of the replicas have") \
+  X(damage_read, "damaged-values: a read shows damage on half of the replicas") \
   X(damage_repair, "damaged-values: half of the replicas have the damage (skipped)") \
   X(health_fault, "health: a member is degraded after a fault") \
   X(health_flapping, "health: a member is flapping after two faults") \
@@ -88,7 +88,7 @@ namespace quoris::sim {
   X(session_failure, "sessions: the client's node or primary has failed a request") \
   X(session_forming, "sessions: the cluster was forming") \
   X(session_cut_off, "sessions: a node was cut off") \
-  X(session_turn_lost, "sessions: the primary has changed, or has skipped a delayed node") \
+  X(session_turn_lost, "sessions: a new primary, or a delayed node has missed its turn") \
   X(spread_uneven, "spread: racks or weights are uneven") \
   X(stamps_lost_hint, "stamps: a hint was lost with its node's disk") \
   X(stamps_conflict_overflow, "stamps: the conflict log has overflowed") \

@@ -6,10 +6,10 @@
 //  - The operator has discarded the data of replicas, by emptying a disk or by a forced REMOVE.
 //    A primary that was removed while cut off answers until it notices. Those writes are lost too.
 //    Beside a discarded replica, one that has dropped damaged values counts as discarded.
-// An announcement that nothing explains is a complaint. A restart after a disk error, a crash during
-// a start, torn logs and damaged values can leave a replica in doubt. A majority in doubt explains
-// the announcement, but excuses no loss. The same holds for a deposed primary that ends its takeover
-// after the cluster recovered.
+// An announcement that nothing explains is a complaint. A restart after a disk error, a crash
+// during a start, torn logs and damaged values can leave a replica in doubt. A majority in doubt
+// explains the announcement, but excuses no loss. The same holds for a deposed primary that ends
+// its takeover after the cluster recovered.
 #pragma once
 
 #include <cstdint>

@@ -87,7 +87,7 @@ class ClientScenario : public Scenario {
   // The machine of the key's primary in the newest map, if it runs.
   [[nodiscard]] std::optional<size_t> primary_of(std::string_view key);
 
-  // Returns since when no fault or fault point can have delayed a request. That may be in the future.
+  // Returns since when no fault or fault point can have delayed a request, or a future time.
   [[nodiscard]] uint64_t undelayed_since_us() const;
 
   // Returns how long this run's healthy network and disks may take for a transaction.

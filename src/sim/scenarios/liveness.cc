@@ -145,7 +145,7 @@ class LivenessScenario final : public OutageScenario {
     if (after_.back() <= slow_us_ + tolerated_delay_us(key, reply.node)) ++tolerated_replies_;
   }
 
-  // Returns the delay that the key's primary may add for a client of `node`. A sick node may keep its
+  // Returns the delay that the key's primary may add for a client of `node`. A sick node keeps its
   // partitions if its thin link carries the largest value within `degraded-latency`, or if it loses
   // too few packets to delay a third of the probes.
   [[nodiscard]] uint64_t tolerated_delay_us(const std::string& key, size_t node) {

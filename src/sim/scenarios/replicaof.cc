@@ -294,8 +294,8 @@ class Replicaof final : public Scenario {
     });
   }
 
-  // Returns true if an allowed loss can have taken `missing`, but left a write to `kept_key` that is
-  // no older. Partition 0 holds the commit records of transactions across partitions.
+  // Returns true if an allowed loss can have taken `missing`, but left a write to `kept_key` that
+  // is no older. Partition 0 holds the commit records of transactions across partitions.
   [[nodiscard]] bool is_torn_by_loss(const Write& missing, const std::string& kept_key) {
     if (missing.step >= written_us_.size()) return false;
     const uint64_t since_us = written_us_[missing.step];
