@@ -279,7 +279,8 @@ void Run::add_clients() {
                                   .faults = faults_,
                                   .losses = losses_,
                                   .time = time_,
-                                  .service = service_};
+                                  .service = service_,
+                                  .fault_point_hits = fault_points_.hits()};
   for (const std::string& name : options_.scenarios) {
     scenarios_.push_back(find_scenario(name)->make(context));
   }

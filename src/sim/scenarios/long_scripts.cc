@@ -8,17 +8,14 @@
 #include <algorithm>
 #include <deque>
 #include <limits>
-#include <map>
 #include <string>
 #include <vector>
 
 #include "base/fault_point.h"
 #include "base/units.h"
-#include "cluster/data/request_faults.h"
 #include "sim/check/transaction_losses.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/scenario.h"
-#include "sim/search/seeded_fault_points.h"
 
 namespace quoris::sim {
 
@@ -75,17 +72,6 @@ class LongScripts final : public Scenario {
       "if ARGV[2] == 'slow' then os.clock() end "
       "redis.call('INCR', ARGV[1]) redis.call('INCR', KEYS[1])";
 
-  static constexpr std::string_view kFullTablePoint = "data: the result table is full";
-  static constexpr std::string_view kMissingResultMark =
-      "data: a retry can neither run nor get a result";
-  static constexpr std::string_view kLapsedHoldPoint = "server: a hold lapses early";
-  static constexpr std::string_view kForkMark = "data: a fork ends an open request";
-
-  struct Hits {
-    uint64_t count = 0;
-    uint64_t last_us = 0;
-  };
-
   struct Write {
     Outcome outcome = Outcome::unknown;
     bool is_transaction = false;
@@ -97,16 +83,6 @@ class LongScripts final : public Scenario {
 
   void on_process(Machine& machine, ProcessEvent /*event*/) override {
     if (machine.is_leaving()) note_failure(world().now_us(), world().now_us());
-  }
-
-  void on_turn(Machine& /*machine*/) override {
-    const auto* const points = dynamic_cast<const SeededFaultPoints*>(FaultPoints::installed);
-    if (points == nullptr) return;
-    for (auto& [name, hits] : hits_) {
-      const auto reached = points->reached().find(name);
-      if (reached == points->reached().end() || reached->second == hits.count) continue;
-      hits = {.count = reached->second, .last_us = world().now_us()};
-    }
   }
 
   void note_failure(uint64_t from_us, uint64_t to_us) {
@@ -196,12 +172,8 @@ class LongScripts final : public Scenario {
   }
 
   [[nodiscard]] bool has_met_fault_point(const Reply& reply) const {
-    const auto has_met = [&](std::string_view name) {
-      return hits_.at(name).last_us >= reply.sent_us;
-    };
-    return has_met(data::kLateWritePoint) ||
-           (has_met(kFullTablePoint) && has_met(kMissingResultMark)) ||
-           (hits_.at(kLapsedHoldPoint).count > 0 && has_met(kForkMark));
+    return context().fault_point_hits.explains_error(
+        {.node = reply.node, .command = {}, .error = reply.code(), .sent_us = reply.sent_us});
   }
 
   void check_certain(std::string_view key, const Reply& reply) {
@@ -250,11 +222,6 @@ class LongScripts final : public Scenario {
   std::deque<ScriptedClient> clients_;
   std::vector<Write> writes_;
   std::vector<Disturbances::Span> failures_;  // scripts' failovers, and the exits of leaving nodes
-  std::map<std::string_view, Hits> hits_ = {{data::kLateWritePoint, {}},
-                                            {kFullTablePoint, {}},
-                                            {kMissingResultMark, {}},
-                                            {kLapsedHoldPoint, {}},
-                                            {kForkMark, {}}};
 };
 
 // Faults are frequent enough to meet most of the requests that wait for a script.

@@ -12,6 +12,7 @@
 #include "sim/faults/disturbances.h"
 #include "sim/faults/fault_driver.h"
 #include "sim/observer.h"
+#include "sim/search/fault_point_hits.h"
 #include "sim/simulation.h"
 #include "sim/world.h"
 
@@ -30,6 +31,7 @@ class Scenario : public Checker {
     Losses& losses;
     const TimeChecker& time;
     const ServiceChecker& service;
+    const FaultPointHits& fault_point_hits;
   };
 
   explicit Scenario(const Context& context) : Checker(context.world), context_(context) {}

@@ -12,11 +12,15 @@
 namespace quoris::sim {
 
 enum class FaultPointHits::Harm : uint8_t {
-  given_up,     // a coordinator gives up an attempt: open requests of that node may fail
-  refused,      // a primary refuses a request, which fails if a later one overtakes it
-  out_of_sync,  // until the resync ends, ALL is refused, and a quorum may be missing
-  restarted,    // work begins again, so a request that is hit repeatedly may time out
-  lapsed_hold,  // the node answers -LOADING until it has split
+  given_up,        // a coordinator gives up an attempt: open requests of that node may fail
+  refused,         // a primary refuses a request, which fails if a later one overtakes it
+  out_of_sync,     // until the resync ends, ALL is refused, and a quorum may be missing
+  restarted,       // work begins again, so a request that is hit repeatedly may time out
+  lapsed_hold,     // the node starts requests during a split
+  dropped_result,  // a retry cannot learn its outcome
+  // These are rare branches, which show that one of the last two has hit a request.
+  ended_by_fork,
+  missed_result,
 };
 
 namespace {
@@ -41,6 +45,9 @@ constexpr auto kHarmfulPoints = std::to_array<HarmfulPoint>({
     {"data: a primary drops its locks", Harm::restarted},
     {"member: a primary hands over without need", Harm::restarted},
     {"server: a hold lapses early", Harm::lapsed_hold},
+    {"data: the result table is full", Harm::dropped_result},
+    {"data: a fork ends an open request", Harm::ended_by_fork},
+    {"data: a retry can neither run nor get a result", Harm::missed_result},
 });
 
 constexpr size_t kAnyMachine = SIZE_MAX;
@@ -54,8 +61,8 @@ constexpr size_t kRepeatedHits = 3;
 
 }  // namespace
 
-void FaultPointHits::note_fired(std::string_view point) {
-  const auto row = std::ranges::find(kHarmfulPoints, point, &HarmfulPoint::name);
+void FaultPointHits::note_mark(std::string_view name) {
+  const auto row = std::ranges::find(kHarmfulPoints, name, &HarmfulPoint::name);
   if (row == kHarmfulPoints.end()) return;
   const Machine* const machine = world_.machine_in_turn();
   const size_t node = machine == nullptr ? kAnyMachine : machine->index();
@@ -81,18 +88,23 @@ size_t FaultPointHits::count(Harm harm, size_t node, uint64_t since_us) const {
   return hits;
 }
 
-bool FaultPointHits::explains(const ReplyEvent& reply) const {
+bool FaultPointHits::explains_error(const ReplyEvent& reply) const {
   const auto is = [&reply](std::string_view code) { return reply.error.starts_with(code); };
-  const auto hits = [&](Harm harm, size_t node) { return count(harm, node, reply.sent_us); };
-  if (is("LOADING")) return hits(Harm::lapsed_hold, reply.node) > 0;
-  const bool has_met_resync = reply.sent_us < resyncs_until_us_;
-  if (is("UNAVAILABLE") && reply.is_at_all && has_met_resync) return true;
-  if (is("UNCERTAIN") || is("NOPRIMARY")) {
-    if (hits(Harm::given_up, reply.node) + hits(Harm::refused, kAnyMachine) > 0) return true;
-  }
+  const auto has_met = [&](Harm harm, size_t node) { return count(harm, node, reply.sent_us) > 0; };
+  if (is("UNAVAILABLE")) return reply.is_at_all && reply.sent_us < resyncs_until_us_;
+  if (!is("UNCERTAIN") && !is("NOPRIMARY")) return false;
+  return has_met(Harm::given_up, reply.node) || has_met(Harm::refused, kAnyMachine) ||
+         (has_met(Harm::dropped_result, kAnyMachine) &&
+          has_met(Harm::missed_result, kAnyMachine)) ||
+         (count(Harm::lapsed_hold, reply.node, 0) > 0 && has_met(Harm::ended_by_fork, reply.node));
+}
+
+bool FaultPointHits::explains(const ReplyEvent& reply) const {
+  if (explains_error(reply)) return true;
   if (world_.now_us() - reply.sent_us < kShortestTimeoutUs) return false;
-  return has_met_resync ||
-         hits(Harm::restarted, kAnyMachine) + hits(Harm::given_up, kAnyMachine) >= kRepeatedHits;
+  const auto hits = [&](Harm harm) { return count(harm, kAnyMachine, reply.sent_us); };
+  return reply.sent_us < resyncs_until_us_ ||
+         hits(Harm::restarted) + hits(Harm::given_up) >= kRepeatedHits;
 }
 
 ReplyEvent reply_event_of(const Operation& operation) {

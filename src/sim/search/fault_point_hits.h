@@ -22,13 +22,17 @@ class FaultPointHits {
 
   explicit FaultPointHits(World& world) : world_(world) {}
 
-  void note_fired(std::string_view point);
+  // Called for each fault point that fires, and each rare branch.
+  void note_mark(std::string_view name);
 
   // Called after each turn, to see when the replicas that a point has hit are in sync again.
   void watch_resyncs();
 
   // Returns true if a point can have caused the error or the delay of a request that ends now.
   [[nodiscard]] bool explains(const ReplyEvent& reply) const;
+
+  // The same, but a timeout is not explained.
+  [[nodiscard]] bool explains_error(const ReplyEvent& reply) const;
 
  private:
   [[nodiscard]] size_t count(Harm harm, size_t node, uint64_t since_us) const;

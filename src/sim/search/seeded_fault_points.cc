@@ -73,7 +73,6 @@ bool SeededFaultPoints::fires(std::string_view name) {
   Point& asked = point(name);
   if (asked.permille == 0 || !asked.rng.chance(asked.permille)) return false;
   note_reached(name);
-  hits_.note_fired(name);
   return true;
 }
 

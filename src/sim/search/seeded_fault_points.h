@@ -29,7 +29,10 @@ class SeededFaultPoints final : public FaultPoints, public Checker {
   [[nodiscard]] bool fires(std::string_view name) override;
   [[nodiscard]] bool is_enabled(std::string_view name) override;
 
-  void note_reached(std::string_view name) override { ++reached_[name]; }
+  void note_reached(std::string_view name) override {
+    ++reached_[name];
+    hits_.note_mark(name);
+  }
 
   void note_broken(std::string_view condition, std::string_view file, int line) override;
 

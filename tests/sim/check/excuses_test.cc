@@ -58,7 +58,7 @@ TEST_CASE("excuses: a fault point excuses only what it can have hit", "[sim]") {
   Bench bench;
   const auto fire = [&bench](std::string_view point) {
     bench.world.note_turn(&bench.world.machine(0));
-    bench.hits.note_fired(point);
+    bench.hits.note_mark(point);
   };
   const ReplyEvent uncertain{.command = "SET", .error = "UNCERTAIN"};
   const ReplyEvent at_all{.command = "SET", .error = "UNAVAILABLE", .is_at_all = true};
