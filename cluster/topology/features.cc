@@ -45,6 +45,8 @@ Release first_release_with(Feature feature) {
     case Feature::key_moves:
     case Feature::search:
       return {.major_number = 0, .minor_number = 5};
+    case Feature::lasting_locks:
+      return {.major_number = 0, .minor_number = 6};
   }
   return {};
 }

@@ -27,6 +27,7 @@ enum class Feature : uint8_t {
   healing,         // the leader vacates dead members, and marks newcomers
   key_moves,       // store::DataFormat::key_moves
   search,          // store::DataFormat::search, and the requests of queries
+  lasting_locks,   // a primary continues a batch of transactions in its next epoch
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but

@@ -23,11 +23,11 @@ Leadership::Leadership(Context& context, PartitionIndex index, Replica& replica,
 
 void Leadership::inherit(Leadership& last) {
   if (QUORIS_PLANTED("data: what waits goes on in the next epoch")) queue_.inherit(last.queue_);
+  participant_.inherit(last.participant_);
   if (!last.is_active()) return;
   QUORIS_INVARIANT(raw(last.entry_.epoch) + 1 == raw(entry_.epoch));
   gate_.inherit(last.gate_);
   progress_.inherit(last.progress_);
-  participant_.inherit(last.participant_);
 }
 
 void Leadership::start() {

@@ -42,6 +42,7 @@ void restore_base_version(store::Store& store, store::Mutation& mutation) {
 
 void Participant::inherit(Participant& last) {
   waiting_ = std::exchange(last.waiting_, std::nullopt);
+  deferred_ = std::exchange(last.deferred_, std::nullopt);
   if (!last.has_intact_locks(last.locks_.batch())) return;
   if (QUORIS_PLANTED("transactions: locks end with their epoch")) return;
   QUORIS_REACHED("data: locks go on in the next epoch");

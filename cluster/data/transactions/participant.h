@@ -29,7 +29,7 @@ class Participant {
         queue_(queue),
         created_us_(context.now_us()) {}
 
-  // Continues the batches of the previous epoch, in which this process also served the partition.
+  // Continues the batches of the previous epoch, in which this process was also the primary.
   void inherit(Participant& last);
   // Drops the inherited locks, because the takeover replaces this node's data.
   void on_fetching();
