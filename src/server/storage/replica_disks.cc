@@ -52,16 +52,20 @@ void ReplicaDisks::receive(const member::Notification& notification) {
   const auto node = static_cast<NodeNumber>(parse_uint64(notification.subject).value_or(0));
   const uint64_t number = parse_uint64(notification.text).value_or(UINT64_MAX);
   if (number > static_cast<uint64_t>(DiskLevel::exhausted)) return;
-  if (runtime_.cluster()->map().find(node) == nullptr) return;
+  const topology::Member* const sender = runtime_.cluster()->map().find(node);
+  if (sender == nullptr) return;
   const auto level = static_cast<DiskLevel>(number);
   Report& report = reports_[node];
+  report.boot = sender->boot;
   report.until_ns = runtime_.env().clock.monotonic_ns() + kDiskReportLifeNs;
   if (std::exchange(report.level, level) != level) update();
 }
 
 void ReplicaDisks::update() {
   std::erase_if(reports_, [this](const auto& one) {
-    return one.second.level == DiskLevel::has_room ||
+    const topology::Member* const sender = runtime_.cluster()->map().find(one.first);
+    return sender == nullptr || sender->boot != one.second.boot ||
+           one.second.level == DiskLevel::has_room ||
            one.second.until_ns < runtime_.env().clock.monotonic_ns();
   });
   levels_.clear();

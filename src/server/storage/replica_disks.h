@@ -48,6 +48,7 @@ class ReplicaDisks {
   struct Report {
     DiskLevel level = DiskLevel::has_room;
     uint64_t until_ns = 0;
+    BootNumber boot{0};  // a later process reports nothing if it starts with room
   };
 
   void update();

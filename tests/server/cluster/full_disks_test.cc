@@ -74,6 +74,16 @@ TEST_CASE("full disks: a primary with room refuses what its replicas can't log",
   for (const size_t index : {0, 1, 2}) CHECK(members.reads(index));
 }
 
+TEST_CASE("full disks: a replica that restarts on a larger volume ends the refusal", "[server]") {
+  SmallDisks members({1, 2});
+  members.fill();
+  members.kill(2);
+  members.machine(2).disk().heal();
+  REQUIRE(members.begin_life(2));
+  members.run(4'000);
+  CHECK(members.write(0) == "+OK\r\n");
+}
+
 TEST_CASE("full disks: a full minority hands over, and catches up once it has room", "[server]") {
   SmallDisks members({0});
   for (int i = 0; i < 250; ++i) REQUIRE(members.write(i) == "+OK\r\n");
