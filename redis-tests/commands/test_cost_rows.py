@@ -1,5 +1,6 @@
 """The rows and rules of `scripts/bench costs`. Nothing here is timed."""
 
+import dataclasses
 import os
 import sys
 import unittest
@@ -106,8 +107,14 @@ def measured(**sides):
     return {name.replace("_", " "): Costs(*costs) for name, costs in sides.items()}
 
 
-def faults(*tags, **sides):
-    return rules.lasting_faults([measured(**sides)], set(tags))
+def row_with(*tags, ceilings="- - - - - -"):
+    rows = table.parse_rows("== list: elements 10\nLLEN k")
+    row, = table.with_ceilings(rows, f"== A reason.\n{ceilings} {rows[0]}")
+    return dataclasses.replace(row, tags=frozenset(tags))
+
+
+def faults(*tags, ceilings="- - - - - -", **sides):
+    return rules.lasting_faults(row_with(*tags, ceilings=ceilings), [measured(**sides)])
 
 
 class Rules(unittest.TestCase):
@@ -129,6 +136,10 @@ class Rules(unittest.TestCase):
         self.assertEqual(faults(redis=(9, 9), node=(3, 3.1), previous_node=(2, 2)),
                          {"node large regression"})
 
+    def test_a_run_without_redis_finds_only_regressions(self):
+        self.assertEqual(faults(rules.REGRESSIONS_ONLY, node=(1, 100), previous_node=(1, 50)),
+                         {"node large regression"})
+
     def test_asking_all_nodes_excuses_only_the_cluster(self):
         self.assertEqual(faults("all-nodes", redis=(1, 1), node=(3, 1), cluster=(50, 50)),
                          {"node usual"})
@@ -136,10 +147,55 @@ class Rules(unittest.TestCase):
     def test_a_created_value_may_add_the_cost_of_writing_it(self):
         for large, expected in ((102, set()), (103, {"node large", "node growth"})):
             measurements = [measured(redis=(1, 1), node=(1, large), write_node=(10, 100))]
-            self.assertEqual(rules.lasting_faults(measurements, {"creates"}), expected)
-            self.assertEqual(rules.is_excused(measurements, {"creates"}), not expected)
+            self.assertEqual(rules.lasting_faults(row_with("creates"), measurements), expected)
+            self.assertEqual(rules.is_excused(row_with("creates"), measurements), not expected)
 
     def test_a_row_fails_only_by_the_same_limit_each_time(self):
         usual, large = (measured(redis=(1, 1), node=costs) for costs in ((3, 2), (2, 3)))
-        self.assertEqual(rules.lasting_faults([usual, usual, usual], set()), {"node usual"})
-        self.assertEqual(rules.lasting_faults([usual, large, usual], set()), set())
+        self.assertEqual(rules.lasting_faults(row_with(), [usual, usual, usual]), {"node usual"})
+        self.assertEqual(rules.lasting_faults(row_with(), [usual, large, usual]), set())
+
+
+class Ceilings(unittest.TestCase):
+    ROWS = table.parse_rows("== list: elements 10\n(LLEN|LPOP|RPOP) k")
+
+    def test_an_accepted_row_fails_above_its_ceilings(self):
+        row = {"ceilings": "2.5 10 4 5 30 6", "redis": (1, 1)}
+        self.assertEqual(faults(**row, node=(2.5, 10), cluster=(5, 30)), set())
+        self.assertEqual(faults(**row, node=(2.6, 10), cluster=(5, 31)),
+                         {"node usual", "cluster large", "cluster growth"})
+        self.assertEqual(faults(**row, node=(2.5, 11), cluster=(6, 30)),
+                         {"node large", "node growth", "cluster usual"})
+
+    def test_the_other_limits_of_an_accepted_row_stay(self):
+        self.assertEqual(faults(ceilings="- - - - 9 -", redis=(1, 1), node=(2, 3), cluster=(5, 8),
+                                previous_cluster=(5, 5)),
+                         {"node large", "cluster usual", "cluster large regression"})
+
+    def test_growth_has_a_ceiling_without_redis_too(self):
+        self.assertEqual(faults(ceilings="- - 5 - - 5", node=(1, 5), cluster=(1, 6)),
+                         {"cluster growth"})
+
+    def test_the_cost_of_a_write_is_not_added_to_a_ceiling(self):
+        self.assertEqual(faults("creates", ceilings="9 9 - - - -", redis=(1, 1), node=(9, 10),
+                                write_node=(5, 5)), {"node large"})
+
+    def test_only_the_named_rows_get_a_ceiling(self):
+        rows = table.with_ceilings(self.ROWS, "== Why.\n- 3 - - - - list, 10 elements: (L|R)POP k")
+        self.assertEqual([row.ceilings for row in rows], [{}] + 2 * [{("node", "large"): 3}])
+
+    def test_a_mistake_in_the_file_is_an_error(self):
+        line = "- 3 - - - - list, 10 elements: LLEN k\n"
+        for text, error in ((line.replace("10", "20"), "names no row"),
+                            (line.replace("LLEN", "(LLEN|GET)"), "names no row"),
+                            (line + line, "twice"), ("\n" + line, "no reason"),
+                            (line[2:], "expected 6"), (line.replace("3", "inf"), "expected 6")):
+            with self.subTest(text), self.assertRaisesRegex(ValueError, error):
+                table.with_ceilings(self.ROWS, "== Why.\n" + text)
+
+    def test_each_listed_ceiling_is_above_the_general_limit(self):
+        accepted = [row for row in table.all_rows() if row.ceilings]
+        self.assertTrue(accepted)
+        for row in accepted:
+            for (shape, name), ceiling in row.ceilings.items():
+                self.assertGreater(ceiling, rules.general_limits(rules.LIMITS[shape])[name], row)

@@ -3,12 +3,14 @@
 Run by `scripts/bench costs`; not a test. Each row runs at a usual size and at ten times that, and
 each pair of columns shows these two. A row fails if it breaks the same limit in every measurement:
 twice Redis's CPU time on a node, four times in a cluster, three times Redis's growth, or 1.5 times
-the previous release's CPU time. docs/performance.md has the method and the exceptions.
+the previous release's CPU time. In tests/bench/command_costs/ceilings.txt, accepted rows have their
+own values for the first three. docs/performance.md has the method and the exceptions.
 """
 
 import argparse
 import collections
 import contextlib
+import dataclasses
 import itertools
 import os
 import re
@@ -24,7 +26,7 @@ from cost import choices_of, positive, start_cluster
 from support.harness import QUORIS, ROOT, Server, need_quoris
 from support.resp import Refused
 
-PREVIOUS_RELEASE = "0.4.0"
+PREVIOUS_RELEASE = "0.5.0"
 NO_COMPACTION = ("--save", "", "--auto-aof-rewrite-percentage", "0")
 LOGGED = ("--appendonly", "yes", *NO_COMPACTION)
 SIDES = ("redis", "node", "cluster", "previous")
@@ -48,7 +50,7 @@ def start_sides(stack, options):
     sides = {"redis": alone(start_peer(*LOGGED))} if "redis" in options.sides else {}
     binaries = {"": QUORIS}
     if "previous" in options.sides:
-        binaries["previous "] = options.previous or build_previous_release()
+        binaries["previous "] = options.previous
     for prefix, binary in binaries.items():
         if "node" in options.sides:
             sides[prefix + "node"] = alone(Server(binary, *LOGGED))
@@ -58,6 +60,7 @@ def start_sides(stack, options):
     # Two processors of a virtual machine can differ twofold for seconds, so all sides use one.
     processor = {min(os.sched_getaffinity(0))}
     for side in sides.values():
+        stack.callback(side.close)
         os.sched_setaffinity(side.servers[0].pid, processor)
     return sides
 
@@ -97,17 +100,22 @@ def measure(rows, sides, samples):
             yield row, {name: rules.Costs(*pair) for name, pair in of_row.items()}
 
 
-def run(rows, sides, measurements):
+def run(options):
     """Measures all rows, then the suspects again. Returns the rows that failed each time."""
-    report, results = Report(sides), collections.defaultdict(list)
-    for number in range(1, measurements + 1):
-        if rows:
-            report.heading(f"Measurement {number}")
+    rows, results = options.rows, collections.defaultdict(list)
+    for number in range(1, options.measurements + 1):
         samples = FIRST_SAMPLES if number == 1 else LATER_SAMPLES
-        for row, measurement in measure(rows, sides, samples):
-            results[row].append(measurement)
-            report.line(row, results[row])
-        rows = [row for row in rows if rules.lasting_faults(results[row], row.tags)]
+        # New servers each time: a process's heap and hash seed would bias all measurements alike.
+        with contextlib.ExitStack() as stack:
+            sides = start_sides(stack, options)
+            report = Report(sides)
+            report.heading(f"Measurement {number}")
+            for row, measurement in measure(rows, sides, samples):
+                results[row].append(measurement)
+                report.line(row, results[row])
+        rows = [row for row in rows if rules.lasting_faults(row, results[row])]
+        if not rows:
+            break
     report.summary(results, rows)
     return rows
 
@@ -130,6 +138,9 @@ def parse_options():
         parser.error("no row matches")
     if not set(options.sides) & set(rules.LIMITS):
         parser.error("--sides needs node or cluster")
+    if "redis" not in options.sides:
+        options.rows = [dataclasses.replace(row, tags=row.tags | {rules.REGRESSIONS_ONLY})
+                        for row in options.rows]
     return options
 
 
@@ -140,8 +151,9 @@ def main(options):
     need_quoris()
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    with contextlib.ExitStack() as stack:
-        return 1 if run(options.rows, start_sides(stack, options), options.measurements) else 0
+    if "previous" in options.sides and not options.previous:
+        options.previous = build_previous_release()
+    return 1 if run(options) else 0
 
 
 if __name__ == "__main__":

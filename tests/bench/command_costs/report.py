@@ -17,6 +17,7 @@ def pair(costs, digits):
 class Report:
     def __init__(self, sides):
         self.shape = next(shape for shape in rules.LIMITS if shape in sides)
+        self.has_redis = "redis" in sides
         self.comparisons = [each for each in COMPARISONS if set(each[1:]) <= set(sides)]
 
     def heading(self, title):
@@ -28,12 +29,14 @@ class Report:
         cells = [pair(costs[self.shape], 1)]
         cells += [pair(reference in costs and rules.ratios(costs[side], costs[reference]), 2)
                   for _, side, reference in self.comparisons]
-        faults = ", ".join(sorted(rules.lasting_faults(measurements, row.tags)))
+        faults = ", ".join(sorted(rules.lasting_faults(row, measurements)))
         print(*cells, f" {row}" + (f"  <- {faults}" if faults else ""), flush=True)
 
     def summary(self, results, failed):
-        excused = [row for row in results if rules.is_excused(results[row], row.tags)]
+        excused = [row for row in results if rules.is_excused(row, results[row])]
+        accepted = [row for row in results if row.ceilings and row not in failed]
         for title, rows in (("Expected: within the limits but for writing the result", excused),
+                            ("Accepted: ceilings.txt has their limits and reasons", accepted),
                             ("Too costly in every measurement", failed)):
             if rows:
                 self.heading(title)
@@ -50,5 +53,7 @@ class Report:
                 usual, large = map(statistics.geometric_mean, zip(*found))
                 print(f"Geometric mean of {title} in {len(found)} rows: "
                       f"{usual:.2f} at the usual size, {large:.2f} at the large one.")
-        if alone := sum("redis" not in costs for costs in all_costs):
+        if not self.has_redis:
+            print("Without Redis, only regressions can fail a row.")
+        elif alone := sum("redis" not in costs for costs in all_costs):
             print(f"{alone} rows did not run on Redis. Only growth and regressions can fail them.")

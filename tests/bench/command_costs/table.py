@@ -1,4 +1,4 @@
-"""Reads the rows and the reasons for commands without one. README.md describes the notation."""
+"""Reads the rows, their ceilings, and the reasons for commands without a row. See README.md."""
 
 import dataclasses
 import pathlib
@@ -7,11 +7,14 @@ import re
 FOLDER = pathlib.Path(__file__).parent
 GROWTH = 10  # the large size over the usual one
 TAGS = {"linear", "creates", "all-nodes"}
+CEILING_COLUMNS = [(shape, limit) for shape in ("node", "cluster")
+                   for limit in ("usual", "large", "growth")]
 
 HEADER = re.compile(r"== (.+): (elements|bytes|arguments) ([\d, ]+)")
 TAG = re.compile(r" +#([a-z-]+)$")
 CHOICE = re.compile(r"\(([^()]*\|[^()]*)\)")
 PREFIX = re.compile(r"^(each|other|clients|blocked): ")
+CEILINGS = re.compile(r"(-|\d+(?:\.\d+)?) +" * len(CEILING_COLUMNS) + "(.+)")
 CONTAINERS = {"CLIENT", "FUNCTION", "JSON.DEBUG", "MEMORY", "OBJECT", "PUBSUB", "SCRIPT", "XGROUP",
               "XINFO"}
 
@@ -35,6 +38,7 @@ class Row:
     preparation: tuple
     steps: tuple
     tags: frozenset
+    ceilings: dict = dataclasses.field(default_factory=dict, compare=False)  # by CEILING_COLUMNS
 
     def __str__(self):
         return f"{self.dataset}: {self.text}"
@@ -106,9 +110,36 @@ def parse_rows(text):
     return [row for header, lines in sections for row in parse_section(header, lines)]
 
 
+def parse_ceilings(text):
+    """Yields the name of each accepted row with its ceilings."""
+    for paragraph in filter(None, map(lines_of, text.split("\n\n"))):
+        reason, *lines = paragraph
+        if not reason.startswith("== "):
+            raise ValueError(f"a ceiling has no reason: {reason}")
+        for line in lines:
+            if not (found := CEILINGS.fullmatch(line)):
+                raise ValueError(f"expected {len(CEILING_COLUMNS)} ceilings and a row: {line}")
+            *cells, names = found.groups()
+            for name in alternatives(names):
+                yield name, {column: float(cell)
+                             for column, cell in zip(CEILING_COLUMNS, cells) if cell != "-"}
+
+
+def with_ceilings(rows, text):
+    names, accepted = set(map(str, rows)), {}
+    for name, ceilings in parse_ceilings(text):
+        if name not in names:
+            raise ValueError(f"a ceiling names no row: {name}")
+        if name in accepted:
+            raise ValueError(f"a row has ceilings twice: {name}")
+        accepted[name] = ceilings
+    return [dataclasses.replace(row, ceilings=accepted.get(str(row), {})) for row in rows]
+
+
 def all_rows():
-    return [row for path in sorted(FOLDER.glob("rows/*.txt"))
+    rows = [row for path in sorted(FOLDER.glob("rows/*.txt"))
             for row in parse_rows(path.read_text())]
+    return with_ceilings(rows, (FOLDER / "ceilings.txt").read_text())
 
 
 def reasons():
