@@ -21,7 +21,7 @@ class PartitionLocks {
 
   [[nodiscard]] bool is_held() const { return batch_ != BatchId{0}; }
 
-  // Returns true if locks are held without a prepare record, so that another primary would lack them.
+  // Returns true if locks are held without a prepare record. Another primary would lack them.
   [[nodiscard]] bool awaits_vote() const { return is_held() && !prepared_us_; }
 
   // Returns the batch that holds the locks, or 0.
