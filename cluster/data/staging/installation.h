@@ -31,8 +31,8 @@ class Installation {
 
   enum class State : uint8_t { going_on, waiting, through, failed };
 
-  // Returns true while other installations hold all permits to write a file. Hundreds may be queued,
-  // and each is asked in every turn.
+  // Returns true while other installations hold all permits to write a file. Hundreds may be
+  // queued, and each is asked in every turn.
   [[nodiscard]] bool is_queued() const;
 
   // Saves or applies the next batch, and persists the replica's `state` with it. A failure before
