@@ -215,7 +215,8 @@ extern constexpr ScenarioRow kWideCommandsScenario = {
     .is_exclusive = true,
     .configure = &WideCommandsScenario::configure,
     .make = &make_scenario<WideCommandsScenario>,
-    .allows_split = false};
+    .allows_split = false,
+    .needs_larger_cluster = true};
 
 extern constexpr ScenarioRow kRollingRestartScenario = {
     .name = "rolling-restart",
