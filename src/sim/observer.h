@@ -55,7 +55,7 @@ struct ReplyEvent {
   uint64_t sent_us = 0;
   uint64_t awaited_since_us = 0;  // since when the client has been waiting for this very reply
   bool may_wait = false;          // see ScriptedClient::allow_long_waits()
-  bool is_at_all = false;         // it is known to have asked for the level ALL
+  bool is_at_all = false;         // its connection has asked for the level ALL
 };
 
 // A change of the cluster's map that somebody asks a node for.

@@ -54,6 +54,7 @@ namespace quoris::sim {
   X(progress_network, "progress: a network fault") \
   X(progress_other_node, "progress: a fault at another node") \
   X(progress_fault_point, "progress: a fault point has hit the request") \
+  X(progress_oom, "progress: -OOM while a scenario fills the memory") \
   X(progress_forming, "progress: the cluster was forming") \
   X(progress_first_second, "progress: a refusal in the first second") \
   X(progress_resync_at_all, "progress: ALL waits for a resync") \

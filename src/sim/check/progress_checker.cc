@@ -32,6 +32,7 @@ std::optional<Excuse> ProgressChecker::find_excuse(const Operation& operation) {
   if (needs_peers) {
     if (const std::optional<Excuse> fault = find_fault(from_us, to_us)) return fault;
   }
+  if (operation.error == "OOM" && !is_quiet_) return Excuse::progress_oom;
   if (from_us < world().forming_until_us()) return Excuse::progress_forming;
   if (world().is_cluster() && operation.outcome == Outcome::refused && to_us < kFoundingUs) {
     return Excuse::progress_first_second;

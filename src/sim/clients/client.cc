@@ -183,11 +183,17 @@ void SimClient::take(const resp::Value& reply) {
     nobody.operation.complaint = "a reply that nobody asked for";
     return conclude(nobody);
   }
+  Request& oldest = pending_.front();
+  if (reply.kind == resp::Value::Kind::error && reply.text.find("OOM ") != std::string::npos) {
+    oldest.operation.error = "OOM";
+  }
   // All but a transaction's last reply only say that it was queued.
-  if (--pending_.front().replies > 0) return;
-  Request request = std::move(pending_.front());
+  if (--oldest.replies > 0) return;
+  const bool is_out_of_memory = oldest.operation.error == "OOM";
+  Request request = std::move(oldest);
   pending_.pop_front();
   take_reply(request, reply);
+  if (is_out_of_memory && request.operation.error == "EXECABORT") request.operation.error = "OOM";
   if (request.operation.outcome != Outcome::unknown) {
     request.operation.returned_us = world_.now_us();
   }

@@ -67,6 +67,7 @@ void ScriptedClient::set_reading(bool is_reading) {
 void ScriptedClient::connect() {
   node_ = pinned_ ? *pinned_ : world_.random_node(rng_);
   parser_ = resp::ReplyParser();
+  has_used_all_ = false;
   const std::string& address = world_.network().address(world_.machine(node_).host());
   stream_ = world_.network().transport(host_).connect(
       {.host = address, .port = Machine::kClientPort}, *this);
@@ -81,6 +82,8 @@ void ScriptedClient::enqueue(const std::vector<Words>& commands, Done done, uint
   Words names;
   for (const Words& words : commands) {
     names.push_back(words.front());
+    if (words.front() == "CONSISTENCY" && std::ranges::count(words, "ALL") > 0)
+      has_used_all_ = true;
     append_format(unsent_, "*{}\r\n", words.size());
     for (const std::string& word : words) {
       append_format(unsent_, "${}\r\n{}\r\n", word.size(), word);
@@ -161,7 +164,7 @@ void ScriptedClient::report(std::string_view error) {
                          .sent_us = open.sent_us,
                          .awaited_since_us = std::max(open.sent_us, progress_us_),
                          .may_wait = may_wait_,
-                         .is_at_all = error.find("ALL needs every") != std::string_view::npos};
+                         .is_at_all = has_used_all_};
   progress_us_ = world_.now_us();
   for (Observer* observer : world_.observers()) observer->on_client_reply(event);
 }

@@ -144,7 +144,8 @@ class ScriptedClient final : private ConnectHandler {
   bool expects_disconnects_ = false;
   bool may_wait_ = false;
   bool is_reading_ = true;
-  uint64_t progress_us_ = 0;  // when a reply last arrived, or reading resumed
+  bool has_used_all_ = false;  // this connection has asked for the level ALL
+  uint64_t progress_us_ = 0;   // when a reply last arrived, or reading resumed
   uint64_t connection_ = 1;
   size_t retries_ = 0;  // scheduled by send_until_ok(), and callbacks of a closed connection
   std::string unsent_;

@@ -91,7 +91,9 @@ size_t FaultPointHits::count(Harm harm, size_t node, uint64_t since_us) const {
 bool FaultPointHits::explains_error(const ReplyEvent& reply) const {
   const auto is = [&reply](std::string_view code) { return reply.error.starts_with(code); };
   const auto has_met = [&](Harm harm, size_t node) { return count(harm, node, reply.sent_us) > 0; };
-  if (is("UNAVAILABLE")) return reply.is_at_all && reply.sent_us < resyncs_until_us_;
+  // A read whose vote fails gets -NOPRIMARY.
+  const bool lacks_replica = reply.is_at_all && reply.sent_us < resyncs_until_us_;
+  if (lacks_replica && (is("UNAVAILABLE") || is("NOPRIMARY"))) return true;
   if (!is("UNCERTAIN") && !is("NOPRIMARY")) return false;
   return has_met(Harm::given_up, reply.node) || has_met(Harm::refused, kAnyMachine) ||
          (has_met(Harm::dropped_result, kAnyMachine) &&

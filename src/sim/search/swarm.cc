@@ -113,7 +113,7 @@ void Swarm::draw_shape() {
     if (!is_open(option)) return;
   }
   shape_ =
-      pick<Shape>(rng("shape"), {{Shape::unsplit, 480}, {Shape::sharded, 40}, {Shape::any, 480}});
+      pick<Shape>(rng("shape"), {{Shape::unsplit, 420}, {Shape::sharded, 55}, {Shape::any, 525}});
   const auto is_larger = [](const std::string& name) {
     return find_scenario(name)->needs_larger_cluster;
   };
