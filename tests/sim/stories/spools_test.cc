@@ -269,6 +269,7 @@ TEST_CASE("spools: with free memory, a stalled merge costs no full copy", "[sim]
     for (int i = 0; i < 50; ++i) {
       local.send(R"lua(EVAL "return redis.call('SET', 'x', ('v'):rep(200000))" 1 x)lua");
     }
+    for (uint8_t node = 0; node < kRoles; ++node) site.cluster.set_disk_latency(Role{node}, 20'000);
     site.delay_answers(0);
     site.cluster.run(3'000);
     return site.gets(std::string(50, 'v'));
