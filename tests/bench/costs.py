@@ -26,7 +26,6 @@ from cost import choices_of, positive, start_cluster
 from support.harness import QUORIS, ROOT, Server, need_quoris
 from support.resp import Refused
 
-PREVIOUS_RELEASE = "0.5.0"
 NO_COMPACTION = ("--save", "", "--auto-aof-rewrite-percentage", "0")
 LOGGED = ("--appendonly", "yes", *NO_COMPACTION)
 SIDES = ("redis", "node", "cluster", "previous")
@@ -35,8 +34,8 @@ FIRST_SAMPLES, LATER_SAMPLES = 2, 4
 
 def build_previous_release():
     script = os.path.join(ROOT, "scripts/older-release")
-    subprocess.run([script, "--optimized", PREVIOUS_RELEASE], stdout=sys.stderr, check=True)
-    program = os.path.join(ROOT, f"build/older/quoris-{PREVIOUS_RELEASE}-optimized")
+    subprocess.run([script, "--optimized", table.PREVIOUS_RELEASE], stdout=sys.stderr, check=True)
+    program = os.path.join(ROOT, f"build/older/quoris-{table.PREVIOUS_RELEASE}-optimized")
     if not os.path.exists(program):
         sys.exit("Name a binary with --previous, or leave that side out with --sides.")
     return program
@@ -128,7 +127,7 @@ def parse_options():
     parser.add_argument("--sides", type=choices_of({side: side for side in SIDES}),
                         default=",".join(SIDES), help="comma-separated (%(default)s)")
     parser.add_argument("--previous", metavar="PROGRAM", type=os.path.abspath,
-                        help=f"the Quoris binary to compare with (builds {PREVIOUS_RELEASE})")
+                        help=f"the Quoris binary to compare with (builds {table.PREVIOUS_RELEASE})")
     parser.add_argument("--measurements", type=positive(int), default=rules.MEASUREMENTS,
                         help="how often a row must break a limit to fail (%(default)s)")
     parser.add_argument("--list", action="store_true", help="print the rows and run nothing")

@@ -56,7 +56,8 @@ def shape_faults(row, measurement, shape, allow_write):
         faults &= above(multiples(costs, allowed), general_limits(1))
     if previous := measurement.get(f"previous {shape}"):
         faults |= {f"{size} regression" for size, ratio in ratios(costs, previous)._asdict().items()
-                   if ratio > REGRESSION_LIMIT}
+                   if ratio > REGRESSION_LIMIT
+                   and not (row.may_be_slower and (shape, size) in row.ceilings)}
     return faults
 
 

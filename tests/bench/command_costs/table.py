@@ -7,6 +7,9 @@ import re
 FOLDER = pathlib.Path(__file__).parent
 GROWTH = 10  # the large size over the usual one
 TAGS = {"linear", "creates", "all-nodes"}
+PREVIOUS_RELEASE = "0.5.0"
+# Ends the reason for rows whose slowdown is accepted. It lapses with the next release.
+SLOWER = f"#slower-than-{PREVIOUS_RELEASE}"
 CEILING_COLUMNS = [(shape, limit) for shape in ("node", "cluster")
                    for limit in ("usual", "large", "growth")]
 
@@ -39,6 +42,7 @@ class Row:
     steps: tuple
     tags: frozenset
     ceilings: dict = dataclasses.field(default_factory=dict, compare=False)  # by CEILING_COLUMNS
+    may_be_slower: bool = False  # than the previous release, where it has a ceiling
 
     def __str__(self):
         return f"{self.dataset}: {self.text}"
@@ -111,7 +115,7 @@ def parse_rows(text):
 
 
 def parse_ceilings(text):
-    """Yields the name of each accepted row with its ceilings."""
+    """Yields the name of each accepted row with the fields that it gets."""
     for paragraph in filter(None, map(lines_of, text.split("\n\n"))):
         reason, *lines = paragraph
         if not reason.startswith("== "):
@@ -120,20 +124,21 @@ def parse_ceilings(text):
             if not (found := CEILINGS.fullmatch(line)):
                 raise ValueError(f"expected {len(CEILING_COLUMNS)} ceilings and a row: {line}")
             *cells, names = found.groups()
+            ceilings = {column: float(cell)
+                        for column, cell in zip(CEILING_COLUMNS, cells) if cell != "-"}
             for name in alternatives(names):
-                yield name, {column: float(cell)
-                             for column, cell in zip(CEILING_COLUMNS, cells) if cell != "-"}
+                yield name, {"ceilings": ceilings, "may_be_slower": reason.endswith(SLOWER)}
 
 
 def with_ceilings(rows, text):
     names, accepted = set(map(str, rows)), {}
-    for name, ceilings in parse_ceilings(text):
+    for name, fields in parse_ceilings(text):
         if name not in names:
             raise ValueError(f"a ceiling names no row: {name}")
         if name in accepted:
             raise ValueError(f"a row has ceilings twice: {name}")
-        accepted[name] = ceilings
-    return [dataclasses.replace(row, ceilings=accepted.get(str(row), {})) for row in rows]
+        accepted[name] = fields
+    return [dataclasses.replace(row, **accepted.get(str(row), {})) for row in rows]
 
 
 def all_rows():
