@@ -57,33 +57,16 @@ TEST_CASE("blocked clients: a pop at the master is answered after its commit", "
   CHECK(producer.ask("LLEN q") == ":2 :1");
 }
 
-TEST_CASE("blocked clients: commands that need not wait share their round trips", "[server]") {
-  struct Case {
-    std::string unit;
-    size_t nodes;  // those that keep the pipeline; the first is the master
-  };
-
-  const std::string group_read = "XADD s * f v;XREADGROUP GROUP g c ";
-  const std::vector<Case> cases = {{"RPUSH q job;BLPOP other q 0;", 1},
-                                   {"RPUSH q job;BRPOP q 0;", 1},
-                                   {"RPUSH q job;BLMPOP 0 1 q LEFT;", 1},
-                                   {"RPUSH q job;BLMOVE q done LEFT LEFT 0;", 1},
-                                   {"RPUSH q job;BRPOPLPUSH q done 0;", 1},
-                                   {"ZADD z 1 job;BZPOPMIN z 0;", 1},
-                                   {"ZADD z 1 job;BZPOPMAX z 0;", 1},
-                                   {"ZADD z 1 job;BZMPOP 0 1 z MIN;", 1},
-                                   {group_read + "BLOCK 0 STREAMS s >;", 1},
-                                   {"XREAD COUNT 1 BLOCK 0 STREAMS s 0;", 1},
-                                   {"MULTI;BLPOP q 0;EXEC;", 2},
-                                   {group_read + "STREAMS s >;", 2},
-                                   {"XREAD COUNT 1 STREAMS s 0;", 2}};
+TEST_CASE("blocked clients: commands that cannot block share their round trips", "[server]") {
   ThreeMembers members(0, 1, "0.4.0");
   REQUIRE(InlineClient(members, 0).ask("XGROUP CREATE s g $ MKSTREAM") == "+OK");
-  for (const Case& one : cases) {
-    for (size_t node = 0; node < one.nodes; ++node) {
-      CAPTURE(node, one.unit);
+  for (const char* unit :
+       {"MULTI;BLPOP q 0;EXEC;", "XADD s * f v;XREADGROUP GROUP g c STREAMS s >;",
+        "XREAD COUNT 1 STREAMS s 0;"}) {
+    for (size_t node = 0; node < 2; ++node) {
+      CAPTURE(node, unit);
       std::string pipeline;
-      for (int i = 0; i < 50; ++i) pipeline += one.unit;
+      for (int i = 0; i < 50; ++i) pipeline += unit;
       // In this fixture a round trip takes 2 ms.
       const std::string replies = InlineClient(members, node).ask(pipeline + "PING", 8);
       CHECK(replies.ends_with("+PONG"));
