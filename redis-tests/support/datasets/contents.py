@@ -82,5 +82,8 @@ def contents(client, databases=range(16), pattern="*"):
         client.call("SELECT", db)
         for key in client.call("KEYS", pattern):
             kind = client.call("TYPE", key)
+            if kind == b"none":  # a running copy has deleted it since KEYS
+                found[db, key] = (kind, None, -2)
+                continue
             found[db, key] = (kind, READ[kind](client, key), client.call("PEXPIRETIME", key))
     return found
