@@ -9,7 +9,7 @@ namespace quoris::sim::split_search_test {
 
 using Arguments = std::vector<std::string>;
 
-TEST_CASE("split search: about a third of the seeds start growable", "[sim]") {
+TEST_CASE("split search: about one seed in six splits", "[sim]") {
   const SimOptions open = parse_sim_options({}).value();
   const SimOptions fixed = parse_sim_options(Arguments{"--partitions", "4"}).value();
   std::map<SplitMode, size_t> seeds;
@@ -18,8 +18,9 @@ TEST_CASE("split search: about a third of the seeds start growable", "[sim]") {
     REQUIRE(draw_options(fixed, seed).split == SplitMode::no);
   }
   CHECK(seeds.size() == kSplitModeNames.size());
-  CHECK(seeds[SplitMode::no] > 360);
-  CHECK(seeds[SplitMode::no] < 450);
+  const size_t splitting = seeds[SplitMode::command] + seeds[SplitMode::automatic];
+  CHECK(splitting > 70);
+  CHECK(splitting < 130);
   CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--upgrade-from", "0.5.0"}));
   CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--partitions", "1"}));
   CHECK_FALSE(parse_sim_options(Arguments{"--split", "auto", "--alone"}));
