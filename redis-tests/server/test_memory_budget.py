@@ -20,7 +20,7 @@ def budget_part(node, name):
     return [int(field.partition("=")[2]) for field in fields]
 
 
-class MemoryBudget(ClusterTest):
+class BufferLimits(ClusterTest):
     def start(self, *arguments):
         server = start_quoris(*arguments)
         self.addCleanup(server.stop)

@@ -49,6 +49,8 @@ class Connections {
 
   [[nodiscard]] SessionOwner& owner() { return owner_; }
 
+  [[nodiscard]] Storage& storage() { return storage_; }
+
   [[nodiscard]] Clients& clients() { return clients_; }
 
   [[nodiscard]] Replies& replies() { return replies_; }

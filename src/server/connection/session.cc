@@ -47,7 +47,7 @@ bool Session::has_backlog() const {
 
 // The more clients there are, the less each may read ahead of the commands that have run.
 bool Session::fills_its_share(size_t bytes) const {
-  const size_t of_all = connections_.storage_.budget().requests / 2;
+  const size_t of_all = connections_.storage_.limits().requests / 2;
   return bytes >= kReadPerTurnMax ||
          (bytes * connections_.clients().count() >= of_all && !reader_.commands().empty());
 }

@@ -1,7 +1,6 @@
 #include "server/exec/command_memory.h"
 
 #include <algorithm>
-#include <limits>
 #include <set>
 
 #include "base/text.h"
@@ -33,17 +32,9 @@ constexpr uint64_t kSpooledTextCopies = kTextCopies + 2;
 constexpr std::string_view kReplyOfWriteDropped =
     "ERR the command was executed, but its reply needs more memory than this node has available";
 
-// Leaves out the program's code and stacks, and what the allocator holds beside the heap.
-// With its libraries, the resident code takes 12 MiB on Debian 12, and 14 MiB on Debian 13.
-uint64_t heap_limit_of(Runtime& runtime) {
-  const uint64_t limit = runtime.values().memory_limit;
-  if (limit == 0) return std::numeric_limits<int64_t>::max();
-  return net_growth(limit, 16 * kMiB + limit / 32);
-}
-
 uint64_t peak_of_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   // A cluster's backlog copies the text with its mutations, but only if they fit.
-  const bool is_in_backlog = runtime.cluster() != nullptr && 2 * bytes <= storage.budget().backlog;
+  const bool is_in_backlog = runtime.cluster() != nullptr && 2 * bytes <= storage.limits().backlog;
   return bytes * (raw(storage.store().partitions()) > 1 ? kSpooledTextCopies : kTextCopies) +
          (is_in_backlog ? 2 * bytes : 0);
 }
@@ -56,14 +47,6 @@ uint64_t written_bytes(const command::Command& command,
 
 }  // namespace
 
-uint64_t available_memory(Runtime& runtime, const Storage& storage) {
-  return net_growth(heap_limit_of(runtime), storage.used_memory());
-}
-
-void release_free_pages_for(Runtime& runtime, uint64_t bytes) {
-  if (bytes > heap_limit_of(runtime) / 16) runtime.host().purge_allocator();
-}
-
 std::set<std::string_view> keys_named_by(const command::Command& command,
                                          std::span<const std::string_view> arguments) {
   std::set<std::string_view> names;
@@ -73,8 +56,8 @@ std::set<std::string_view> keys_named_by(const command::Command& command,
   return names;
 }
 
-uint64_t working_memory_share(Runtime& runtime, Storage& storage) {
-  return std::max(available_memory(runtime, storage) / 3, 4 * kOrdinaryCommandBytes);
+uint64_t working_memory_share(Runtime& /*runtime*/, Storage& storage) {
+  return std::max(storage.budget().available() / 3, 4 * kOrdinaryCommandBytes);
 }
 
 // The rest is for the copies that library functions, commands and the reply make of Lua's strings.
@@ -89,14 +72,18 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   // An effect is rendered before its mutation is in the batch, so the complete batch asks again.
   const uint64_t batch = std::max<uint64_t>(outbox.open_bytes(), bytes);
   return peak_of_text(runtime, storage, bytes) + batch <=
-         available_memory(runtime, storage) + outbox.open_text().bytes();
+         storage.budget().available() + outbox.open_text().bytes();
 }
 
 bool CommandMemory::make_room(const MemoryNeed& need) {
   TransactionMemory& transaction = parts_.exec.transaction_memory();
   const bool fits = (transaction.must_finish || can_keep(need.kept)) && can_allocate(need);
-  if (!fits) ++transaction.refusals;
-  return fits;
+  if (fits) return true;
+  ++transaction.refusals;
+  parts_.storage.memory_incidents().report(
+      MemoryAction::refused, parts_.caller, parts_.command.full_name,
+      fmt::format("the command needs {} bytes", std::max(need.kept, peak_of(need))));
+  return false;
 }
 
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
@@ -112,13 +99,13 @@ bool CommandMemory::can_allocate(const MemoryNeed& need) {
         peak_of_text(parts_.runtime, parts_.storage, text->bytes() + need.logged);
     static_cast<void>(fits(with_text));
   }
-  if (!fits(need)) return false;
-  release_free_pages_for(parts_.runtime, need.allocated);
+  if (!fits(need) && !parts_.storage.budget().take(peak_of(need))) return false;
+  parts_.storage.budget().release_free_pages_for(need.allocated);
   return true;
 }
 
 bool CommandMemory::has_room(uint64_t bytes) const {
-  return bytes <= available_memory(parts_.runtime, parts_.storage);
+  return bytes <= parts_.storage.budget().available();
 }
 
 // This leaves out the command's own working memory, and includes the sequencer's workspace.
@@ -128,8 +115,8 @@ uint64_t CommandMemory::stored_bytes() const {
 }
 
 bool CommandMemory::can_keep(uint64_t bytes) {
-  const uint64_t limit = parts_.runtime.values().maxmemory;
-  if (bytes <= kOrdinaryCommandBytes || limit == 0 || stored_bytes() + bytes <= limit) return true;
+  const uint64_t limit = parts_.storage.budget().data_limit();
+  if (bytes <= kOrdinaryCommandBytes || stored_bytes() + bytes <= limit) return true;
   const auto rule = parts_.storage.memory_limit().eviction_rule();
   if (rule && keepable_bytes_ == 0) {
     keepable_bytes_ = net_growth(limit + evictable_bytes(*rule), stored_bytes());
@@ -184,13 +171,13 @@ void CommandMemory::evict_for_text(uint64_t bytes, bool is_borrowed,
   for (const uint64_t margin : {bytes * (is_borrowed ? 3 : 4) / 2, bytes / 2}) {
     if (evict_for({.allocated = peak + margin}, named, Purpose::text)) break;
   }
-  release_free_pages_for(parts_.runtime, peak);
+  parts_.storage.budget().release_free_pages_for(peak);
 }
 
 // --- replies -------------------------------------------------------------------------------------
 
 // A reply leaves room for one copy of what it holds so far. A reply to another node is copied more
-// often, but the reserve of heap_limit_of() covers that for a value of an ordinary size.
+// often, but the space above the ceiling covers that for a value of an ordinary size.
 uint64_t CommandMemory::peak_of_reply(uint64_t more_bytes) const {
   constexpr uint64_t kForwardedCopies = 3;
   const uint64_t written = parts_.reply.out().size();
@@ -276,14 +263,9 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
   constexpr size_t kEvictionsPerBatch = 256;
   Runtime& runtime = parts_.runtime;
   Storage& storage = parts_.storage;
-  const auto shortage = [&] {
-    return net_growth(storage.used_memory() + peak_of(need), heap_limit_of(runtime));
-  };
-  Breath breath(&runtime.breather());
+  const auto shortage = [&] { return storage.budget().shortage(peak_of(need)); };
   // Deleted values that wait to be freed cost no key.
-  while (shortage() > 0 && storage.store().free_some(kElementsPerStep) > 0) {
-    breath.work(kElementsPerStep);
-  }
+  storage.budget().free_garbage_for(peak_of(need));
   auto rule = storage.memory_limit().eviction_rule();
   const bool is_for_text = purpose == Purpose::text;
   if (!rule || !(is_for_text ? may_evict_now() : may_evict(need))) return shortage() == 0;
@@ -305,6 +287,7 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
   if (spans_partitions) evictable -= evictable / 4;  // this primary's hottest keys
   if (shortage() > std::min(evictable, net_growth(stored_bytes(), spared))) return false;
 
+  Breath breath(&runtime.breather());
   store::Evictor evictor;
   while (shortage() > 0) {
     const size_t freed = storage.store().free_some(kElementsPerStep);

@@ -27,13 +27,6 @@ struct Transaction;
 [[nodiscard]] std::set<std::string_view> keys_named_by(const command::Command& command,
                                                        std::span<const std::string_view> arguments);
 
-// Returns the bytes that the node can still allocate within `memory-limit`.
-[[nodiscard]] uint64_t available_memory(Runtime& runtime, const Storage& storage);
-
-// Called before a large allocation. Pages that were freed in the last seconds would otherwise stay
-// resident beside the new ones.
-void release_free_pages_for(Runtime& runtime, uint64_t bytes);
-
 // Returns the part of the free memory that one growing buffer may take, such as an undo log.
 [[nodiscard]] uint64_t working_memory_share(Runtime& runtime, Storage& storage);
 

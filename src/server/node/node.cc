@@ -138,6 +138,12 @@ void Node::release_replies() {
   if (shared_data() != nullptr) shared_data_->replication().log_advanced();
 }
 
+std::string_view Node::user_name(const Caller& caller) {
+  const Session* const session = caller.session();
+  const access::User* const user = session != nullptr ? session->user : caller.bound_by;
+  return user == nullptr ? std::string_view() : user->name();
+}
+
 uint64_t Node::script_memory() {
   const script::Engine* const engine = exec_.scripts().engine_if_any();
   const script::Libraries* const libraries = exec_.functions().libraries_if_any();
@@ -243,12 +249,12 @@ void Node::settings_changed() {
   exec_.rights().settings_changed();
   replicaof_->update_gate();
   if (shared_data_ != nullptr) {
-    const MemoryBudget& budget = storage_.budget();
-    shared_data_->replication().set_memory_limits({.backlog = budget.backlog,
-                                                   .peer_buffer = budget.peer_buffer,
-                                                   .tombstones = budget.tombstones,
-                                                   .staging = budget.staging});
-    shared_data_->backpressure().set_memory_limit(budget.requests);
+    const BufferLimits& limits = storage_.limits();
+    shared_data_->replication().set_memory_limits({.backlog = limits.backlog,
+                                                   .peer_buffer = limits.peer_buffer,
+                                                   .tombstones = limits.tombstones,
+                                                   .staging = limits.staging});
+    shared_data_->backpressure().set_memory_limit(limits.requests);
     shared_data_->replication().set_transaction_limit(now.transaction_size_limit);
     shared_data_->replication().set_timeouts(member::Timeouts::from_ms(now.request_timeout_ms));
     shared_data_->replication().set_anti_entropy_interval(

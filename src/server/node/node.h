@@ -85,6 +85,7 @@ class Node final : public TurnHandler,
   [[nodiscard]] store::Writer::Listeners listeners() override { return exec_.listeners(); }
 
   [[nodiscard]] uint64_t script_memory() override;
+  [[nodiscard]] std::string_view user_name(const Caller& caller) override;
 
   // --- SessionOwner -----------------------------------------------------------------------------
   void before_accept() override;

@@ -16,6 +16,7 @@ void Node::prepare(persistence::Recovery::Options& recovery) {
 }
 
 void Node::data_is_ready() {
+  storage_.budget().accept_present_data();
   runtime_.refresh_time();
   runtime_.enter(DataPhase::ready);
   disk_backlog_->on_recovered();

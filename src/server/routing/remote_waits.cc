@@ -13,7 +13,7 @@
 #include "server/routing/shared_data.h"
 #include "server/routing/slot_checks.h"
 #include "server/runtime/runtime.h"
-#include "server/settings/memory_budget.h"
+#include "server/settings/buffer_limits.h"
 
 namespace quoris::server {
 

@@ -145,8 +145,8 @@ uint64_t SharedData::room() const {
   // almost used up, the replica has to stop, and resync later. Like AppendLog::room(), this leaves
   // out one large batch, which exceeds the budget on a healthy disk too.
   if (storage_.durability().is_log_over_budget() &&
-      persistence::AppendLog::Options().buffer_bytes_max > log->room() + storage_.budget().log &&
-      storage_.used_memory() + storage_.budget().headroom / 4 > runtime_.values().memory_limit) {
+      persistence::AppendLog::Options().buffer_bytes_max > log->room() + storage_.limits().log &&
+      storage_.used_memory() + storage_.limits().headroom / 4 > runtime_.values().memory_limit) {
     return 0;
   }
   const bool is_wanted = runtime_.values().appendonly && log != nullptr;

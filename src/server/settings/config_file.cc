@@ -9,7 +9,7 @@
 #include "base/join_strings.h"
 #include "base/text.h"
 #include "base/text_file.h"
-#include "server/settings/memory_budget.h"
+#include "server/settings/buffer_limits.h"
 
 namespace quoris::server {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/join_strings.h"
 #include "base/text.h"
-#include "server/settings/memory_budget.h"
+#include "server/settings/buffer_limits.h"
 #include "server/settings/plausibility.h"
 #include "server/settings/redis_names.h"
 #include "store/partition_layout.h"

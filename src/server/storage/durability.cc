@@ -308,8 +308,8 @@ persistence::LogPosition Durability::renew_log() {
 void Durability::limit_log() {
   if (!log_) return;
   const uint64_t unsynced_max = space_->unsynced_bytes_max();
-  log_->set_memory_budget(std::min(storage_.budget().log_sync, unsynced_max / 2),
-                          std::min(storage_.budget().log, unsynced_max));
+  log_->set_memory_budget(std::min(storage_.limits().log_sync, unsynced_max / 2),
+                          std::min(storage_.limits().log, unsynced_max));
   log_->set_segment_bytes(std::min(AppendLog::Options().segment_bytes, unsynced_max / 2));
 }
 

@@ -88,18 +88,19 @@ void Indexing::note_deferred(size_t steps) {
 int64_t Indexing::spare_memory() {
   const SettingValues& values = runtime_.values();
   const uint64_t counted = storage_.counted_memory();
-  const uint64_t maxmemory =
-      runtime_.gate().has(GateReason::following) ? storage_.budget().standby : values.maxmemory;
+  const uint64_t maxmemory = runtime_.gate().has(GateReason::following)
+                                 ? storage_.budget().data_limit_with_margin()
+                                 : values.maxmemory;
   if (maxmemory == 0) return room_below(values.memory_limit - values.memory_limit / 8, counted);
   const MemoryLimit& limit = storage_.memory_limit();
   if (limit.eviction_rule() && !limit.refuses_writes()) return room_below(maxmemory, 0);
-  const uint64_t margin = is_starting_ ? storage_.budget().headroom / 2 : 0;
+  const uint64_t margin = is_starting_ ? storage_.limits().headroom / 2 : 0;
   return room_below(maxmemory + std::max(margin, maxmemory / 16), counted);
 }
 
 size_t Indexing::query_memory_max(size_t used) {
   const int64_t room = room_below(runtime_.values().memory_limit, storage_.used_memory());
-  return std::min<size_t>(storage_.budget().cursors,
+  return std::min<size_t>(storage_.limits().cursors,
                           used + static_cast<size_t>(std::max<int64_t>(room, 0)) / 2);
 }
 

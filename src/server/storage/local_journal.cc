@@ -134,7 +134,7 @@ void LocalJournal::append_bytes(std::string_view bytes, bool outlives_batch) {
 }
 
 JournalTrimming::Limits LocalJournal::limits() const {
-  return {.backlog = storage_.budget().backlog, .lag = storage_.budget().journal_lag};
+  return {.backlog = storage_.limits().backlog, .lag = storage_.limits().journal_lag};
 }
 
 void LocalJournal::trim() { erase_before(trimming_.keep_from(status().end, limits())); }

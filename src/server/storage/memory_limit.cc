@@ -92,7 +92,10 @@ bool MemoryLimit::refuses_writes() const {
   return storage_.over_memory_limit() && (was_stuck_ || !eviction_rule());
 }
 
-std::optional<store::EvictionRule> MemoryLimit::eviction_rule() const { return rule_of(runtime_); }
+std::optional<store::EvictionRule> MemoryLimit::eviction_rule() const {
+  // The data limit that stands in for `maxmemory` never costs a key.
+  return runtime_.values().maxmemory == 0 ? std::nullopt : rule_of(runtime_);
+}
 
 MemoryLimit::Outcome MemoryLimit::evict() {
   const uint64_t limit_us = time_limit_us(runtime_.values().maxmemory_eviction_tenacity);
@@ -113,7 +116,7 @@ MemoryLimit::Outcome MemoryLimit::free_some() {
   // What is gone already comes first: it frees memory and costs nobody a key.
   if (storage_.store().free_some(kFreeStep) > 0) return Outcome::running;
   member::RemoteEviction* const others = remote_eviction();
-  auto rule = rule_of(runtime_);
+  auto rule = eviction_rule();
   const auto sampler = [this, &rule](const std::function<bool(DbIndex)>& includes,
                                      uint64_t wanted) {
     if (!rule) return std::vector<store::ColdBytes>();
@@ -224,7 +227,7 @@ void MemoryLimit::go_on_later() {
 void MemoryLimit::settings_changed() {
   evictor_.reset();
   copies_evictor_.reset();
-  if (storage_.resident_memory().reserve() > storage_.budget().reserve) {
+  if (storage_.resident_memory().reserve() > storage_.limits().reserve) {
     storage_.resident_memory().release_reserve();
   }
   // A limit below what is used is met without waiting for somebody's next command.

@@ -11,7 +11,7 @@
 namespace quoris::server {
 
 bool ResidentMemory::keeps_reserve() const {
-  return storage_.budget().reserve > 0 && !storage_.is_loading() &&
+  return storage_.limits().reserve > 0 && !storage_.is_loading() &&
          !runtime_.upstream().is_active();
 }
 
@@ -28,13 +28,13 @@ void ResidentMemory::note_peak() {
   const uint64_t peak = buffers + std::min(counted - base, buffers);
   if (peak <= peak_) return;
   peak_ = peak;
-  if (peak > storage_.budget().buffers) update_reserve();
+  if (peak > storage_.limits().buffers) update_reserve();
 }
 
 void ResidentMemory::update_reserve() {
-  const MemoryBudget& budget = storage_.budget();
-  const uint64_t observed = std::max({peak_, earlier_peak_, budget.buffers}) - budget.buffers;
-  reserve_ = std::min(std::max(observed, initial_reserve(runtime_.values())), budget.reserve);
+  const BufferLimits& limits = storage_.limits();
+  const uint64_t observed = std::max({peak_, earlier_peak_, limits.buffers}) - limits.buffers;
+  reserve_ = std::min(std::max(observed, initial_reserve(runtime_.values())), limits.reserve);
   const auto rule = storage_.memory_limit().eviction_rule();
   if (!rule || !rule->expiring_only || reserve_ == 0) return;
   // Keys with a TTL keep two thirds of the room that the others leave. Otherwise a new session or
@@ -49,7 +49,7 @@ void ResidentMemory::update_reserve() {
 
 void ResidentMemory::end_turn() {
   note_peak();
-  check_after(2 * storage_.budget().free_pages);
+  check_after(2 * storage_.limits().free_pages);
 }
 
 void ResidentMemory::tick() {
@@ -58,6 +58,7 @@ void ResidentMemory::tick() {
   const uint64_t period = runtime_.env().clock.monotonic_ns() / kPeriodNs;
   if (std::exchange(period_, period) != period) earlier_peak_ = std::exchange(peak_, 0);
   if (keeps_reserve()) update_reserve();
+  storage_.budget().update();
   check_after(kMiB / 4);
 }
 
@@ -68,9 +69,10 @@ void ResidentMemory::check_after(uint64_t turnover) {
     return;
   checked_turnover_ = now;
   const AllocatorStats stats = host.allocator_stats();
-  const MemoryBudget& budget = storage_.budget();
-  if (stats.resident + budget.headroom < budget.resident) return;
-  if (stats.free_pages > budget.free_pages) host.purge_allocator();
+  storage_.budget().note_allocator(stats);
+  const BufferLimits& limits = storage_.limits();
+  if (stats.resident + limits.headroom < limits.resident) return;
+  if (stats.free_pages > limits.free_pages) host.purge_allocator();
   if (runtime_.gate().allows(GateAction::maintain)) storage_.defragmentation().begin_if_due(stats);
 }
 

@@ -1,5 +1,6 @@
 #include "server/storage/storage.h"
 
+#include "base/memory_guard.h"
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -130,7 +131,8 @@ void Storage::join_cluster() {
 }
 
 void Storage::settings_changed() {
-  budget_ = memory_budget(runtime_.values());
+  limits_ = buffer_limits(runtime_.values());
+  budget_.update();
   const SettingValues& now = runtime_.values();
   store::AccessPolicy& access = store_.access();
   access.mode = is_lfu(now.maxmemory_policy) ? store::AccessMode::lfu : store::AccessMode::lru;
@@ -219,8 +221,19 @@ uint64_t Storage::counted_memory() const {
   }
   // In a cluster a buffer on one node would cost keys on all replicas. So this names what counts,
   // not what doesn't: no buffer can be overlooked, whoever adds it.
-  const uint64_t keys = store_.memory() - hidden;
-  return std::min(without_log, startup_memory_ + keys + owner_.script_memory());
+  return std::min(without_log, data_memory());
+}
+
+uint64_t Storage::data_memory() const {
+  return startup_memory_ + store_.memory() - hidden_memory() + owner_.script_memory();
+}
+
+uint64_t Storage::measure_excess() const {
+  uint64_t limit = runtime_.gate().has(GateReason::following) ? budget_.data_limit_with_margin()
+                                                              : budget_.data_limit();
+  limit -= std::min(limit / 2, resident_memory_.reserve());
+  if (used_memory() <= limit) return 0;
+  return net_growth(runtime_.values().maxmemory == 0 ? data_memory() : counted_memory(), limit);
 }
 
 uint64_t Storage::uncounted_memory() const {

@@ -8,10 +8,12 @@
 
 #include "command/data_context.h"
 #include "server/runtime/runtime.h"
-#include "server/settings/memory_budget.h"
+#include "server/settings/buffer_limits.h"
 #include "server/storage/defragmentation.h"
 #include "server/storage/durability.h"
 #include "server/storage/key_expiry.h"
+#include "server/storage/memory_budget.h"
+#include "server/storage/memory_incidents.h"
 #include "server/storage/memory_limit.h"
 #include "server/storage/resident_memory.h"
 #include "store/store.h"
@@ -41,6 +43,9 @@ class StorageOwner {
 
   // Bytes that scripts and functions take.
   [[nodiscard]] virtual uint64_t script_memory() = 0;
+
+  // Returns the name of the caller's ACL user, or an empty string if this node doesn't know it.
+  [[nodiscard]] virtual std::string_view user_name(const Caller& caller) = 0;
 };
 
 class Storage {
@@ -121,7 +126,13 @@ class Storage {
   }
 
   // --- memory -----------------------------------------------------------------------------------
+  [[nodiscard]] const BufferLimits& limits() const { return limits_; }
+
+  [[nodiscard]] MemoryBudget& budget() { return budget_; }
+
   [[nodiscard]] const MemoryBudget& budget() const { return budget_; }
+
+  [[nodiscard]] MemoryIncidents& memory_incidents() { return memory_incidents_; }
 
   [[nodiscard]] ResidentMemory& resident_memory() { return resident_memory_; }
 
@@ -138,16 +149,14 @@ class Storage {
   // The rest, which is compared with `maxmemory`.
   [[nodiscard]] uint64_t counted_memory() const;
 
+  // The memory of an empty node, and that of keys, indexes and scripts.
+  [[nodiscard]] uint64_t data_memory() const;
+
   [[nodiscard]] bool over_memory_limit() const { return memory_excess() > 0; }
 
-  // Bytes above `maxmemory`, less its reserve. A standby has a higher limit.
+  // Bytes above the data limit, less its reserve. A standby has a higher limit.
   [[nodiscard]] uint64_t memory_excess() const {
-    const uint64_t maxmemory =
-        runtime_.gate().has(GateReason::following) ? budget_.standby : runtime_.values().maxmemory;
-    if (maxmemory == 0) return 0;
-    const uint64_t limit = maxmemory - std::min(maxmemory / 2, resident_memory_.reserve());
-    if (used_memory() <= limit) return 0;
-    return std::max(counted_memory(), limit) - limit;
+    return store_.memory() < budget_.unchecked_store_bytes() ? 0 : measure_excess();
   }
 
   // Bytes in use when the node was ready, without data: used_memory_startup.
@@ -162,9 +171,13 @@ class Storage {
   bool active_expire = true;
 
  private:
+  [[nodiscard]] uint64_t measure_excess() const;
+
   Runtime& runtime_;
   StorageOwner& owner_;
-  MemoryBudget budget_ = memory_budget(runtime_.values());
+  BufferLimits limits_ = buffer_limits(runtime_.values());
+  MemoryBudget budget_{runtime_, *this};
+  MemoryIncidents memory_incidents_{runtime_, owner_};
   ResidentMemory resident_memory_{runtime_, *this};
   store::Store store_;
   std::unique_ptr<Indexing> indexing_;

@@ -16,7 +16,7 @@ namespace {
 
 std::vector<MemoryPart> memory_parts(Modules& node, const MemoryFigures& figures,
                                      const member::MemoryUse& use) {
-  const MemoryBudget& budget = node.storage.budget();
+  const BufferLimits& limits = node.storage.limits();
   const member::Member* const cluster = node.runtime.cluster();
   const size_t members = cluster == nullptr ? 0 : cluster->map().members.size();
   const size_t peers = std::max<size_t>(members, 1) - 1;
@@ -25,20 +25,20 @@ std::vector<MemoryPart> memory_parts(Modules& node, const MemoryFigures& figures
   const store::Store& store = node.storage.store();
   const uint64_t journal =
       store.has_needed(store::DataFormat::journal) ? node.storage.hidden_memory() : 0;
-  const uint64_t spools = raw(store.partitions()) > 1 ? budget.spools : 0;
-  return {{"backlog", use.backlog, budget.backlog},
-          {"journal", journal, budget.backlog + budget.journal_lag + spools},
-          {"peer_buffers", use.peer_buffers, budget.peer_buffer * peers},
+  const uint64_t spools = raw(store.partitions()) > 1 ? limits.spools : 0;
+  return {{"backlog", use.backlog, limits.backlog},
+          {"journal", journal, limits.backlog + limits.journal_lag + spools},
+          {"peer_buffers", use.peer_buffers, limits.peer_buffer * peers},
           {"results", use.results, use.results_limit},
-          {"tombstones", use.tombstones, budget.tombstones},
-          {"staging", use.staging, budget.staging},
-          {"exports", node.exec.exports().memory(), budget.exports},
+          {"tombstones", use.tombstones, limits.tombstones},
+          {"staging", use.staging, limits.staging},
+          {"exports", node.exec.exports().memory(), limits.exports},
           {"waits", waits, wait_registrations_limit(node.runtime.values())},
-          {"log", figures.log, budget.log},
-          {"reserve", node.storage.resident_memory().reserve(), budget.reserve},
+          {"log", figures.log, limits.log},
+          {"reserve", node.storage.resident_memory().reserve(), limits.reserve},
           {"fragmentation", figures.allocator.fragmentation(),
            node.runtime.values().active_defrag_ignore_bytes},
-          {"free_pages", figures.allocator.free_pages, budget.free_pages}};
+          {"free_pages", figures.allocator.free_pages, limits.free_pages}};
 }
 
 }  // namespace

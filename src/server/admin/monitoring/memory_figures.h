@@ -21,7 +21,7 @@ struct DatabaseMemory {
   uint64_t table = 0;  // the dictionary without its entries
 };
 
-// One part of the memory budget (server/settings/memory_budget.h).
+// One part of the memory budget (server/settings/buffer_limits.h).
 struct MemoryPart {
   std::string_view name;
   uint64_t used = 0;

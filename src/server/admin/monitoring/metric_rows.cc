@@ -44,6 +44,16 @@ void write_memory_parts(const Scrape& scrape, MetricWriter& out) {
   }
 }
 
+void write_memory_incidents(const Scrape& scrape, MetricWriter& out) {
+  for (const auto& [labels, count] : scrape.node.storage.memory_incidents().counts()) {
+    out.add({{"action", labels.action},
+             {"client", labels.client},
+             {"user", labels.user},
+             {"command", labels.command}},
+            as_number(count));
+  }
+}
+
 void write_node(const Scrape& scrape, MetricWriter& out) {
   out.add({{"node", shown_name(scrape.node)}, {"version", kQuorisVersion}}, 1);
 }
@@ -372,6 +382,14 @@ constexpr auto kNodeMetrics = std::to_array<Metric>({
      .help = "Memory that the whole process may use (memory-limit).",
      .value =
          [](const Scrape& scrape) { return as_number(scrape.node.runtime.values().memory_limit); }},
+    {.name = "quoris_memory_available_bytes",
+     .help = "Memory that requests can still take before clients are refused or disconnected.",
+     .value =
+         [](const Scrape& scrape) { return as_number(scrape.node.storage.budget().available()); }},
+    {.name = "quoris_memory_incidents_total",
+     .kind = MetricKind::counter,
+     .help = "Requests refused and clients disconnected to stay within memory-limit.",
+     .write = &write_memory_incidents},
     {.name = "quoris_memory_budget_used_bytes",
      .help = "Memory outside the keys, by part of the memory budget.",
      .write = &write_memory_parts<&MemoryPart::used>},

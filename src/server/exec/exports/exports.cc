@@ -194,7 +194,7 @@ bool Exports::before_discard(DbIndex db, const store::HashedKey& key, store::Ent
 
 // --- memory -------------------------------------------------------------------------------------
 
-size_t Exports::memory_limit() const { return storage_.budget().exports; }
+size_t Exports::memory_limit() const { return storage_.limits().exports; }
 
 size_t Exports::memory() const {
   size_t bytes = 0;

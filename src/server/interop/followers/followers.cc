@@ -57,7 +57,7 @@ void Followers::forget(const Session& session) {
 
 void Followers::tick() {
   for (auto& [id, follower] : followers_) {
-    follower.tick(storage_.budget().journal_lag / followers_.size());
+    follower.tick(storage_.limits().journal_lag / followers_.size());
   }
   copies_.tick();
   reports_.publish(own());

@@ -56,7 +56,7 @@ std::shared_ptr<FullCopy> FullCopies::acquire(SessionId client, std::string_view
       .snapshot = {.client = client, .cut = make_copy_cut(), .dialect = dialect},
       .directory = directory != nullptr ? directory->path() : runtime.values().data_dir,
       .tail_factor = tail_factor_,
-      .read_bytes_max = parts_.storage.budget().journal_lag,
+      .read_bytes_max = parts_.storage.limits().journal_lag,
       .on_progress = on_progress_,
       .find_missing_data = [this] { return parts_.replicaof.status().missing_data; }};
   return copies_.emplace_back(

@@ -201,7 +201,7 @@ void DiskBacklog::copy_from(const std::string& id, uint64_t offset) {
   journal_.await({.action = JournalRequest::Action::read,
                   .id = id,
                   .offset = offset,
-                  .bytes_max = std::max(kBacklogCopyBytesMin, storage_.budget().journal_lag / 2),
+                  .bytes_max = std::max(kBacklogCopyBytesMin, storage_.limits().journal_lag / 2),
                   .floor = has_failed_ ? std::nullopt : std::optional(offset)},
                  [this, self = self_.ref(), offset, continues](JournalAnswer&& answer) {
                    if (self.get() == nullptr) return;

@@ -115,7 +115,7 @@ void InnerClient::flush() {
   if (unsent_.capacity() > kUnsentKeptBytesMax) {
     const size_t bytes = unsent_.size();
     std::string().swap(unsent_);
-    release_free_pages_for(runtime_, bytes);
+    connections_.storage().budget().release_free_pages_for(bytes);
   }
   unsent_.clear();
   sent_ = 0;

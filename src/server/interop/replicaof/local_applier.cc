@@ -102,7 +102,7 @@ void LocalApplier::run_group(Session& session) {
   }
   const uint64_t bytes = offset - applied_;
   commit(offset, database);
-  if (bytes > kLargePieceBytes) release_free_pages_for(parts_.runtime, outbox.open_bytes());
+  if (bytes > kLargePieceBytes) parts_.storage.budget().release_free_pages_for(outbox.open_bytes());
   outbox.end();
   replies_.clear();
   reader_.drop(taken);
@@ -144,7 +144,7 @@ void LocalApplier::skip_if_too_large(JournalRequest& append) const {
   Storage& storage = parts_.storage;
   const store::JournalStatus& now = storage.journal().status();
   const uint64_t encoded = storage.outbox().open_bytes() + append.bytes.size();
-  if (encoded <= available_memory(parts_.runtime, storage)) return;
+  if (encoded <= storage.budget().available()) return;
   if (!now.header.is_following || now.header.id != append.id || now.end != append.offset) return;
   parts_.runtime.log().write(LogLevel::warning,
                              "a large write of the source was applied, but could not be journalled "

@@ -158,7 +158,7 @@ uint64_t SourceLink::memory_shortage() const {
   const StreamFramer::Incomplete write = framer_.incomplete();
   if (write.bytes <= unchecked_write_bytes(runtime_.values())) return 0;
   return net_growth(write.bytes * copies_of(write, runtime_.cluster() != nullptr),
-                    available_memory(runtime_, storage_) + write.memory);
+                    storage_.budget().available() + write.memory);
 }
 
 bool SourceLink::wants_more() const {
@@ -439,8 +439,8 @@ void SourceLink::take_stream(std::string_view bytes) {
   StreamPiece piece = framer_.take();
   has_frequent_pings_ = has_frequent_pings_ || piece.time_ms != 0;
   if (piece.bytes.size() > kLargePieceBytes) {
-    release_free_pages_for(runtime_,
-                           piece.bytes.size() * copies_of({}, runtime_.cluster() != nullptr));
+    storage_.budget().release_free_pages_for(piece.bytes.size() *
+                                             copies_of({}, runtime_.cluster() != nullptr));
   }
   if (!piece.bytes.empty()) taker_.take_piece(std::move(piece));
   if (!added) fail(added.error().message);

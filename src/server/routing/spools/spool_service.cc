@@ -48,7 +48,7 @@ void SpoolService::run() {
   if (now < sweep_due_us_) return;
   sweep_due_us_ = now + kSpoolSweepUs;
   std::erase_if(begun_, [now](const Begun& one) { return now > one.until_us; });
-  const bool is_pressed = journal.spools().bytes() > own_share(storage_.budget().spools) / 2;
+  const bool is_pressed = journal.spools().bytes() > own_share(storage_.limits().spools) / 2;
   if (now >= thorough_due_us_ || is_pressed) {
     thorough_due_us_ = now + kSpoolThoroughSweepUs;
     sweep(true);
@@ -76,9 +76,9 @@ size_t SpoolService::own_share(uint64_t bytes) const {
 // A failover stalls the merge for seconds. Meanwhile the spools may exceed their budget, until the
 // node's hidden data takes as much memory as remains free.
 size_t SpoolService::limit() const {
-  const size_t usual = own_share(storage_.budget().spools);
+  const size_t usual = own_share(storage_.limits().spools);
   if (runtime_.values().memory_limit == 0 || usual > SIZE_MAX / kSpoolOverdraft) return usual;
-  const uint64_t spare = net_growth(available_memory(runtime_, storage_), storage_.hidden_memory());
+  const uint64_t spare = net_growth(storage_.budget().available(), storage_.hidden_memory());
   return std::clamp(storage_.journal().spools().bytes() + own_share(spare / 2), usual,
                     usual * kSpoolOverdraft);
 }

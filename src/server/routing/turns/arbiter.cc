@@ -12,7 +12,7 @@
 #include "server/exec/sequenced_run.h"
 #include "server/routing/shared_data.h"
 #include "server/runtime/runtime.h"
-#include "server/settings/memory_budget.h"
+#include "server/settings/buffer_limits.h"
 
 namespace quoris::server {
 namespace {

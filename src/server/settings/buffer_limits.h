@@ -1,9 +1,9 @@
-// The memory budget: the limits of everything that a node keeps besides its keys.
+// The limits of the buffers and flow-control windows that a node keeps besides its keys.
 //
 // Each limit is a share of the *headroom*, which is a third of `maxmemory`, or the space between
 // `maxmemory` and `memory-limit` if that is less. Without `maxmemory` it is a quarter of
 // `memory-limit`. The shares leave about half of the headroom to the program's code and to large
-// values in transit. Pure. docs/operations.md, "Memory".
+// values in transit. Pure. docs/internals/memory.md.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 namespace quoris::server {
 
 // All in bytes.
-struct MemoryBudget {
+struct BufferLimits {
   uint64_t resident = 0;  // the resident size that the process should stay below
   uint64_t headroom = 0;
   uint64_t backlog = 0;      // repl-backlog-size
@@ -32,10 +32,9 @@ struct MemoryBudget {
   uint64_t free_pages = 0;  // what the allocator may keep for reuse when memory is short
   uint64_t buffers = 0;     // what fits beside `maxmemory`, the code and the allocator's overhead
   uint64_t reserve = 0;     // the part of `maxmemory` that may be kept free for buffers beyond that
-  uint64_t standby = 0;     // replaces `maxmemory` while the site follows a source; 0: no limit
 };
 
-[[nodiscard]] MemoryBudget memory_budget(const SettingValues& values);
+[[nodiscard]] BufferLimits buffer_limits(const SettingValues& values);
 
 // Returns the reserve that a full node needs before its first large value, which may have a
 // twentieth of `memory-limit`. It is 0 from a limit of 640 MB on.
@@ -44,7 +43,7 @@ struct MemoryBudget {
 // Returns the memory for a primary's table of the keys that blocked clients wait for.
 [[nodiscard]] uint64_t wait_registrations_limit(const SettingValues& values);
 
-// Sets the settings whose defaults follow the budget, except those for which `is_explicit` is true.
+// Sets the settings whose defaults follow these limits, unless `is_explicit` is true.
 void derive_memory_defaults(SettingValues& values,
                             const std::function<bool(std::string_view name)>& is_explicit);
 

@@ -1,4 +1,4 @@
-#include "server/settings/memory_budget.h"
+#include "server/settings/buffer_limits.h"
 
 #include <algorithm>
 
@@ -28,20 +28,9 @@ bool may_keep_reserve(const SettingValues& values) {
          spare_memory(values) < values.maxmemory;
 }
 
-// A full source evicts after the write that needs the room, so its standby must take more.
-uint64_t standby_limit(const SettingValues& values) {
-  const uint64_t limit = values.memory_limit;
-  const uint64_t maxmemory = std::min(values.maxmemory, kHeadroomMax);
-  if (maxmemory == 0) return limit - limit / 8;
-  const uint64_t room = limit == 0 ? kHeadroomMax : limit - std::min(limit, maxmemory);
-  // With less room than this, the source exceeds `memory-limit` too, so the limit is not enforced.
-  const uint64_t excess = std::max(room / 2, limit / 32);
-  return maxmemory + std::min({headroom_of(values) / 2, excess, maxmemory});
-}
-
 }  // namespace
 
-MemoryBudget memory_budget(const SettingValues& values) {
+BufferLimits buffer_limits(const SettingValues& values) {
   const uint64_t headroom = headroom_of(values);
   const auto share = [headroom](uint64_t one_in, uint64_t mib_max) {
     return std::min(headroom / one_in, mib_max * kMiB);
@@ -67,8 +56,7 @@ MemoryBudget memory_budget(const SettingValues& values) {
           .log = spare_memory(values) / 8,
           .free_pages = share(32, 16),
           .buffers = spare_memory(values) * 2 / 5,
-          .reserve = may_keep_reserve(values) ? values.maxmemory / 6 : 0,
-          .standby = standby_limit(values)};
+          .reserve = may_keep_reserve(values) ? values.maxmemory / 6 : 0};
 }
 
 // A `maxmemory` above the recommended three quarters is the operator's choice, and adds nothing.

@@ -1,0 +1,48 @@
+#include "server/settings/heap_limits.h"
+
+#include <algorithm>
+
+#include "base/memory_guard.h"
+#include "base/units.h"
+#include "server/settings/buffer_limits.h"
+
+namespace quoris::server {
+namespace {
+
+// With its libraries, the resident code takes 12 MiB on Debian 12, and 14 MiB on Debian 13.
+constexpr uint64_t kCodeAndStackBytes = 16 * kMiB;
+// A `memory-limit` that lacks its unit must leave enough to log in and correct it.
+constexpr uint64_t kCeilingMin = 12 * kMiB;
+constexpr uint64_t kWorkingMemoryMax = 256 * kMiB;
+
+}  // namespace
+
+HeapLimits heap_limits(const SettingValues& values, const HeapState& state) {
+  const uint64_t limit = values.memory_limit == 0 ? kNoHeapLimit : values.memory_limit;
+  const uint64_t maxmemory = std::min(values.maxmemory, kNoHeapLimit);
+  const uint64_t usual_overhead = limit / 32;
+  const uint64_t heap =
+      std::clamp(net_growth(limit, kCodeAndStackBytes + usual_overhead), kCeilingMin, kNoHeapLimit);
+  const uint64_t working = std::clamp(limit / 16, kMiB, kWorkingMemoryMax);
+
+  HeapLimits limits;
+  limits.ceiling = heap - std::min(net_growth(state.overhead, usual_overhead), heap / 2);
+  if (maxmemory == 0) {
+    // Deletes turn data into fragmentation. So that counts only once it has taken half of the
+    // working memory, and writes can follow deletes at once.
+    limits.data = std::min(heap - working, limits.ceiling - working / 2);
+    limits.data_with_margin = heap - working / 2;
+  } else {
+    limits.data = maxmemory;
+    // A full source evicts after the write that needs the memory, so its standby must take more.
+    const uint64_t margin = std::max(net_growth(limit, maxmemory) / 2, usual_overhead);
+    limits.data_with_margin =
+        maxmemory + std::min({buffer_limits(values).headroom / 2, margin, maxmemory});
+    limits.is_raised = maxmemory + working / 2 > heap;
+    limits.ceiling = std::max(limits.ceiling, maxmemory + working / (limits.is_raised ? 1 : 2));
+  }
+  limits.ceiling = std::max(limits.ceiling, state.accepted_data + working / 2);
+  return limits;
+}
+
+}  // namespace quoris::server

@@ -1,0 +1,28 @@
+// The limits of the heap and of the stored data that follow from `memory-limit` and `maxmemory`.
+// Pure. Used by: storage/memory_budget.h.
+#pragma once
+
+#include <cstdint>
+
+#include "server/settings/settings.h"
+
+namespace quoris::server {
+
+// Stands for no limit, and leaves room for sums.
+inline constexpr uint64_t kNoHeapLimit = uint64_t{1} << 60;
+
+struct HeapLimits {
+  uint64_t ceiling = kNoHeapLimit;
+  uint64_t data = kNoHeapLimit;
+  uint64_t data_with_margin = kNoHeapLimit;
+  bool is_raised = false;  // `maxmemory` is too high for the process to stay within `memory-limit`
+};
+
+struct HeapState {
+  uint64_t overhead = 0;       // the allocator's fragmentation and metadata
+  uint64_t accepted_data = 0;  // data that the ceiling must stay above
+};
+
+[[nodiscard]] HeapLimits heap_limits(const SettingValues& values, const HeapState& state = {});
+
+}  // namespace quoris::server

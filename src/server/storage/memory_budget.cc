@@ -1,0 +1,88 @@
+#include "server/storage/memory_budget.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/host.h"
+#include "base/memory_guard.h"
+#include "base/planted.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+void MemoryBudget::update() {
+  const SettingValues& values = runtime_.values();
+  if (accepted_data_ > 0) accepted_data_ = std::min(accepted_data_, storage_.data_memory());
+  limits_ = heap_limits(values, {.overhead = overhead_, .accepted_data = accepted_data_});
+  const uint64_t other_data = storage_.startup_memory() + storage_.owner().script_memory();
+  unchecked_store_bytes_ = values.maxmemory == 0 ? net_growth(limits_.data, other_data) : 0;
+}
+
+void MemoryBudget::accept_present_data() {
+  accepted_data_ = storage_.data_memory();
+  update();
+}
+
+void MemoryBudget::note_allocator(const AllocatorStats& stats) {
+  overhead_ = net_growth(stats.active + stats.metadata, storage_.used_memory());
+  update();
+}
+
+uint64_t MemoryBudget::available() const {
+  return net_growth(ceiling(), storage_.used_memory() + promised_);
+}
+
+uint64_t MemoryBudget::shortage(uint64_t bytes) const {
+  return net_growth(storage_.used_memory() + promised_ + std::min(bytes, kNoHeapLimit), ceiling());
+}
+
+bool MemoryBudget::take(uint64_t bytes, const MemoryAsker& asker) {
+  if (shortage(bytes) > 0 && !free_garbage_for(bytes) && !shed_for(bytes, asker)) return false;
+  release_free_pages_for(bytes);
+  return true;
+}
+
+bool MemoryBudget::free_garbage_for(uint64_t bytes) {
+  constexpr size_t kElementsPerStep = 1000;
+  Breath breath(&runtime_.breather());
+  while (shortage(bytes) > 0) {
+    if (storage_.store().free_some(kElementsPerStep) == 0) return false;
+    breath.work(kElementsPerStep);
+  }
+  return true;
+}
+
+bool MemoryBudget::shed_for(uint64_t bytes, const MemoryAsker& asker) {
+  if (is_shedding_ || QUORIS_PLANTED("memory: no holder is shed")) return false;
+  std::vector<MemoryHolder> holders;
+  for (MemoryHolders* kind : holders_) kind->list_holders(holders);
+  std::erase_if(holders, [&](const MemoryHolder& holder) {
+    return holder.bytes < kSmallHolderBytes || holder.priority > asker.priority ||
+           (holder.priority == asker.priority && net_growth(holder.bytes, asker.held) <= bytes);
+  });
+  std::ranges::stable_sort(holders, [](const MemoryHolder& left, const MemoryHolder& right) {
+    return std::tie(left.priority, right.bytes) < std::tie(right.priority, left.bytes);
+  });
+  uint64_t sheddable = 0;
+  for (const MemoryHolder& holder : holders) sheddable += holder.bytes;
+  const uint64_t wanted = sheddable >= shortage(bytes) ? bytes : 0;
+  is_shedding_ = true;
+  for (const MemoryHolder& holder : holders) {
+    if (shortage(wanted) == 0) break;
+    holder.shed();
+    release_free_pages_for(holder.bytes);
+  }
+  is_shedding_ = false;
+  return shortage(bytes) == 0;
+}
+
+void MemoryBudget::release_free_pages_for(uint64_t bytes) {
+  if (bytes > ceiling() / 16) runtime_.host().purge_allocator();
+}
+
+void MemoryBudget::add_holders(MemoryHolders& holders) { holders_.push_back(&holders); }
+
+void MemoryBudget::remove_holders(MemoryHolders& holders) { std::erase(holders_, &holders); }
+
+}  // namespace quoris::server

@@ -1,0 +1,39 @@
+#include "server/storage/memory_incidents.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "server/runtime/caller.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+
+void MemoryIncidents::report(MemoryAction action, const Caller& caller, std::string_view command,
+                             std::string_view reason) {
+  constexpr size_t kSeriesMax = 64;
+  constexpr size_t kNameBytesMax = 128;
+  const bool is_refusal = action == MemoryAction::refused;
+  const std::string_view address = caller.address();
+  const Labels labels{.client = std::string(address.substr(0, address.rfind(':'))),
+                      .user = std::string(owner_.user_name(caller).substr(0, kNameBytesMax)),
+                      .command = std::string(command),
+                      .action = is_refusal ? "refused" : "disconnected"};
+  if (counts_.size() >= kSeriesMax && !counts_.contains(labels)) {
+    counts_.erase(std::ranges::min_element(counts_, {}, &decltype(counts_)::value_type::second));
+  }
+  ++counts_[labels];
+  if (is_refusal &&
+      !refusal_limiter_.may_log(labels.client + ' ' + labels.user + ' ' + labels.command,
+                                runtime_.env().clock.monotonic_ns())) {
+    return;
+  }
+  runtime_.log().write(LogLevel::warning,
+                       "{} client addr={} name={} user={} cmd={} to stay within memory-limit: {}{}",
+                       labels.action, address,
+                       quote_for_display(caller.name().substr(0, kNameBytesMax)),
+                       quote_for_display(labels.user), command, reason,
+                       is_refusal ? " (logged at most once a minute)" : "");
+}
+
+}  // namespace quoris::server

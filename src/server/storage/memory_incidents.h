@@ -1,0 +1,48 @@
+// MemoryIncidents: logs and counts the clients that the memory budget has refused or disconnected.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "base/log_limiter.h"
+
+namespace quoris::server {
+
+class Caller;
+class Runtime;
+class StorageOwner;
+
+enum class MemoryAction : uint8_t { refused, disconnected };
+
+class MemoryIncidents {
+ public:
+  struct Labels {
+    std::string client;  // the host, without its port
+    std::string user;
+    std::string command;
+    std::string_view action;
+
+    friend auto operator<=>(const Labels&, const Labels&) = default;
+  };
+
+  MemoryIncidents(Runtime& runtime, StorageOwner& owner) : runtime_(runtime), owner_(owner) {}
+
+  // `command` is a name from the command table, or empty. `reason` is a clause for the log, such
+  // as "its unread replies take 5000 bytes".
+  void report(MemoryAction action, const Caller& caller, std::string_view command,
+              std::string_view reason);
+
+  // The number of entries is bounded: the rarest one gives way to a new one.
+  [[nodiscard]] const std::map<Labels, uint64_t>& counts() const { return counts_; }
+
+ private:
+  Runtime& runtime_;
+  StorageOwner& owner_;
+  std::map<Labels, uint64_t> counts_;
+  LogLimiter refusal_limiter_;
+};
+
+}  // namespace quoris::server
