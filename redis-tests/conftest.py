@@ -1,8 +1,9 @@
-"""Gives the tests their markers, and adds pytest's option --name."""
+"""Gives the tests their markers, adds pytest's option --name, and checks the servers' memory."""
 
 import pytest
 
-from runner.marks import marks_of, matches, name_of
+from runner.marks import ABOVE_MEMORY_LIMIT, marks_of, matches, name_of
+from support.harness import take_memory_excesses
 
 
 def pytest_addoption(parser):
@@ -21,3 +22,11 @@ def pytest_collection_modifyitems(config, items):
         if matches(name, wanted):
             selected.append(item)
     items[:] = selected
+
+
+@pytest.fixture(autouse=True)
+def servers_stay_within_memory_limit(request):
+    yield
+    excesses = take_memory_excesses()
+    if excesses and not matches(name_of(request.node.nodeid), ABOVE_MEMORY_LIMIT):
+        pytest.fail("a node has passed its memory-limit:\n" + "\n".join(excesses), pytrace=False)

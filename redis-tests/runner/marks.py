@@ -69,6 +69,7 @@ MARKS = {
         "test_chart_installed.*",
         "test_command_memory.CommandTable.*",
         "test_copy.*.test_a_backlog_*",
+        "test_greedy_clients.*.test_the_command_table",
         "test_search_cluster.Changes.test_scores_*",
         "test_copy.*.test_a_bitfield_that_*",
         "test_copy.*.test_a_failed_bitfield_at_*",
@@ -165,6 +166,12 @@ MARKS = {
         "test_random_connections.ThreeNodes.*",
     ),
 }
+
+# Any other test fails if a node of the release build passes the --memory-limit that it started with.
+ABOVE_MEMORY_LIMIT = (
+    # maxmemory leaves no room for the program.
+    "test_memory_limits.*.test_maxmemory_may_equal_*",
+)
 
 
 def name_of(node_id):

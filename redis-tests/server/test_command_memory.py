@@ -6,9 +6,10 @@ import re
 import resource
 import unittest
 
-from support.cluster import KNOWN_S, ClusterTest, key_at, text
+from support.cluster import KNOWN_S, ClusterTest, key_at
 from support.datasets.json_data import rdb_length, with_checksum
-from support.generators.command_forms import all_in, extreme_forms
+from support.generators.command_forms import extreme_forms
+from support.generators.command_samples import make_key, table_commands, usual
 from support.harness import QUORIS, Server, quoris_is_oracle, start_quoris
 from support.process_memory import peak_bytes
 
@@ -17,23 +18,6 @@ LIMIT = 84 * MIB
 REFUSED = rb"-OOM the command needs more memory|-ERR Insufficient memory"
 ABORTED = rb"^-EXECABORT .*: OOM the command needs more memory"
 
-# For each group of commands, the Lua that adds the piece `x` with the number `i` to the key.
-FILLERS = {
-    "string": "'SETRANGE', 'k', (count - i) * #x, x",
-    "list": "'RPUSH', 'k', x",
-    "set": "'SADD', 'k', x .. i",
-    "hash": "'HSET', 'k', i, x",
-    "sorted-set": "'ZADD', 'k', i, x .. i",
-    "geo": "'GEOADD', 'k', 1, 1, i == 1 and i or x .. i",
-    "stream": "'XADD', 'k', i, 'f', x",
-    "json": "'JSON.ARRAPPEND', 'k', '$', '\"' .. x .. '\"'",
-    "ft": "'HSET', 'k', i, x",
-    "bf": "'BF.INSERT', 'k', 'CAPACITY', count * #x * 3 / 4, 'ITEMS', i",
-    "hyperloglog": "'PFADD', 'k', i",
-}
-USUAL = {"destination": "new", "destkey": "new", "dst": "new", "newkey": "new", "path": "$[*]",
-         "encoding": "u8", "operation": "OR", "error_rate": 0.01, "start": 0, "min": 0,
-         "end": 999_999_999, "stop": 999, "max": 999, "min-idle-time": 0, "script": "return 1"}
 # These need a script, a payload, the log, a cursor, or numbers from a narrow range.
 NO_VALID_FORM = {"evalsha", "evalsha_ro", "fcall", "fcall_ro", "restore", "restore-asking",
                  "waitaof", "xcfgset", "xsetid", "ft.cursor"}
@@ -44,33 +28,9 @@ def setUpModule():
         raise unittest.SkipTest("Redis runs out of memory")
 
 
-def usual(command, argument):
-    if "lex" in command and argument["name"] in ("min", "max"):
-        return "-" if argument["name"] == "min" else "+"
-    if command == "json.strappend" and argument["name"] == "value":
-        return '"x"'
-    if argument["name"] == "query":
-        return "*"
-    if command == "ft.create" and argument["name"] == "index":
-        return "new"
-    if argument["type"] == "key" and "token" in argument:
-        return "new"
-    return USUAL.get(argument["name"], "k" if argument["type"] == "key" else 1)
-
-
 def fill(client, group, count=40, size=MIB):
     client.pipeline([("FLUSHALL",), ("MEMORY", "PURGE")])
-    if group == "json":
-        client.call("JSON.SET", "k", "$", "[]")
-    script = ("local count, i, x = %d, ARGV[1] + 0, ARGV[2] redis.call(%s) collectgarbage()"
-              % (count, FILLERS[group]))
-    for number in range(1, count + 1):
-        client.call("EVAL", script, 0, number, b"x" * size)
-    if group == "ft":
-        client.call("FT.CREATE", 1, "SCHEMA", 1, "TAG")
-    if group == "stream":
-        client.call("XGROUP", "CREATE", "k", 1, 0)
-        client.call("XREADGROUP", "GROUP", 1, 1, "COUNT", 2, "STREAMS", "k", ">")
+    make_key(client, group, count, size)
 
 
 def compressed_zeros(size):
@@ -129,26 +89,9 @@ class Limited(unittest.TestCase):
 class CommandTable(Limited):
     """Finds the next command that lacks a check. The key takes half of the node's memory."""
 
-    def commands(self):
-        """Name, group and arguments of all that may run in MULTI, where nothing blocks. Commands
-        that administer the node or the connection, or contact another server, are left out."""
-        docs = text(self.client.call("COMMAND", "DOCS"))
-        for doc in list(docs.values()):
-            docs.update(doc.get("subcommands", {}))
-        for name, doc in sorted(docs.items()):
-            arguments = doc.get("arguments", ())
-            flags = set(self.client.call("COMMAND", "INFO", name)[0][2])
-            if flags & {b"admin", b"no_multi"} or doc["group"] in ("connection", "cluster"):
-                continue
-            names = {argument["name"] for argument in all_in(arguments)}
-            types = {argument["type"] for argument in all_in(arguments)}
-            if types & {"key", "integer"} and not names & {"host", "ip", "port"}:
-                group = name.split(".")[0] if "." in name else doc["group"]
-                yield name, group if group in FILLERS else "string", arguments
-
     def test_no_argument_takes_a_node_beyond_its_memory(self):
         client = self.start()
-        commands = list(self.commands())
+        commands = list(table_commands(client, ("key", "integer")))
         commands += [(name, "list", arguments) for name, _, arguments in commands
                      if name in ("sort", "sort_ro", "copy", "dump")]
         filled, size, never_valid = None, 0, {name for name, _, _ in commands}

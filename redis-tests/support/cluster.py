@@ -121,6 +121,7 @@ class Node(Server):
 
     def terminate(self):
         """SIGTERM; the exit status."""
+        self.check_peak()
         self.process.send_signal(signal.SIGTERM)
         self.is_wanted = False
         return self.wait_for_the_end()

@@ -17,6 +17,7 @@ import unittest
 
 from support.deadline import Deadline
 from support.ports import free_port
+from support.process_memory import memory_limit_in, peak_bytes
 from support.resp import Client, Closed
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -31,6 +32,7 @@ STOP_DEADLINE_S = 20.0
 BETWEEN_LOOKS_S = 0.01  # while polling: leaves the processor to the server that is waited for
 
 _running = set()
+_memory_excesses = []
 
 
 @atexit.register
@@ -48,6 +50,15 @@ def running_pids():
     return [server.pid for server in list(_running)]
 
 
+def take_memory_excesses():
+    """Describes each server whose peak has passed its --memory-limit since the last call."""
+    for server in list(_running):
+        server.check_peak()
+    excesses = list(_memory_excesses)
+    _memory_excesses.clear()
+    return excesses
+
+
 def wait_until(holds, what, deadline_s=10.0, between_s=BETWEEN_LOOKS_S):
     """Polls until `holds()` is true; its value. Fails with `what` after the deadline, not counting
     what the machine has taken from this process and its servers."""
@@ -63,6 +74,8 @@ def wait_until(holds, what, deadline_s=10.0, between_s=BETWEEN_LOOKS_S):
 
 class Server:
     """A running server. `arguments` follow the harness's own flags, so they win."""
+
+    _peak_limit = 0
 
     def __init__(self, binary, *arguments, environment=None, started=True):
         self.binary = binary
@@ -95,6 +108,14 @@ class Server:
                 self._command(), stdin=subprocess.DEVNULL, stdout=output,
                 stderr=subprocess.STDOUT, cwd=self.folder, env=self.environment)
         _running.add(self)
+        is_release = self.binary == os.path.join(ROOT, "build/release/quoris")
+        self._peak_limit = memory_limit_in(self.process.args) if is_release else 0
+
+    def check_peak(self):
+        peak = peak_bytes(self.pid) if self._peak_limit and self.running else 0
+        if peak > self._peak_limit:
+            _memory_excesses.append(f"a peak of {peak} bytes: {self.process.args}")
+            self._peak_limit = 0
 
     def _start_on_port(self):
         self.launch()
@@ -148,6 +169,7 @@ class Server:
 
     def kill(self):
         """At once, by its process id."""
+        self.check_peak()
         if self.running:
             self.process.kill()
             self.process.wait()
@@ -163,6 +185,7 @@ class Server:
 
     def stop(self):
         """By SIGTERM; the exit status, if it ever ran. Removes the directory."""
+        self.check_peak()
         if self.running:
             self.process.send_signal(signal.SIGTERM)
             if not self.ends_within(STOP_DEADLINE_S):

@@ -6,7 +6,14 @@ from pathlib import Path
 
 def peak_bytes(pid):
     status = Path(f"/proc/{pid}/status").read_text(encoding="ascii")
-    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024
+    peak = re.search(r"VmHWM:\s*(\d+)", status)  # a process that is exiting has none
+    return int(peak[1]) * 1024 if peak else 0
+
+
+def memory_limit_in(command):
+    """The bytes of the last --memory-limit among the words, or 0."""
+    limits = re.findall(r" --memory-limit[ =](\d+)(mb|gb|)\b", " ".join(map(str, command)))
+    return int(limits[-1][0]) << {"": 0, "mb": 20, "gb": 30}[limits[-1][1]] if limits else 0
 
 
 def reset_peak(pid):

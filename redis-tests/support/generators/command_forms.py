@@ -19,7 +19,7 @@ def holds(argument, target):
     return any(each is target for each in all_in([argument]))
 
 
-def words_of(arguments, usual, target=None, number=None):
+def words_of(arguments, usual, target=None, number=None, repeats=REPEATS):
     """The required arguments and the target, which is `number`, or without one is repeated.
     `usual(argument)` gives the other values."""
     words = []
@@ -30,16 +30,16 @@ def words_of(arguments, usual, target=None, number=None):
         if argument["type"] == "oneof":
             inner = [next((each for each in inner if holds(each, target)), inner[0])]
         if inner or argument["type"] == "pure-token":
-            values = words_of(inner, usual, target, number)
+            values = words_of(inner, usual, target, number, repeats)
         elif argument is target and number is not None:
             values = [number]
         elif argument["name"] in COUNTS:
             following = arguments[arguments.index(argument) + 1]
-            values = [REPEATS if following is target and number is None else 1]
+            values = [repeats if following is target and number is None else 1]
         else:
             values = [usual(argument)]
         token = [argument["token"]] if "token" in argument else []
-        times = REPEATS if argument is target and number is None else 1
+        times = repeats if argument is target and number is None else 1
         repeats_token = "multiple_token" in flags_of(argument)
         words += (token + values) * times if repeats_token else token + values * times
     return words
