@@ -2,16 +2,19 @@
 
 #include "cluster/member/member.h"
 #include "server/routing/shared_data.h"
+#include "server/storage/indexing.h"
 
 namespace quoris::sim {
 
 uint64_t modeled_heap_bytes(server::Node& node) {
   uint64_t bytes = node.storage().store().memory() + node.storage().store().split_memory() +
-                   node.storage().durability().memory();
+                   node.storage().durability().memory() + node.storage().outbox().open_bytes() +
+                   node.exec().undo().memory() + node.storage().owner().script_memory() +
+                   node.storage().indexing().engine().used_query_memory();
   for (const server::Session* session : node.connections().clients().all())
     bytes += session->memory();
   if (node.shared_data() == nullptr) return bytes;
-  bytes += node.shared_data()->replication().memory();
+  bytes += node.shared_data()->replication().memory() + node.shared_data()->message_gate().bytes();
   for (const topology::Member& member : node.runtime().cluster()->map().members) {
     for (const bus::LinkKind link : bus::kLinkKinds) {
       bytes += node.runtime().cluster()->links().queued_bytes(member.number, link);

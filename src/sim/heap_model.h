@@ -8,7 +8,8 @@
 
 namespace quoris::sim {
 
-// Bytes of keys and of all buffers: log, clients, replication and the send queues of the links.
+// Bytes of keys, scripts and queries, and of all buffers: the open batch, the undo log, the log,
+// clients, held messages, replication and the send queues of the links.
 [[nodiscard]] uint64_t modeled_heap_bytes(server::Node& node);
 
 }  // namespace quoris::sim

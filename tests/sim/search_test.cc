@@ -111,6 +111,13 @@ TEST_CASE("search: a swap that was acknowledged and skipped is found", "[sim]") 
                         {.checker = "swaps", .words = "the same database"});
 }
 
+TEST_CASE("search: a node that passes its memory limit is found", "[sim]") {
+  check_fails_only_with({{"memory: the budget grants every request"}},
+                        options_of({"--shared", "--time", "15s", "--partitions", "1", "--faults",
+                                    "kill", "--clients", "1", "--scenario", "greedy-clients"}),
+                        {.checker = "greedy-clients", .words = "is killed"});
+}
+
 TEST_CASE("search: an option fixes its own dimension and leaves the other draws", "[sim]") {
   const SimOptions open = draw_options(options_of({}), 5);
   const SimOptions fixed = draw_options(options_of({"--search", "--faults", "kill"}), 5);

@@ -17,6 +17,7 @@ extern const ScenarioRow kEvictionScenario;
 extern const ScenarioRow kFailoverScenario;
 extern const ScenarioRow kFlushesScenario;
 extern const ScenarioRow kFullNodeScenario;
+extern const ScenarioRow kGreedyClientsScenario;
 extern const ScenarioRow kHangUpsScenario;
 extern const ScenarioRow kIdempotentProducersScenario;
 extern const ScenarioRow kIndexesScenario;
@@ -107,6 +108,7 @@ constexpr std::array kScenarioRows = {
     &kFailoverScenario,              //
     &kFlushesScenario,               //
     &kFullNodeScenario,              //
+    &kGreedyClientsScenario,         //
     &kHangUpsScenario,               //
     &kIdempotentProducersScenario,   //
     &kIndexesScenario,               //

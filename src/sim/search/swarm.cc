@@ -315,7 +315,8 @@ void Swarm::draw_scenarios() {
   constexpr uint64_t kExclusivePermille = 333;
   // These have draws of their own, because a larger urn would change the runs of known seeds.
   const ScenarioRow* const standby = find_scenario("standby");
-  const std::array apart = {find_scenario("large-transfers"), standby};
+  const std::array apart = {find_scenario("large-transfers"), standby,
+                            find_scenario("greedy-clients")};
   for (const ScenarioRow* row : apart) {
     if (row == standby && !is_open("follower")) continue;
     if (options_.upgrade_from != nullptr || !rng(row->name).chance(row->permille)) continue;
@@ -337,7 +338,8 @@ void Swarm::draw_scenarios() {
     }
   }
   for (const ScenarioRow* row : scenario_rows()) {
-    if (row->is_exclusive || !rng(row->name).chance(row->permille)) continue;
+    if (row->is_exclusive || std::ranges::count(apart, row) > 0) continue;
+    if (!rng(row->name).chance(row->permille)) continue;
     options_.scenarios.emplace_back(row->name);
   }
 }
