@@ -301,6 +301,7 @@ TEST_CASE("replica: the link pauses before memory-limit", "[replica]") {
   copying.node.give_flag("memory-limit", "256mb");
   REQUIRE(copying.node.set("maxmemory", GENERATE("0", "192mb")));
   copying.copy(dump({}));
+  copying.node.advance_ms(200);
   for (const uint64_t megabytes : {220U, 228U}) {
     copying.node.host().heap_bytes = megabytes * kMiB;
     copying.source.say(copying.node, request({"INCR", "a"}));

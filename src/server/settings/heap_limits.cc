@@ -25,7 +25,7 @@ HeapLimits heap_limits(const SettingValues& values, const HeapState& state) {
       std::clamp(net_growth(limit, kCodeAndStackBytes + usual_overhead), kCeilingMin, kNoHeapLimit);
   const uint64_t working = std::clamp(limit / 16, kMiB, kWorkingMemoryMax);
 
-  HeapLimits limits;
+  HeapLimits limits{.working = working};
   limits.ceiling = heap - std::min(net_growth(state.overhead, usual_overhead), heap / 2);
   if (maxmemory == 0) {
     // Deletes turn data into fragmentation. So that counts only once it has taken half of the

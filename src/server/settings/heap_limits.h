@@ -15,6 +15,7 @@ struct HeapLimits {
   uint64_t ceiling = kNoHeapLimit;
   uint64_t data = kNoHeapLimit;
   uint64_t data_with_margin = kNoHeapLimit;
+  uint64_t working = 0;    // what a node that is full of data keeps free for requests
   bool is_raised = false;  // `maxmemory` is too high for the process to stay within `memory-limit`
 };
 

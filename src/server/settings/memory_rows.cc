@@ -11,8 +11,9 @@ constexpr SettingRow kProcessMemoryRows[] = {
      .group = SettingGroup::limits,
      .flags = not_in_redis | immutable,
      .kind = MemorySize{.field = &V::memory_limit, .low = 0, .high = INT64_MAX},
-     .help = "Memory that the whole process may use. The memory budget and a percentage in "
-             "`maxmemory` derive from it. Set it if the node shares its machine. 0: the lowest of "
+     .help = "Memory that the whole process may use. To stay within it, the node refuses requests "
+             "and disconnects clients. A percentage in "
+             "`maxmemory` refers to it. Set it if the node shares its machine. 0: the lowest of "
              "the machine's memory, the container's limit and the process's resource limits."},
     {.name = "activedefrag",
      .group = SettingGroup::limits,

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/units.h"
+#include "server/settings/heap_limits.h"
 
 namespace quoris::server {
 
@@ -33,9 +34,10 @@ std::vector<std::string> memory_warnings(const SettingValues& values) {
                     "Give at least 32mb, with its unit",
                     limit));
   }
-  if (values.maxmemory > limit) {
+  if (values.maxmemory > limit / 4 * 3 && heap_limits(values).is_raised) {
     warnings.push_back(
-        fmt::format("maxmemory ({} bytes) is above memory-limit ({} bytes), so the system may kill "
+        fmt::format("maxmemory ({} bytes) is above what memory-limit ({} bytes) leaves for data, "
+                    "so the system may kill "
                     "the process before it evicts keys or refuses writes. Set maxmemory to 75%",
                     values.maxmemory, limit));
   }

@@ -149,14 +149,11 @@ constexpr SettingRow kRows[] = {
     {.name = "maxmemory",
      .group = SettingGroup::limits,
      .kind = MemorySize{.field = &V::maxmemory, .low = 0, .high = kUint64Max},
-     .help = "Memory limit for data and clients. 0: no limit. Above it, commands that may need "
-             "memory evict keys by `maxmemory-policy` or fail with `-OOM`; reads and deletes "
-             "still work. Leave headroom for fragmentation and for pending disk writes (at most "
-             "256 MB). In a cluster, set the same limit on all nodes: a node's replicas count "
-             "against its limit, and when it is full, the primaries of those replicas evict keys "
-             "or refuse writes. In a cluster only keys and scripts count; buffers take extra "
-             "memory, limited by `repl-backlog-size`, `replication-buffer-limit`, "
-             "`client-output-buffer-limit` and `maxmemory-clients`."},
+     .help = "Memory limit for data and clients. Above it, commands that may need memory evict "
+             "keys by `maxmemory-policy` or fail with `-OOM`; reads and deletes still work. 0: "
+             "data may grow to a little below `memory-limit`, and nothing is evicted. In a cluster "
+             "only keys, indexes and scripts count. Set the same limit on all nodes: when one is "
+             "full, the primaries of its replicas evict keys or refuse writes."},
     {.name = "rate-limit-node",
      .group = SettingGroup::limits,
      .kind = Integer{.field = &V::rate_limit_node, .low = 0, .high = kInt32Max},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/fault_point.h"
 #include "base/host.h"
 #include "base/memory_guard.h"
 #include "base/planted.h"
@@ -15,8 +16,11 @@ void MemoryBudget::update() {
   const SettingValues& values = runtime_.values();
   if (accepted_data_ > 0) accepted_data_ = std::min(accepted_data_, storage_.data_memory());
   limits_ = heap_limits(values, {.overhead = overhead_, .accepted_data = accepted_data_});
+  if (QUORIS_PLANTED("memory: the budget grants every request")) limits_.ceiling = kNoHeapLimit;
   const uint64_t other_data = storage_.startup_memory() + storage_.owner().script_memory();
-  unchecked_store_bytes_ = values.maxmemory == 0 ? net_growth(limits_.data, other_data) : 0;
+  const bool counts_only_data =
+      values.maxmemory == 0 && !runtime_.gate().has(GateReason::following);
+  unchecked_store_bytes_ = counts_only_data ? net_growth(limits_.data, other_data) : 0;
 }
 
 void MemoryBudget::accept_present_data() {
@@ -38,6 +42,11 @@ uint64_t MemoryBudget::shortage(uint64_t bytes) const {
 }
 
 bool MemoryBudget::take(uint64_t bytes, const MemoryAsker& asker) {
+  if (asker.priority == MemoryPriority::client && bytes >= kSmallHolderBytes &&
+      runtime_.values().memory_limit != 0 &&
+      QUORIS_FAULT_POINT("server: a client is denied memory")) {
+    return false;
+  }
   if (shortage(bytes) > 0 && !free_garbage_for(bytes) && !shed_for(bytes, asker)) return false;
   release_free_pages_for(bytes);
   return true;

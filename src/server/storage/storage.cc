@@ -229,11 +229,11 @@ uint64_t Storage::data_memory() const {
 }
 
 uint64_t Storage::measure_excess() const {
-  uint64_t limit = runtime_.gate().has(GateReason::following) ? budget_.data_limit_with_margin()
-                                                              : budget_.data_limit();
+  const bool is_following = runtime_.gate().has(GateReason::following);
+  uint64_t limit = is_following ? budget_.data_limit_with_margin() : budget_.data_limit();
   limit -= std::min(limit / 2, resident_memory_.reserve());
-  if (used_memory() <= limit) return 0;
-  return net_growth(runtime_.values().maxmemory == 0 ? data_memory() : counted_memory(), limit);
+  if (runtime_.values().maxmemory == 0 && !is_following) return net_growth(data_memory(), limit);
+  return used_memory() <= limit ? 0 : net_growth(counted_memory(), limit);
 }
 
 uint64_t Storage::uncounted_memory() const {

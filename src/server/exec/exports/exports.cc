@@ -28,13 +28,6 @@ constexpr uint64_t kExportPauseUs = 500'000;
 
 ExportAnswer export_error(std::string_view error) { return {.error = std::string(error)}; }
 
-uint64_t key_memory_limit(Runtime& runtime) {
-  const SettingValues& values = runtime.values();
-  if (values.maxmemory != 0) return values.maxmemory;
-  const uint64_t machine = runtime.host().facts().total_memory_bytes;
-  return (values.memory_limit != 0 ? values.memory_limit : machine) / 4 * 3;
-}
-
 }  // namespace
 
 Exports::Exports(Runtime& runtime, Storage& storage, const Functions& functions)
@@ -203,7 +196,7 @@ size_t Exports::memory() const {
 }
 
 size_t Exports::unused_memory() const {
-  const uint64_t limit = key_memory_limit(runtime_);
+  const uint64_t limit = storage_.budget().data_limit();
   return limit - std::min(limit, storage_.counted_memory());
 }
 
@@ -220,7 +213,7 @@ void Exports::reconfigure() {
   storage_.store().set_change_observer(exports_.empty() ? nullptr : self);
   if (exports_.empty()) return;
   // A node is sized with a third of `maxmemory` to spare, and fragmentation may take most of that.
-  const size_t without_disk = key_memory_limit(runtime_) / 16 + unused_memory() / 3;
+  const size_t without_disk = storage_.budget().data_limit() / 16 + unused_memory() / 3;
   for (const auto& one : exports_) {
     one->set_limits({.memory = memory_limit() / exports_.size(),
                      .without_disk = std::max(without_disk, memory_limit()) / exports_.size()});

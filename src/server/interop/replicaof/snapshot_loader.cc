@@ -144,8 +144,8 @@ SnapshotLoader::~SnapshotLoader() = default;
 
 Status SnapshotLoader::set_aside(std::string_view bytes) {
   const persistence::DataDirectory* const directory = storage_.durability().directory();
-  const uint64_t limit = runtime_.values().memory_limit;
-  if (directory == nullptr && limit != 0 && storage_.used_memory() > limit - limit / 8)
+  if (directory == nullptr &&
+      !storage_.budget().take(bytes.size(), {.priority = MemoryPriority::protected_client}))
     return Error{Errc::limit_exceeded, "a large value doesn't fit into memory-limit"};
   if (!stored_) stored_ = std::make_unique<StoredValue>(runtime_.env().disk, directory);
   const Status stored = stored_->append(bytes);

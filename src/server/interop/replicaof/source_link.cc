@@ -67,14 +67,6 @@ uint64_t copies_of(const StreamFramer::Incomplete& write, bool is_cluster) {
   return (is_cluster ? 6U : 3U) + (write.is_set ? 0U : 1U);
 }
 
-// If the keys alone may fill `memory-limit`, there would never be room for a large write. So only
-// one that is large in proportion to the limit waits.
-uint64_t unchecked_write_bytes(const SettingValues& values) {
-  const uint64_t share = values.memory_limit / 16;
-  const bool has_headroom = values.maxmemory <= values.memory_limit - share;
-  return std::max<uint64_t>(kLargePieceBytes, has_headroom ? 0 : share);
-}
-
 std::string shown_line(std::string_view line) {
   constexpr size_t kLineShown = 200;
   return quote_for_display(line.substr(0, kLineShown));
@@ -156,9 +148,12 @@ void SourceLink::on_connected() {
 
 uint64_t SourceLink::memory_shortage() const {
   const StreamFramer::Incomplete write = framer_.incomplete();
-  if (write.bytes <= unchecked_write_bytes(runtime_.values())) return 0;
-  return net_growth(write.bytes * copies_of(write, runtime_.cluster() != nullptr),
-                    storage_.budget().available() + write.memory);
+  if (write.bytes <= kLargePieceBytes) return 0;
+  // If the keys alone may fill `memory-limit`, there would never be room for the write's copies.
+  const HeapLimits limits = heap_limits(runtime_.values());
+  if (limits.is_raised && write.bytes <= limits.working) return 0;
+  const uint64_t peak = write.bytes * copies_of(write, runtime_.cluster() != nullptr);
+  return storage_.budget().shortage(net_growth(peak, write.memory));
 }
 
 bool SourceLink::wants_more() const {
