@@ -38,6 +38,11 @@ def texts_in(arguments):
     return [each for each in all_in(arguments) if each["type"] in TEXT_TYPES]
 
 
+def value_in(arguments):
+    required = [each for each in arguments if "optional" not in flags_of(each)]
+    return (texts_in(required) or texts_in(arguments))[-1]
+
+
 @dataclasses.dataclass
 class Draw:
     """A command, the argument that carries its payload, and the size of a usual payload."""
@@ -51,13 +56,13 @@ class Draw:
     @classmethod
     def of(cls, rng, command):
         texts = texts_in(command[2])
-        # The last one is usually the value. Without a payload, the command works on the large key.
-        target = rng.choice([None, rng.choice(texts), texts[-1]]) if texts else None
+        # Without a payload, the command works on the large key.
+        target = rng.choice([None, rng.choice(texts), value_in(command[2])]) if texts else None
         return cls(*command, target, rng.choice((3000, 50_000, 300_000)))
 
     @classmethod
     def with_value(cls, command):
-        return cls(*command, texts_in(command[2])[-1], 300_000)
+        return cls(*command, value_in(command[2]), 300_000)
 
     def _usual(self, argument):
         if argument is self.target:
