@@ -15,6 +15,9 @@ namespace quoris::server {
 
 Failover::Failover(Modules& node) : node_(node), role_file_(node.runtime, node.storage) {
   node.replicaof.may_discard_history = [this] { return may_discard_history(); };
+  node.replicaof.on_following_quoris = [this] {
+    static_cast<void>(role_file_.store(node_.runtime.upstream().source));  // tick() retries
+  };
 }
 
 Status Failover::restore_role() {

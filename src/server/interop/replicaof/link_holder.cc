@@ -336,8 +336,12 @@ void LinkHolder::begin_stream(const StreamPlace& place, const rdb::FileReader* s
                          format_host_port(address_));
   }
   peer_ = link_->peer();
-  if (runtime_.cluster() == nullptr) source_.is_guarded = peer_.is_quoris;
   std::erase(peer_.addresses, source_.address);
+  if (runtime_.cluster() == nullptr) {
+    source_.is_guarded = peer_.is_quoris;
+    source_.other_addresses = peer_.addresses;
+    if (peer_.is_quoris && memory_.on_following_quoris) memory_.on_following_quoris();
+  }
   pause_ns_ = failures_ = 0;
   was_up_ = true;
   problem_.clear();

@@ -31,6 +31,7 @@ namespace quoris::server {
 struct HolderMemory {
   LoadingFlag loading_flag;
   const std::function<bool()>& may_discard_history;
+  const std::function<void()>& on_following_quoris;
   uint64_t full_syncs = 0;
   uint64_t copies = 0;                          // for FullCopyId
   int64_t source_time_ms = 0;                   // see SourceStatus

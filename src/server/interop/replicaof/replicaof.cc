@@ -21,8 +21,10 @@ namespace quoris::server {
 
 Replicaof::Replicaof(const LinkParts& parts)
     : parts_(parts),
-      memory_(std::make_unique<HolderMemory>(HolderMemory{
-          .loading_flag = LoadingFlag(runtime_), .may_discard_history = may_discard_history})),
+      memory_(
+          std::make_unique<HolderMemory>(HolderMemory{.loading_flag = LoadingFlag(runtime_),
+                                                      .may_discard_history = may_discard_history,
+                                                      .on_following_quoris = on_following_quoris})),
       soon_(runtime_, [this] { tick(); }) {}
 
 Replicaof::~Replicaof() = default;

@@ -88,6 +88,8 @@ class Replicaof {
 
   // If set, this is polled before a full sync drops the journal and the data of a former source.
   std::function<bool()> may_discard_history;
+  // If set, a standalone node calls this before its link to Quoris shows as up.
+  std::function<void()> on_following_quoris;
 
   // Called when the data has been loaded from disk.
   void on_recovered();
