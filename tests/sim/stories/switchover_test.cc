@@ -127,4 +127,69 @@ TEST_CASE("switchover: a target that is behind follows before it takes over", "[
   CHECK(sites.at_standby.ask("APPEND x .") == "1001");
 }
 
+// The standby is a standalone node. The constructor returns as soon as its link is up.
+struct StandaloneSite {
+  StandaloneSite() {
+    site.start();
+    await_start();
+    Connection admin(cluster, site, Role{0});
+    admin.expect("REPLICAOF " + TwoSites::address_of(cluster.world()), "OK");
+    await_link(site);
+  }
+
+  void await_start() {
+    cluster.run_until("the start", [this] { return site.machine(0).is_serving(); });
+  }
+
+  void await_link(World& follower) {
+    cluster.run_until("the link", [&follower] {
+      return follower.machine(0).node()->modules().replicaof.status().is_up();
+    });
+  }
+
+  void restart() {
+    site.machine(0).kill();
+    site.machine(0).start();
+    await_start();
+  }
+
+  std::string ask(const std::string& command) {
+    return Connection(cluster, site, Role{0}).ask(command);
+  }
+
+  ScriptedCluster cluster;
+  World site{{.seed = 2, .settings = {{"protected-mode", "no"}}}, cluster.world()};
+};
+
+TEST_CASE("switchover: a standby has stored its role when its link is up", "[sim][stories]") {
+  StandaloneSite standby;
+  standby.restart();
+  CHECK(standby.ask("INCR x") == "-READONLY");
+}
+
+TEST_CASE("switchover: the target resumes from a restarted source", "[sim][stories]") {
+  tell("roles: a restart changes the id during a handover", [] {
+    StandaloneSite source;
+    ScriptedCluster& target = source.cluster;
+    Connection& admin = target.connect();
+    target.run(200);  // all nodes learn of the follower
+    admin.expect("FAILOVER", "OK");
+    source.await_link(target.world());
+    REQUIRE(source.ask("INCR x") == "1");
+    // A frozen target can't fail the probe. Later the ACL delays the takeover.
+    admin.expect("ACL SETUSER default -failover", "OK");
+    target.world().machine(0).pause();
+    REQUIRE(source.ask("FAILOVER FORCE TIMEOUT 10 TO " + TwoSites::address_of(target.world())) ==
+            "OK");
+    REQUIRE(source.ask("INCR x") == "-READONLY");
+    source.restart();
+    target.world().machine(0).resume();
+    target.run();
+    source.await_link(target.world());
+    admin.expect("ACL SETUSER default +failover", "OK");
+    target.run(2'000);
+    return admin.ask("INCR x") == "2";
+  });
+}
+
 }  // namespace quoris::sim::stories::switchover_test

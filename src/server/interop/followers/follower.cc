@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/host_port.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
@@ -41,6 +42,17 @@ std::string missing_line(const FullCopy& copy) {
   constexpr size_t kCauseBytesMax = 200;
   if (copy.missing_data().empty()) return {};
   return "+MISSING " + quote_for_display(copy.missing_data().substr(0, kCauseBytesMax)) + "\r\n";
+}
+
+// A restart gives the journal a new id. A site that is handing over hides it, because a target that
+// adopted it would refuse to take over under the handover id.
+const std::string& announced_id(Runtime& runtime, const store::JournalStatus& journal) {
+  const std::optional<SourceSetting>& source = runtime.upstream().source;
+  const bool is_handing_over =
+      source && !journal.header.is_following && journal.continues(source->handover_id, journal.end);
+  return is_handing_over && !QUORIS_PLANTED("roles: a restart changes the id during a handover")
+             ? source->handover_id
+             : journal.header.id;
 }
 
 }  // namespace
@@ -99,7 +111,7 @@ void Follower::on_resume(const JournalAnswer& answer) {
   if (!answer.is_done()) return close(reason_not_to_serve(answer.outcome));
   ++parts_.stats.partial_syncs;
   parts_.runtime.log().write(LogLevel::notice, "follower {} resumes at offset {}", name(), offset_);
-  id_ = answer.status.header.id;
+  id_ = announced_id(parts_.runtime, answer.status);
   send(handshake_.knows_psync2 ? fmt::format("+CONTINUE {}\r\n", id_) : "+CONTINUE\r\n");
   phase_ = Phase::streaming;
   on_journal(answer);
@@ -113,6 +125,7 @@ void Follower::request_full_sync() {
 void Follower::on_started(const JournalAnswer& answer) {
   if (!answer.is_done()) return close(reason_not_to_serve(answer.outcome));
   id_ = answer.status.header.id;
+  if (id_ != announced_id(parts_.runtime, answer.status)) return close("FAILOVER is in progress");
   phase_ = Phase::awaiting_copy;
   advance();
 }
@@ -202,10 +215,13 @@ void Follower::on_journal(const JournalAnswer& answer) {
   }
   unavailable_since_ns_ = 0;
   if (!answer.is_done()) return close(reason_not_to_serve(answer.outcome));
-  if (answer.status.header.id != id_)
+  if (announced_id(parts_.runtime, answer.status) != id_)
     return close("it must reconnect to learn the new replication id");
   offset_ += answer.bytes.size();
   send(answer.bytes);
+  // A read under a former id returns at once.
+  if (answer.bytes.empty() && answer.status.header.id != id_)
+    return advance_after(kFollowerRetryUs);
   advance();
 }
 
