@@ -60,7 +60,8 @@ class Decider {
     // A link that was lost takes some time to come back.
     const uint64_t return_us = 3 * limits_.link_away_us;
     const auto lacks_link = [&](const Member& member) {
-      if (member.number == self_) return false;
+      // The next leader would soon lose its link to a degraded member too.
+      if (member.number == self_ || topology::is_degraded(map_, member.number)) return false;
       const MemberView seen = view_.look(member.number);
       // The map marks the member as down, and only other nodes hear that it is back.
       const bool is_back = member.state == MemberState::down && seen.alive_us > return_us;

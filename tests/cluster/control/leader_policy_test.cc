@@ -6,6 +6,7 @@
 
 #include "cluster/control/leader/voters.h"
 #include "cluster/topology/client_master.h"
+#include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
 #include "tests/cluster/topology/test_cluster.h"
 
@@ -137,6 +138,15 @@ TEST_CASE("leader policy: who can't hear a member that others hear leaves the le
   CHECK_FALSE(scene.decide().lacks_link);
   scene.seen[node(2)].alive_us = 3'100'000;
   CHECK(scene.decide().lacks_link);
+}
+
+TEST_CASE("leader policy: a silent member that is degraded causes no transfer", "[control]") {
+  Scene scene(3);
+  scene.limits.link_away_us = 1'000'000;
+  scene.seen[node(2)].silent_us = 1'100'000;
+  REQUIRE(scene.decide().lacks_link);
+  scene.cluster.must(topology::mark_degraded(node(2), topology::Degradation::slow));
+  CHECK_FALSE(scene.decide().lacks_link);
 }
 
 TEST_CASE("leader policy: an earlier life that is gone says nothing of the present one",
