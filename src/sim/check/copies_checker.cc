@@ -51,7 +51,7 @@ uint64_t in_sync_limit_us(const topology::ClusterMap* map) {
   const bool has_journal =
       map != nullptr && map->find_setting(topology::kJournalSetting) != nullptr;
   const unsigned slowdown =
-      has_journal ? 4U : QUORIS_LIMIT("data: resyncs are staged on disk", 2U, 3U);
+      (has_journal ? 2U : 1U) * QUORIS_LIMIT("data: resyncs are staged on disk", 2U, 3U);
   return kUsualUs * QUORIS_LIMIT("data: resyncs go in tiny slices", 1U, slowdown);
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "base/fault_point.h"
 #include "command/errors.h"
@@ -68,9 +69,20 @@ bool ServiceChecker::is_disturbed() {
   return false;
 }
 
+void ServiceChecker::watch_promotion(Machine& machine) {
+  if (!machine.is_serving()) return;
+  const auto& source = machine.node()->runtime().upstream().source;
+  if (!source || !source->is_promoting) return;
+  const server::Replicaof& replicaof = machine.node()->modules().replicaof;
+  if (!replicaof.keeps_link()) return;
+  const uint64_t offset = replicaof.status().applied_offset;
+  if (std::exchange(promotion_offset_, offset) < offset) promotion_advanced_us_ = world().now_us();
+}
+
 void ServiceChecker::on_turn(Machine& machine) {
   constexpr uint64_t kCheckUs = 100'000;
   if (machine.runs_long_script()) note_fault();
+  watch_promotion(machine);
   const uint64_t now_us = world().now_us();
   if (now_us < next_check_us_) return;
   const bool was_outrun = outrun_until_us_ == next_check_us_;
@@ -106,7 +118,9 @@ void ServiceChecker::on_client_reply(const ReplyEvent& reply) {
                           !excuse_if(awaits_resync, Excuse::service_tiny_backlog);
   if (!has_failed) {
     if (waited_us <= kWaitMaxUs) return;
-    if (may_block(reply.command)) return excuse(Excuse::service_blocking);
+    const bool awaits_promotion =
+        reply.command == "REPLICAOF" && now_us - promotion_advanced_us_ <= kWaitMaxUs;
+    if (may_block(reply.command) || awaits_promotion) return excuse(Excuse::service_blocking);
     if (reply.may_wait) return excuse(Excuse::service_long_wait);
   }
   if (hits_.explains(reply)) return excuse(Excuse::service_fault_point);

@@ -44,6 +44,7 @@ class ServiceChecker final : public Checker {
   void on_fault(const FaultEvent& /*fault*/) override { note_fault(); }
 
   void note_fault();
+  void watch_promotion(Machine& machine);
   [[nodiscard]] bool is_disturbed();
 
   const Disturbances& disturbances_;
@@ -51,7 +52,9 @@ class ServiceChecker final : public Checker {
   uint64_t faulty_until_us_ = 0;  // the end of the last fault that Disturbances may not know
   uint64_t calm_since_us_ = kNever;
   uint64_t next_check_us_ = 0;
-  uint64_t outrun_until_us_ = 0;  // the end of the last resync that a tiny backlog caused
+  uint64_t outrun_until_us_ = 0;   // the end of the last resync that a tiny backlog caused
+  uint64_t promotion_offset_ = 0;  // what a promoting cluster has applied of its stored stream
+  uint64_t promotion_advanced_us_ = 0;
 };
 
 }  // namespace quoris::sim

@@ -121,6 +121,11 @@ class LargeTransfersScenario final : public FaultFreeScenario {
   }
 
   void let_replica_lag(SimRng& rng) {
+    // The journal carries the values to the replicas of partition 0, which may be any nodes.
+    if (context().options.has_follower) {
+      for (size_t node = 0; node < world().nodes(); ++node)
+        slow_down(node, 3 * kLinkBytesPerSecond / 2);
+    }
     slow_down(replicas_[0]);
     // With four nodes, two of three observers then see slow probes to the primary. Beside a much
     // faster replica, the first one would rightly be degraded.
