@@ -152,16 +152,6 @@ class WithoutLogin(unittest.TestCase):
         client.socket.shutdown(socket.SHUT_WR)
         self.assertEqual(client.read_to_end(), b"+PONG\r\n" * 2000)
 
-    def test_connections_count_against_maxclients(self):
-        wait_until(lambda: self.node.info("clients")["connected_clients"] == "1"
-                   and self.node.info("tables")["table_sentinel_clients"].startswith("size=0,"),
-                   "the others have gone")
-        self.node.ask("CONFIG", "SET", "maxclients", 2)
-        self.addCleanup(self.node.ask, "CONFIG", "SET", "maxclients", 100)
-        self.connect().call("PING")
-        for client in (self.connect(), self.enterContext(self.node.client())):
-            self.assertIn(b"max number of clients", client.read_to_end())
-
 
 class Offsets(unittest.TestCase):
     def test_a_frozen_member_falls_behind_and_catches_up(self):

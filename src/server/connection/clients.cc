@@ -59,11 +59,11 @@ bool Clients::admit(Stream& stream) {
     return false;
   connections_.owner().before_accept();
   const SettingValues& values = runtime_.values();
-  if (count_on_all_ports() >= static_cast<size_t>(values.maxclients))
-    return refuse(kTooManyClients);
+  if (count() >= static_cast<size_t>(values.maxclients)) return refuse(kTooManyClients);
   if (values.protected_mode && connections_.owner().needs_no_password() && !stream.is_local()) {
     return refuse(kProtected);
   }
+  if (count_on_all_ports() >= static_cast<size_t>(values.maxclients)) guests_->displace_one();
   return true;
 }
 
@@ -78,7 +78,7 @@ StreamHandler* Clients::accept_at(ClientPort port, std::unique_ptr<Stream> strea
 void Clients::on_unserved() { ++runtime_.stats().connections_unserved; }
 
 Session& Clients::open(std::unique_ptr<Stream> stream) {
-  const SessionId id{next_id_++};
+  const SessionId id = take_id();
   auto session = std::make_unique<Session>(connections_, id, std::move(stream));
   session->created_s = runtime_.now_us() / 1'000'000;
   session->last_active_ms = runtime_.now_ms();

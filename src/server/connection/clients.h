@@ -54,10 +54,23 @@ class Clients final : public StreamAcceptor {
 
   [[nodiscard]] size_t count() const { return sessions_.size(); }
 
-  // Connections to `sentinel-port` have no session, but count against `maxclients`.
-  void set_sentinel_clients(size_t clients) { sentinel_clients_ = clients; }
+  // Connections to `sentinel-port` have no session. They count against `maxclients`, but give way
+  // to new connections.
+  class Guests {
+   public:
+    virtual ~Guests() = default;
+    [[nodiscard]] virtual size_t size() const = 0;
+    // Closes one connection at once. REQUIRES: size() > 0.
+    virtual void displace_one() = 0;
+  };
 
-  [[nodiscard]] size_t count_on_all_ports() const { return count() + sentinel_clients_; }
+  void set_guests(Guests* guests) { guests_ = guests; }
+
+  [[nodiscard]] SessionId take_id() { return SessionId{next_id_++}; }
+
+  [[nodiscard]] size_t count_on_all_ports() const {
+    return count() + (guests_ != nullptr ? guests_->size() : 0);
+  }
 
   // Returns false if a new connection must be dropped. It has then been told why.
   [[nodiscard]] bool admit(Stream& stream);
@@ -167,7 +180,7 @@ class Clients final : public StreamAcceptor {
   std::vector<SessionId> closed_;
   std::vector<Session*> monitors_;
   RemoteMonitors remote_monitors_;
-  size_t sentinel_clients_ = 0;
+  Guests* guests_ = nullptr;
   size_t blocked_ = 0;
   size_t blocked_with_timeout_ = 0;
   uint64_t next_id_ = 1;

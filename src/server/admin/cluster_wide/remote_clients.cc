@@ -6,6 +6,7 @@
 
 #include "base/field_codec.h"
 #include "cluster/member/member.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/cluster_wide/members.h"
 #include "server/admin/commands/client_filter.h"
 #include "server/admin/modules.h"
@@ -39,7 +40,10 @@ struct ClientAnswer {
 
 bool act_on_own_client(Modules& node, const ClientQuery& query) {
   Session* const session = node.connections.clients().find(query.id);
-  if (session == nullptr) return false;
+  if (session == nullptr) {
+    return query.action == ClientAction::kill && node.cluster_admin != nullptr &&
+           node.cluster_admin->sentinel_port().close(query.id);
+  }
   if (query.action == ClientAction::kill) {
     if (session->closes_now()) return false;
     session->close_now();

@@ -74,10 +74,13 @@ void list_by_id(NodeContext& context) {
   for (size_t index = 3; index < context.count(); ++index) {
     const auto id = parse_int64(context.argument(index));
     if (!id) return context.reply().error(errors::kInvalidClientId);
-    Session* session =
-        *id > 0 ? context.node().connections.clients().find(SessionId{static_cast<uint64_t>(*id)})
-                : nullptr;
+    const SessionId wanted{static_cast<uint64_t>(*id)};
+    Modules& node = context.node();
+    Session* session = node.connections.clients().find(wanted);
     if (session != nullptr && is_listed(context, *session)) lines += listed_line(context, *session);
+    if (node.cluster_admin == nullptr) continue;
+    const SentinelClient* client = node.cluster_admin->sentinel_port().find(wanted);
+    if (client != nullptr) lines += client->line(node.runtime.now_ms()) + '\n';
   }
   context.reply().verbatim("txt", lines);
 }
@@ -164,6 +167,9 @@ void handle_client_list(NodeContext& context) {
         filter->matches(context.node(), *session, &context.session())) {
       lines += listed_line(context, *session);
     }
+  }
+  for (const SentinelClient* client : filter->sentinel_clients(context.node())) {
+    lines += client->line(context.node().runtime.now_ms()) + '\n';
   }
   context.reply().verbatim("txt", lines);
 }

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "command/valkey_errors.h"
+#include "server/admin/cluster/cluster_admin.h"
 #include "server/admin/modules.h"
 #include "server/exec/watching.h"
 
@@ -20,6 +21,20 @@ using command::Parsed;
 constexpr std::string_view kFlags = "ABEIMNOPRSTUbcdeirtux";
 
 }  // namespace
+
+// A session, or a connection to the sentinel port.
+struct ClientFilter::Subject {
+  SessionId id;
+  const Stream& stream;
+  ClientType type;
+  std::string_view name;
+  std::string_view library_name;
+  std::string_view library_version;
+  int64_t created_s;
+  int64_t last_active_ms;
+  Session* session = nullptr;
+  std::string_view flags = {};  // only without a session
+};
 
 const ClientFilter::Word ClientFilter::known_words[] = {
     {"ID", Part::id, true},
@@ -159,56 +174,87 @@ Parsed<Done> ClientFilter::read_value(Condition& condition, std::string_view val
   return Done{};
 }
 
-bool ClientFilter::holds(const Condition& condition, Modules& node, Session& session) {
+bool ClientFilter::holds(const Condition& condition, Modules& node, const Subject& client) {
+  Session* const session = client.session;
   const std::string_view text = condition.text;
   switch (condition.part) {
     case Part::id:
-      return std::ranges::find(condition.ids, session.id()) != condition.ids.end();
-    case Part::type: {
-      ClientType type = session.is_subscribed() ? ClientType::pubsub : ClientType::normal;
-      if (session.is_follower) type = ClientType::replica;
-      return condition.number == static_cast<int64_t>(type);
-    }
+      return std::ranges::find(condition.ids, client.id) != condition.ids.end();
+    case Part::type:
+      return condition.number == static_cast<int64_t>(client.type);
     case Part::address:
-      return text == session.stream().peer_address();
+      return text == client.stream.peer_address();
     case Part::local_address:
-      return text == session.stream().local_address();
+      return text == client.stream.local_address();
     case Part::ip: {
-      const std::string address(session.stream().peer_address());
+      const std::string address(client.stream.peer_address());
       const std::string_view host = std::string_view(address).substr(0, address.rfind(':'));
       // An IPv6 address matches with and without its brackets.
       return text == host || (host.starts_with('[') && text == host.substr(1, host.size() - 2));
     }
     case Part::user:
-      return condition.user == session.user;
+      return session != nullptr && condition.user == session->user;
     case Part::name:
-      return text == session.name();
+      return text == client.name;
     case Part::library_name:
-      return text == session.library_name();
+      return text == client.library_name;
     case Part::library_version:
-      return text == session.library_version();
+      return text == client.library_version;
     case Part::flags: {
       const std::string flags =
-          session.flags_text(watched_keys_changed(node.runtime, node.exec, session));
+          session == nullptr
+              ? std::string(client.flags)
+              : session->flags_text(watched_keys_changed(node.runtime, node.exec, *session));
       return std::ranges::all_of(
           text, [&flags](char flag) { return flags.find(flag) != std::string::npos; });
     }
     case Part::capabilities:
-      return text.empty() || session.follows_redirects;
+      return text.empty() || (session != nullptr && session->follows_redirects);
     case Part::db:
-      return condition.number == raw(session.db);
+      return condition.number == (session != nullptr ? raw(session->db) : 0);
     case Part::age_s:
-      return node.runtime.now_ms() / 1000 - session.created_s >= condition.number;
+      return node.runtime.now_ms() / 1000 - client.created_s >= condition.number;
     case Part::idle_s:
-      return (node.runtime.now_ms() - session.last_active_ms) / 1000 >= condition.number;
+      return (node.runtime.now_ms() - client.last_active_ms) / 1000 >= condition.number;
   }
   return false;
 }
 
 bool ClientFilter::matches(Modules& node, Session& session, const Session* caller) const {
   if (skips_caller_ && &session == caller) return false;
+  const ClientType type = session.is_subscribed() ? ClientType::pubsub : ClientType::normal;
+  return all_hold(node, {.id = session.id(),
+                         .stream = session.stream(),
+                         .type = session.is_follower ? ClientType::replica : type,
+                         .name = session.name(),
+                         .library_name = session.library_name(),
+                         .library_version = session.library_version(),
+                         .created_s = session.created_s,
+                         .last_active_ms = session.last_active_ms,
+                         .session = &session});
+}
+
+std::vector<const SentinelClient*> ClientFilter::sentinel_clients(Modules& node) const {
+  if (node.cluster_admin == nullptr) return {};
+  std::vector<const SentinelClient*> clients = node.cluster_admin->sentinel_port().all();
+  std::erase_if(clients, [&](const SentinelClient* client) {
+    const ClientType type = client->subscriptions() > 0 ? ClientType::pubsub : ClientType::normal;
+    return !all_hold(node, {.id = client->id,
+                            .stream = client->stream,
+                            .type = type,
+                            .name = client->name,
+                            .library_name = client->library_name,
+                            .library_version = client->library_version,
+                            .created_s = client->created_s,
+                            .last_active_ms = client->last_active_ms,
+                            .flags = client->flags()});
+  });
+  return clients;
+}
+
+bool ClientFilter::all_hold(Modules& node, const Subject& client) const {
   return std::ranges::all_of(conditions_, [&](const Condition& condition) {
-    return holds(condition, node, session) != condition.is_negated;
+    return holds(condition, node, client) != condition.is_negated;
   });
 }
 
@@ -228,6 +274,10 @@ uint64_t ClientFilter::kill(Modules& node, const Session* caller) const {
     } else {
       session->close_now();
     }
+    ++killed;
+  }
+  for (const SentinelClient* client : sentinel_clients(node)) {
+    node.cluster_admin->sentinel_port().close(client->id);
     ++killed;
   }
   return killed;

@@ -21,6 +21,7 @@ namespace quoris::server {
 
 class Session;
 struct Modules;
+struct SentinelClient;
 
 // Kinds of connections that TYPE names. Nobody is a replica or a master here.
 enum class ClientType : uint8_t { normal, replica, pubsub, master };
@@ -43,6 +44,9 @@ class ClientFilter {
 
   // All that was asked for holds. `caller` is null if it is a client of another node.
   [[nodiscard]] bool matches(Modules& node, Session& session, const Session* caller) const;
+
+  // Returns the connections to the sentinel port that match. They belong to no user.
+  [[nodiscard]] std::vector<const SentinelClient*> sentinel_clients(Modules& node) const;
 
   // The values of the filter ID.
   [[nodiscard]] std::span<const SessionId> ids() const;
@@ -86,13 +90,16 @@ class ClientFilter {
     bool has_negation;
   };
 
+  struct Subject;
+
   static const Word known_words[];
 
   // The condition that a word names, without its value.
   [[nodiscard]] static std::optional<Condition> condition_named(std::string_view word);
   [[nodiscard]] static command::Parsed<Done> read_value(Condition& condition,
                                                         std::string_view value, Modules& node);
-  [[nodiscard]] static bool holds(const Condition& condition, Modules& node, Session& session);
+  [[nodiscard]] static bool holds(const Condition& condition, Modules& node, const Subject& client);
+  [[nodiscard]] bool all_hold(Modules& node, const Subject& client) const;
 
   void add(Condition condition);
 

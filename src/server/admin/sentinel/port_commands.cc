@@ -54,11 +54,33 @@ struct PortCall {
 
 // --- the connection ------------------------------------------------------------------------------
 
+void note_failed_port_login(PortCall& call, std::string_view user) {
+  Runtime& runtime = call.node.runtime;
+  Rights& rights = call.node.exec.rights();
+  ++runtime.stats().acl_denied_auth;
+  rights.rates().count_failed_sentinel_login(call.client.stream.peer_address());
+  rights.log().note({.reason = "auth",
+                     .context = "sentinel",
+                     .object = std::string(call.arguments[0]),
+                     .user = std::string(user.substr(0, access::DenialLog::kTextMax)),
+                     .changed_ms = runtime.now_ms(),
+                     .client = call.client.line(runtime.now_ms())},
+                    static_cast<size_t>(runtime.values().acllog_max_len));
+}
+
+// The right password is refused too, or the replies would still tell it from a wrong one.
+bool refuse_port_login(PortCall& call) {
+  const std::string error =
+      call.node.exec.rights().rates().sentinel_login_refusal(call.client.stream.peer_address());
+  if (!error.empty()) call.reply.error(error);
+  return !error.empty();
+}
+
 bool port_log_in(PortCall& call, std::string_view name, std::string_view password) {
   access::User user = access::User::make_default(call.node.exec.rights().rule_context());
   user.set_password(call.password());
   if (name != user.name() || !user.may_log_in(password)) {
-    ++call.node.runtime.stats().acl_denied_auth;
+    note_failed_port_login(call, name);
     return false;
   }
   call.client.knows_password = !call.password().empty();
@@ -66,6 +88,7 @@ bool port_log_in(PortCall& call, std::string_view name, std::string_view passwor
 }
 
 void port_auth(PortCall& call) {
+  if (refuse_port_login(call)) return;
   if (call.arguments.size() > 3) return call.reply.error(errors::kSyntax);
   const bool has_user = call.arguments.size() == 3;
   if (!has_user && call.password().empty()) return call.reply.error(errors::kPasswordNotSet);
@@ -75,6 +98,8 @@ void port_auth(PortCall& call) {
 }
 
 void port_hello(PortCall& call) {
+  const auto is_auth = [](std::string_view word) { return command::is(word, "AUTH"); };
+  if (std::ranges::any_of(call.arguments, is_auth) && refuse_port_login(call)) return;
   const auto protocol = apply_hello(
       call.arguments, call.reply,
       {.log_in = [&call](auto user, auto password) { return port_log_in(call, user, password); },
@@ -84,7 +109,7 @@ void port_hello(PortCall& call) {
   if (call.needs_login()) return call.reply.error(errors::kHelloNeedsAuth);
   call.client.protocol = *protocol;
   call.reply.set_protocol(*protocol);
-  begin_hello_reply(call.reply, call.client.id, "sentinel", 1);
+  begin_hello_reply(call.reply, raw(call.client.id), "sentinel", 1);
   call.reply.bulk("modules");
   call.reply.array(0);
 }
@@ -106,7 +131,9 @@ void port_quit(PortCall& call) {
   call.reply.ok();
 }
 
-void port_client_id(PortCall& call) { call.reply.integer(static_cast<int64_t>(call.client.id)); }
+void port_client_id(PortCall& call) {
+  call.reply.integer(static_cast<int64_t>(raw(call.client.id)));
+}
 
 void port_client_getname(PortCall& call) {
   if (call.client.name.empty()) return call.reply.null();
@@ -123,6 +150,11 @@ void port_client_setinfo(PortCall& call) {
   const std::string_view option = call.arguments[2];
   if (!command::is(option, "LIB-NAME") && !command::is(option, "LIB-VER")) {
     return call.reply.error(errors::unrecognized_option(option));
+  }
+  // An invalid value is not kept, because it would break the lines of CLIENT LIST.
+  if (is_valid_client_name(call.arguments[3])) {
+    (command::is(option, "LIB-NAME") ? call.client.library_name : call.client.library_version) =
+        call.arguments[3];
   }
   call.client.is_library = true;
   call.reply.ok();
@@ -406,6 +438,7 @@ void dispatch_port_call(PortCall& call) {
   if (call.expects_only_messages() && (row->flags & command::while_subscribed) == 0) {
     return call.reply.error(errors::not_while_subscribed(row->name));
   }
+  call.client.last_command = row->name;
   row->handler(call);
 }
 

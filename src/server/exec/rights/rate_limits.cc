@@ -53,14 +53,35 @@ std::string RateLimits::refusal(const Session& session, const command::Command& 
     wait_ns =
         std::max(wait_ns, limit.rate->wait_ns(now_ns, static_cast<uint64_t>(limit.per_second)));
   }
-  if (wait_ns > 0) {
-    ++runtime_.stats().rate_limited;
-    return command::errors::rate_limited((wait_ns + kNsPerMs - 1) / kNsPerMs);
-  }
+  if (wait_ns > 0) return refuse_for(wait_ns);
   for (const Limit& limit : limits) {
     if (limit.per_second > 0) limit.rate->count(now_ns, static_cast<uint64_t>(limit.per_second));
   }
   return {};
+}
+
+std::string RateLimits::refuse_for(uint64_t wait_ns) {
+  ++runtime_.stats().rate_limited;
+  return command::errors::rate_limited((wait_ns + kNsPerMs - 1) / kNsPerMs);
+}
+
+access::Rate& RateLimits::sentinel_logins_of(const std::string& address, uint64_t now_ns) {
+  return of_addresses_.of("sentinel " + address.substr(0, address.rfind(':')), now_ns);
+}
+
+std::string RateLimits::sentinel_login_refusal(const std::string& address) {
+  const auto per_second = static_cast<uint64_t>(runtime_.values().rate_limit_address);
+  if (per_second == 0) return {};
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
+  const uint64_t wait_ns = sentinel_logins_of(address, now_ns).wait_ns(now_ns, per_second);
+  return wait_ns > 0 ? refuse_for(wait_ns) : std::string();
+}
+
+void RateLimits::count_failed_sentinel_login(const std::string& address) {
+  const auto per_second = static_cast<uint64_t>(runtime_.values().rate_limit_address);
+  if (per_second == 0) return;
+  const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
+  sentinel_logins_of(address, now_ns).count(now_ns, per_second);
 }
 
 }  // namespace quoris::server

@@ -36,6 +36,11 @@ class RateLimits {
   // Why the request has to wait; empty: it counts.
   [[nodiscard]] std::string refusal(const Session& session, const command::Command& command);
 
+  // Failed logins at the sentinel port have their own buckets, so that they cost an address nothing
+  // at the data port. Returns the error for any login while there are too many, or else nothing.
+  [[nodiscard]] std::string sentinel_login_refusal(const std::string& address);
+  void count_failed_sentinel_login(const std::string& address);
+
   // Called once a second.
   void prune(uint64_t now_ns) {
     of_addresses_.prune(now_ns);
@@ -49,6 +54,8 @@ class RateLimits {
  private:
   // What the settings say holds for him.
   [[nodiscard]] bool is_bound_by_settings(const access::User& user) const;
+  [[nodiscard]] access::Rate& sentinel_logins_of(const std::string& address, uint64_t now_ns);
+  [[nodiscard]] std::string refuse_for(uint64_t wait_ns);
 
   Runtime& runtime_;
   Exec& exec_;
