@@ -578,5 +578,10 @@ int run_program(const std::vector<std::string>& arguments) {
 
 // NOLINTNEXTLINE(bugprone-exception-escape): see run_program()
 int main(int argc, char** argv) {
-  return quoris::run_program(quoris::program::arguments_of(argc, argv));
+  const std::vector<std::string> arguments = quoris::program::arguments_of(argc, argv);
+  // `ps` shows the memory of argv to all users. The program reads only its copy.
+  for (const std::string& shown : quoris::server::mask_secrets(arguments)) {
+    shown.copy(*++argv, shown.size());
+  }
+  return quoris::run_program(arguments);
 }

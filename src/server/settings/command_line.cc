@@ -353,7 +353,42 @@ std::optional<CommandLine::Action> other_program(std::span<const std::string> ar
   return std::nullopt;
 }
 
+// Masks the bytes between two positions, both exclusive.
+void mask_between(std::string& word, size_t after, size_t end = std::string::npos) {
+  end = std::min(end, word.size());
+  if (after < end) word.replace(after + 1, end - after - 1, end - after - 1, '*');
+}
+
+void mask_url(std::string& word) {
+  const size_t scheme_end = word.find("://");
+  if (scheme_end == std::string::npos) return;
+  const size_t login_end = word.rfind('@');
+  mask_between(word, word.find('?', scheme_end));
+  if (login_end != std::string::npos) mask_between(word, scheme_end + 2, login_end);
+}
+
 }  // namespace
+
+std::vector<std::string> mask_secrets(std::vector<std::string> arguments) {
+  const bool is_tool = other_program(arguments).has_value();
+  bool is_value_secret = false;
+  for (std::string& word : arguments) {
+    // A tool's flag takes one word, even one with dashes. A setting takes all up to the next flag.
+    const bool is_secret = is_value_secret && (is_tool || !is_flag(word));
+    if (is_tool) {
+      is_value_secret = word == "--password";
+      if (word.starts_with("--password=")) mask_between(word, word.find('='));
+    } else if (is_flag(word)) {
+      const size_t name_end = word.find_first_of("= ");
+      const SettingRow* const row = find_setting(to_lower(word.substr(2, name_end - 2)));
+      is_value_secret = row != nullptr && row->has(sensitive);
+      if (is_value_secret) mask_between(word, name_end);
+    }
+    if (is_secret) word.assign(word.size(), '*');
+    mask_url(word);
+  }
+  return arguments;
+}
 
 Result<CommandLine> parse_command_line(std::span<const std::string> arguments) {
   if (asks_for_check(arguments)) return parse_check(arguments.subspan(1));

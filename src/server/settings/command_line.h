@@ -79,6 +79,10 @@ struct CommandLine {
 // `arguments` don't include the program's own name.
 [[nodiscard]] Result<CommandLine> parse_command_line(std::span<const std::string> arguments);
 
+// Returns the arguments with an asterisk for each byte that may be secret: the values of sensitive
+// settings and of a tool's --password, and the login and parameters of a URL.
+[[nodiscard]] std::vector<std::string> mask_secrets(std::vector<std::string> arguments);
+
 // Reads the entries "NAME=value" that begin with QUORIS_; sorted by name, so that their order in
 // the environment doesn't matter. An unknown one is harmless, and what Kubernetes, Docker and
 // images put there for a service called `quoris` is passed over.

@@ -94,7 +94,7 @@ constexpr SettingRow kRows[] = {
      .flags = protects | sensitive,
      .kind = Text{.field = &V::requirepass},
      .help = "Password that clients must send with AUTH or HELLO. Empty: no password. Choose a "
-             "long one: passwords can be guessed at network speed. Flags are visible in `ps`, so "
+             "long one: passwords can be guessed at network speed. `ps` shows a flag briefly, so "
              "prefer the config file or `QUORIS_REQUIREPASS`. A change applies to new "
              "connections."},
     {.name = "user",
