@@ -69,6 +69,7 @@ backup:
   schedule: 0 3 * * * # nightly
   keep: 7 # nightly
   retention: 1d # continuous
+  newSource: "" # continuous: the id of a recovered or recreated cluster that may continue the backup
   storage:
     size: 20Gi
     className: ""

@@ -33,6 +33,11 @@ class ContinuousTest(ToolTest, FollowingTest):
         self.wait(lambda: until in self.said())
         return process
 
+    def refused(self, source, *flags):
+        """Returns the flag that the backup asks for."""
+        self.end(self.follow(source, *flags, until="--new-source"))
+        return re.search(r"--new-source \S+", self.said())[0].split()
+
     @staticmethod
     def end(process):
         process.kill()
@@ -136,7 +141,7 @@ class Standalone(ContinuousTest):
         self.next_heartbeat()
         self.catch_up(source)
         self.end(process)
-        self.follow(empty, "--max-size-mb", "1")
+        self.follow(empty, "--max-size-mb", "1", *self.refused(empty))
         said = self.quoris("restore", self.backup, *self.to, says="WARNING: the backup has a gap")
         self.quoris("restore", self.backup, *re.search(rb"--until \S+", said)[0].split(), *self.to)
         self.quoris("verify", url(source), url(self.target), says="no differences")
@@ -213,6 +218,30 @@ class Restarted(ContinuousTest):
         self.follow(named, until="not a member")
         self.wait(lambda: named.address in self.said().partition("not a member")[2])
         self.assertNotIn("new base", self.said())
+
+
+class AnotherSource(ContinuousTest):
+    def test_a_recovered_cluster_needs_consent_and_nothing_is_pruned_before(self):
+        node, = self.cluster(1, "--bootstrap-expect", "1").nodes
+        self.end(self.follow(node))
+        (self.backup / "quoris.source").unlink()  # as release 0.5.0 left it
+        self.refused(self.target)
+        process = self.follow(node, "--base-interval", "1s")
+        self.wait(lambda: node.ask("INCR", "counter") and "new base:" in self.said())
+        self.end(process)
+        self.assertNotIn("gap", self.said())
+        files = set(self.backup.iterdir())
+
+        node.terminate()
+        self.quoris("recover", "--new-cluster", node.data)
+        node.begin()
+        moment(0.5)
+        consent = self.refused(node, "--retention", "1s", "--new-source", "another")
+        self.assertEqual(consent[1], node.info("cluster")["cluster_id"])
+        self.assertEqual(set(self.backup.iterdir()), files)
+        self.end(self.follow(node, *consent))
+        self.follow(node)
+        self.check_current(node)
 
 
 class BesideAStandby(ContinuousTest):

@@ -9,7 +9,7 @@ printf '%s\n' backup-* | head -n -{{ int .keep }} | xargs -r rm -r
 
 {{- define "quoris.backup.continuous" -}}
 # Process 1 ignores a signal for which it has no handler, so the shell passes SIGTERM on.
-quoris backup --follow --retention {{ .retention }} --from "$SOURCE" $TLS_FLAGS current &
+quoris backup --follow --retention {{ .retention }}{{ with .newSource }} --new-source {{ . }}{{ end }} --from "$SOURCE" $TLS_FLAGS current &
 trap 'kill $!' TERM
 wait $!
 {{- end }}

@@ -99,7 +99,7 @@ class BackupRun {
 };
 
 Status read_follow_flags(const Arguments& arguments, BackupOptions& options) {
-  for (const std::string_view flag : {"retention", "base-interval", "max-size-mb"}) {
+  for (const std::string_view flag : {"retention", "base-interval", "max-size-mb", "new-source"}) {
     if (arguments.has(flag) && !options.follows)
       return arguments.error(fmt::format("--{} needs --follow", flag));
   }
@@ -117,6 +117,7 @@ Status read_follow_flags(const Arguments& arguments, BackupOptions& options) {
   if (*megabytes == 0 && arguments.has("max-size-mb"))
     return arguments.error("--max-size-mb must be at least 1");
   options.bytes_max = *megabytes << 20;
+  options.new_source = arguments.last("new-source");
   return ok();
 }
 
@@ -139,6 +140,8 @@ Syntax backup_syntax() {
           {"retention", "DURATION", "with --follow: how far back a restore can go; by default 1d"},
           {"base-interval", "DURATION",
            "with --follow: the time between full copies; by default 6h"},
+          {"new-source", "ID",
+           "with --follow: lets this other cluster or server continue the backup in DIR"},
           {"max-size-mb", "NUMBER",
            "with --follow: above this size the oldest files are removed; by default 10 GiB, or ten "
            "full copies if that is more"}}};

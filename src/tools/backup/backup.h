@@ -23,7 +23,8 @@ struct BackupOptions {
   bool follows = false;  // see tools/continuous, which the other fields are for
   int64_t retention_ms = kSecondsPerDay * kMsPerSecond;
   int64_t base_interval_ms = kSecondsPerDay / 4 * kMsPerSecond;
-  uint64_t bytes_max = 0;  // 0: the default
+  uint64_t bytes_max = 0;       // 0: the default
+  std::string new_source = {};  // the id of another source that may continue the backup
 };
 
 struct BackupEnvironment {

@@ -19,8 +19,10 @@ BackupSource::BackupSource(const BackupEnvironment& environment, const BackupOpt
 }
 
 void BackupSource::resume(const KnownMembers& earlier) {
+  known_.ids = earlier.ids;
+  known_.cluster_id = earlier.cluster_id;
   if (earlier.from != known_.from) return;
-  known_ = earlier;
+  known_.addresses = earlier.addresses;
   for (const std::string& text : known_.addresses) {
     const Result<HostPort> address = parse_host_port(text);
     if (address && is_fallback(*address)) try_last(*address);
@@ -56,21 +58,48 @@ Status BackupSource::read_metadata_of(Client& server, Manifest& manifest) {
   return read_members(server);
 }
 
-// Learns the fallback addresses. A standalone node, or a user without NODES, yields none.
-Status BackupSource::read_members(Client& server) {
-  const Result<resp::Value> nodes = server.call({"NODES", "FULL"});
-  if (!nodes) return nodes.error();
-  // Behind a tunnel or a mapped port, a member's address may lead to another server.
+// An address may lead to another server: behind a tunnel or a mapped port, or after a total loss.
+// Node ids decide where a cluster id is missing, as for a standalone node or a user without INFO.
+Status BackupSource::check_identity(Client& server, const resp::Value& nodes) {
+  const Result<resp::Value> info = server.call({"INFO", "cluster"});
+  if (!info) return info.error();
+  const std::string cluster_id = info_field(*info, "cluster_id");
   const auto is_known = [this](const resp::Value& node) {
     const std::string id = field_of(node, "id").text;
     return members_.contains(id) || std::ranges::count(known_.ids, id) > 0;
   };
-  const bool must_be_known = !members_.empty() || is_fallback(server.address());
-  if (must_be_known && std::ranges::none_of(nodes->items, is_known)) {
-    return Error{Errc::invalid_argument, format_host_port(server.address()) +
-                                             " is not a member of the cluster at which the backup "
-                                             "began. To back it up instead, restart the backup"};
+  const bool is_first = known_.ids.empty() && known_.cluster_id.empty();
+  const bool is_same = cluster_id.empty() || known_.cluster_id.empty()
+                           ? std::ranges::any_of(nodes.items, is_known)
+                           : cluster_id == known_.cluster_id;
+  if (is_first || is_same) {
+    if (!cluster_id.empty()) known_.cluster_id = cluster_id;
+    return ok();
   }
+  const std::string address = format_host_port(server.address());
+  std::string id = cluster_id;
+  if (id.empty() && !nodes.items.empty()) id = field_of(nodes.items.front(), "id").text;
+  if (id.empty()) id = address;
+  if (id == options_.new_source) {
+    members_.clear();
+    known_ = {.from = known_.from, .cluster_id = cluster_id};
+    return ok();
+  }
+  const std::string refusal = address + " is not a member of the cluster at which the backup began";
+  if (!options_.follows) return Error{Errc::invalid_argument, refusal};
+  // The error is not final, because the right source may answer later or at another address.
+  return Error{
+      Errc::io,
+      fmt::format(
+          "{}. To follow it, and let the old data expire, restart the backup with --new-source {}",
+          refusal, id)};
+}
+
+// Learns the fallback addresses. A standalone node, or a user without NODES, yields none.
+Status BackupSource::read_members(Client& server) {
+  const Result<resp::Value> nodes = server.call({"NODES", "FULL"});
+  if (!nodes) return nodes.error();
+  if (Status same = check_identity(server, *nodes); !same || nodes->items.empty()) return same;
   // A continuous backup outlives the nodes, and each dead address would delay its reconnects.
   std::erase_if(client.addresses, [&](const HostPort& address) {
     const auto has_address = [&address](const resp::Value& node) {

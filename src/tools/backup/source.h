@@ -17,6 +17,7 @@ struct KnownMembers {
   std::vector<std::string> from = {};  // the addresses of --from that led to them
   std::vector<std::string> ids = {};
   std::vector<std::string> addresses = {};
+  std::string cluster_id = {};  // empty if unknown; not in kFields, which release 0.5.0 reads too
 
   bool operator==(const KnownMembers&) const = default;
 
@@ -34,7 +35,7 @@ class BackupSource {
 
   void try_last(HostPort address);
 
-  // Adds the members of an earlier run as fallbacks, unless --from has changed since.
+  // Accepts only the source of an earlier run. Its members are fallbacks, unless --from has changed.
   void resume(const KnownMembers& earlier);
 
   [[nodiscard]] const KnownMembers& known() const { return known_; }
@@ -44,6 +45,7 @@ class BackupSource {
  private:
   [[nodiscard]] Status read_metadata_of(Client& server, Manifest& manifest);
   [[nodiscard]] Status read_members(Client& server);
+  [[nodiscard]] Status check_identity(Client& server, const resp::Value& nodes);
   [[nodiscard]] bool is_fallback(const HostPort& address) const;
 
   const BackupEnvironment& env_;

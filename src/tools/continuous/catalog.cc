@@ -53,7 +53,7 @@ Status Catalog::load() {
     } else if (name == numbers.name() + ".part" ||
                (is_journal && name.ends_with(persistence::kTemporarySuffix))) {
       leftovers.push_back(name);
-    } else if (name != "LOCK" && name != kMembersFileName) {
+    } else if (name != "LOCK" && name != kMembersFileName && name != kSourceFileName) {
       foreign.push_back(name);
     }
   }

@@ -2,7 +2,7 @@
 //
 //   base-HISTORY-OFFSET-TIME.zst   an archive; TIME is in Unix ms, just after its snapshot began
 //   journal-HISTORY-OFFSET.qjnl    see persistence/journal_files.h
-//   quoris.members                 see members_file.h
+//   quoris.members, quoris.source  see members_file.h
 #pragma once
 
 #include <cstdint>

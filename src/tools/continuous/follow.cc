@@ -41,11 +41,13 @@ class BackupFollower {
       return directory_in_use(options_.directory, catalog_.foreign.front());
     const auto lock = env_.disk.lock(options_.directory);
     if (!lock) return lock.error();
-    if (Status opened = open(); !opened) return opened;
     saved_members_ = read_members_file(env_.disk, options_.directory);
     if (!catalog_.bases.empty()) source_.resume(saved_members_);
+    bool is_open = false;
     for (bool has_answered = !catalog_.bases.empty();;) {
       const Result<HostPort> address = source_.read_metadata(manifest_);
+      // Opening prunes. Until the source answers, the backup may be the only copy of its data.
+      if (address && !std::exchange(is_open, true) && !check_disk(open())) return disk_;
       has_answered = has_answered || address;
       const Error ended = address ? follow_at(*address).error() : address.error();
       if (journal_) check_disk(journal_->sync());

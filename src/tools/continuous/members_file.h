@@ -1,5 +1,6 @@
-// The file in which a continuous backup keeps its source's members, so that it can restart while
-// the nodes of --from are down. It holds KnownMembers (base/field_codec.h). No restore needs it.
+// The files in which a continuous backup remembers its source, so that after a restart it refuses
+// any other, and finds the members while the nodes of --from are down. One holds KnownMembers
+// (base/field_codec.h), and the other the cluster id as text. No restore needs them.
 #pragma once
 
 #include <string>
@@ -11,6 +12,7 @@
 namespace quoris::tools::continuous {
 
 inline constexpr std::string_view kMembersFileName = "quoris.members";
+inline constexpr std::string_view kSourceFileName = "quoris.source";
 
 // Returns no members if the file is absent or damaged.
 [[nodiscard]] KnownMembers read_members_file(Disk& disk, const std::string& directory);
