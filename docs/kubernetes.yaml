@@ -39,7 +39,13 @@ data:
     recover() {
       if belongs_to "$1"; then touch recovering && sync .; fi
       if [ -e recovering ]; then
-        quoris recover --new-cluster .
+        local flags=(--complete)
+        if [ "$2" = allow-missing ]; then flags=(); fi
+        if ! quoris recover --new-cluster "${flags[@]}" .; then
+          if belongs_to "$1"; then rm recovering && sync .; fi
+          echo "Name another pod, or set recovery.allowMissingPartitions if this one has some data."
+          exit 1
+        fi
         rm recovering && sync .
       else
         echo "Nothing to recover: this volume does not belong to the cluster $1."
@@ -47,12 +53,14 @@ data:
     }
 
     # Old members could form a second cluster, so they don't start. They keep their files until the
-    # survivor serves, in case the wrong pod was named.
+    # survivor serves under a new id, in case the wrong pod was named.
     await_recovery() {
-      local status=0
+      local status=0 report id
       # shellcheck disable=SC2086 # TLS_FLAGS is a list of words
-      REDISCLI_AUTH=$QUORIS_REQUIREPASS quoris status "$1:6379" $TLS_FLAGS || status=$?
-      if [ "$status" -gt 1 ]; then
+      report=$(REDISCLI_AUTH=$QUORIS_REQUIREPASS quoris status "$1:6379" $TLS_FLAGS) || status=$?
+      echo "$report"
+      id=$(sed -n 's/^cluster id: //p' <<<"$report")
+      if [ "$status" -gt 1 ] || [ -z "$id" ] || [ "$id" = "$2" ]; then
         echo "Waiting for $1 to recover the cluster."
         exit 1
       fi
@@ -61,15 +69,15 @@ data:
 
     request="$(dirname "$0")/recovery"
     if [ -s "$request" ]; then
-      read -r survivor lost_cluster <"$request"
+      read -r survivor lost_cluster consent <"$request"
       survivor_host="$survivor.${QUORIS_ANNOUNCE_HOST#*.}"
       # Empty seeds must join the survivor instead of creating a cluster.
       export QUORIS_SEED="$QUORIS_SEED $survivor_host:16379"
       unset QUORIS_BOOTSTRAP_EXPECT
       if [ "$survivor" = "$QUORIS_NODE_ID" ]; then
-        recover "$lost_cluster"
+        recover "$lost_cluster" "$consent"
       elif belongs_to "$lost_cluster"; then
-        await_recovery "$survivor_host"
+        await_recovery "$survivor_host" "$lost_cluster"
       fi
     fi
 

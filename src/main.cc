@@ -296,8 +296,11 @@ int run_recover(const CommandLine& line) {
   net::UvRng rng;
   const tools::restore::Survivor survivor =
       tools::restore::inspect_survivor(disk, line.data_dir, net::UvClock().wall_us() / 1000);
-  const Status done =
-      control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line, survivor.is_sharded);
+  auto required = control::RequiredReplicas::any;
+  if (line.accepts_empty) required = control::RequiredReplicas::none;
+  if (line.requires_complete) required = control::RequiredReplicas::all;
+  const Status done = control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line,
+                                                      survivor.is_sharded, required);
   if (!done) return fail(done.error());
   for (const std::string& text : survivor.transactions) print_line(text);
   return EXIT_SUCCESS;

@@ -87,6 +87,7 @@ standby:
 recovery:
   pod: ""
   clusterId: ""
+  allowMissingPartitions: false # accepts the loss of the partitions that the pod lacks
 
 # Further settings of docs/settings.md, such as `maxmemory-policy: allkeys-lru`.
 settings: {}

@@ -187,6 +187,19 @@ std::string describe_holdings(const Holdings& holdings) {
                      holdings.whole > 0 ? "complete" : "INCOMPLETE");
 }
 
+Status check_holdings(const Holdings& holdings, RequiredReplicas required) {
+  if (required != RequiredReplicas::none && holdings.whole + holdings.incomplete == 0) {
+    return Error{Errc::not_found,
+                 "this node has no replica, so nothing was changed. Recover another node, or "
+                 "accept a cluster without data with --empty"};
+  }
+  if (required == RequiredReplicas::all && holdings.incomplete + holdings.none > 0) {
+    return Error{Errc::not_found,
+                 "this node lacks data, so nothing was changed. " + describe_holdings(holdings)};
+  }
+  return ok();
+}
+
 void tell_losses(const ClusterMap& before, const Kept& kept, const Holdings& holdings,
                  const LineSink& print) {
   const Member& self = *before.find(kept.file.number);
@@ -240,7 +253,8 @@ Status write_all(Disk& disk, const std::string& directory, const NodeFile& file,
 }  // namespace
 
 Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory,
-                              const std::function<void(std::string_view)>& print, bool is_sharded) {
+                              const std::function<void(std::string_view)>& print, bool is_sharded,
+                              RequiredReplicas required) {
   Result<Kept> kept = read_kept(disk, rng, directory);
   if (!kept) return kept.error();
   const NodeNumber self = kept->file.number;
@@ -259,6 +273,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   rebuilder.keep_self_in_service();
   rebuilder.give_up_others();
   const Holdings holdings = rebuilder.take_all_partitions();
+  if (Status enough = check_holdings(holdings, required); !enough) return enough;
   map->id = draw_cluster_id(rng);
   if (Status sound = topology::check(*map); !sound) return sound;
 

@@ -9,6 +9,7 @@
 // old cluster. Running the recovery again completes it. Blocks.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -18,12 +19,16 @@
 
 namespace quoris::control {
 
+// The replicas without which a recovery is refused, before it changes any file.
+enum class RequiredReplicas : uint8_t { none, any, all };
+
 // Says what is lost, and what was done; `print` gets lines, without their end.
 // Errors: already_exists if a node runs in the directory; not_found if it holds no member of a
-// cluster; corrupt, unsupported, those of the disk.
+// cluster, or too few replicas; corrupt, unsupported, those of the disk.
 // `is_sharded`: the node's data has several partitions, even if its Raft log has lost the split.
 [[nodiscard]] Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory,
                                             const std::function<void(std::string_view)>& print,
-                                            bool is_sharded = false);
+                                            bool is_sharded = false,
+                                            RequiredReplicas required = RequiredReplicas::any);
 
 }  // namespace quoris::control

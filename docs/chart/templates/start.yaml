@@ -12,6 +12,6 @@ data:
   {{- if not (has .pod $pods) }}{{ fail (print "recovery.pod must be one of " (join ", " $pods)) }}{{ end }}
   # Not in the pod template, because a rolling update would wait for pods that can't become ready.
   recovery: |
-    {{ .pod }} {{ required "recovery.clusterId must name the lost cluster" .clusterId }}
+    {{ .pod }} {{ required "recovery.clusterId must name the lost cluster" .clusterId }}{{ if .allowMissingPartitions }} allow-missing{{ end }}
   {{- end }}
   {{- end }}

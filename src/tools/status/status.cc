@@ -88,8 +88,13 @@ Status gather_status(Client& server, StatusFindings& report) {
   const bool has_verdict = take_verdict(*conditions, report);
   if (!has_verdict) judge_older_node(server, *info, report);
   describe_following(server, *info, report);
-  if (!info_field(*info, "cluster_state").empty())
-    return describe_cluster(server, has_verdict, report);
+  if (!info_field(*info, "cluster_state").empty()) {
+    Status described = describe_cluster(server, has_verdict, report);
+    // The chart's start script reads this line.
+    const std::string id = info_field(*info, "cluster_id");
+    if (!id.empty()) report.details.push_back("cluster id: " + id);
+    return described;
+  }
   report.details.push_back(format_host_port(server.address()) + " is a standalone node");
   return ok();
 }
