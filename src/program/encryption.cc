@@ -67,7 +67,7 @@ Status check_whole(const SettingValues& values) {
 
 }  // namespace
 
-Status Encryption::load() {
+Status Encryption::load(Occasion occasion) {
   const SettingValues& values = settings_.values();
   log_.set_level(values.loglevel);
   const bool is_used = !user_of(values).empty();
@@ -75,8 +75,10 @@ Status Encryption::load() {
     context_.stop_serving();
     return ok();
   }
+  tls::TlsOptions options = options_of(values);
+  options.must_accept_itself = occasion == Occasion::reload && values.tls_cluster;
   Status status = check_whole(values);
-  if (status) status = context_.load(options_of(values));
+  if (status) status = context_.load(options);
   if (!status && !is_used) {
     log_.write(LogLevel::warning,
                "the TLS settings are not usable: {}; continuing, because TLS is not enabled. "

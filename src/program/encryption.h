@@ -35,8 +35,11 @@ class Encryption {
     return setting.starts_with("tls-");
   }
 
-  // Reads all files again. Errors: texts for people.
-  [[nodiscard]] Status load();
+  enum class Occasion : uint8_t { start, reload };
+
+  // Reads all files. With tls-cluster, a reload also refuses certificates that other nodes would,
+  // because the open links would hide the mistake until a restart. Errors: texts for people.
+  [[nodiscard]] Status load(Occasion occasion = Occasion::start);
 
   // Fails if nodes with these settings would refuse each other's certificates.
   [[nodiscard]] Status check_cluster_trust() const;

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/conditions/table.h"
 #include "base/large_bytes.h"
 #include "base/units.h"
 #include "cluster/control/control.h"
@@ -346,7 +347,7 @@ void Server::reload() {
                              "cause and send SIGHUP again");
   }
   if (values().tls_cert_file.empty()) return;
-  if (const Status loaded = encryption_->load(); !loaded) {
+  if (const Status loaded = reload_tls(); !loaded) {
     log().write(LogLevel::warning,
                 "SIGHUP: cannot reload the TLS certificates: {}; the old certificates stay in use. "
                 "Correct the files and send SIGHUP again",
@@ -356,13 +357,21 @@ void Server::reload() {
   }
 }
 
+Status Server::reload_tls() {
+  Status loaded = encryption_->load(Encryption::Occasion::reload);
+  node_->runtime().conditions().set(
+      Condition::certificate_rejected,
+      loaded ? "" : "the TLS reload failed: " + loaded.error().message);
+  return loaded;
+}
+
 void Server::schedule_tls_reload() {
   timers_->cancel(std::exchange(tls_reload_timer_, TimerId{0}));
   const auto interval_s = static_cast<uint64_t>(values().tls_auto_reload_interval_s);
   if (interval_s == 0) return;
   tls_reload_timer_ = timers_->schedule(interval_s * kUsPerSecond, [this] {
     tls_reload_timer_ = TimerId{0};
-    if (const Status loaded = encryption_->load(); !loaded) {
+    if (const Status loaded = reload_tls(); !loaded) {
       log().write(LogLevel::warning,
                   "TLS reload failed: {}; the old certificates stay in use. Check the certificate "
                   "and key files",
@@ -459,7 +468,7 @@ Status Server::move_ports(const SettingValues& wished) {
 
 // The files are read again whatever has changed, as in Redis.
 Status Server::apply_encryption(const SettingValues& wished) {
-  Status loaded = encryption_->load();
+  Status loaded = reload_tls();
   // Also if they can't be used: a change that is refused comes again, with the values that stay.
   ports_->encryption_changed();
   schedule_tls_reload();

@@ -99,6 +99,7 @@ class Server final : public server::NodeEdge {
   void write_pid_file();
   void hang_up();
   void reload();
+  [[nodiscard]] Status reload_tls();
   void schedule_tls_reload();
   void announce();
   void warn_of_redis_files();

@@ -215,7 +215,9 @@ std::vector<CertificateExpiry> read_expiries(const TlsOptions& options) {
   return expiries;
 }
 
-Status verify_certificate_of(SSL_CTX* context, std::string_view setting) {
+// With a purpose, this is the check of a handshake. Without one, it ignores the dates too.
+Status verify_certificate_of(SSL_CTX* context, std::string_view setting,
+                             std::optional<int> purpose = {}) {
   X509* const certificate = context != nullptr ? SSL_CTX_get0_certificate(context) : nullptr;
   if (certificate == nullptr) return ok();
   STACK_OF(X509)* intermediates = nullptr;
@@ -226,15 +228,26 @@ Status verify_certificate_of(SSL_CTX* context, std::string_view setting) {
                                     intermediates) != 1) {
     return Error{Errc::limit_exceeded, "TLS: " + take_openssl_error()};
   }
-  X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
+  if (purpose) {
+    X509_STORE_CTX_set_purpose(check.get(), *purpose);
+  } else {
+    X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
+  }
   const bool is_trusted = X509_verify_cert(check.get()) == 1;
   ERR_clear_error();
   if (is_trusted) return ok();
+  const char* const reason = X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
+  if (purpose) {
+    return Error{
+        Errc::invalid_argument,
+        fmt::format("other nodes would refuse the certificate in {} from a {} ({})", setting,
+                    *purpose == X509_PURPOSE_SSL_SERVER ? "server" : "client", reason)};
+  }
   return Error{
       Errc::invalid_argument,
       fmt::format("the certificate in {} is not trusted ({}), so nodes with the same CAs will "
                   "refuse it. Add its issuer to tls-ca-cert-file",
-                  setting, X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())))};
+                  setting, reason)};
 }
 
 // Sets the SNI and the name to verify. Returns false if the check could not be set up.
@@ -278,6 +291,12 @@ Status TlsContext::load(const TlsOptions& options) {
   }
   auto client = new_client_context(options);
   if (!client) return client.error();
+  if (options.must_accept_itself) {
+    const KeyPairNames& names = options.client.cert_file.empty() ? kServerNames : kClientNames;
+    Status valid = verify_certificate_of(server.get(), kServerNames.cert, X509_PURPOSE_SSL_SERVER);
+    if (valid) valid = verify_certificate_of(client->get(), names.cert, X509_PURPOSE_SSL_CLIENT);
+    if (!valid) return valid;
+  }
   server_ = std::move(server);
   client_ = std::move(client).value();
   expiries_ = read_expiries(options);

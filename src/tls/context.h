@@ -58,6 +58,8 @@ struct TlsOptions {
   bool verifies_name = false;
   // Replaces the host in SNI and in that check. Empty: the host is used.
   std::string server_name{};
+  // load() fails if a peer with the same CAs would refuse these certificates now.
+  bool must_accept_itself = false;
 };
 
 class TlsContext {

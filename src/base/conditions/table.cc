@@ -423,6 +423,10 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .remedy = "Renew it.",
      .alert = "QuorisCertificateExpiring",
      .alert_minutes = 0},
+    {.id = Condition::certificate_rejected,
+     .name = "certificate-rejected",
+     .cause = "the TLS files could not be reloaded, so the old certificates stay in use",
+     .remedy = "Correct the files and send SIGHUP, before the node restarts."},
 });
 
 }  // namespace

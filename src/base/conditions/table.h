@@ -84,6 +84,7 @@ enum class Condition : uint8_t {
 
   certificate_expired,
   certificate_expiring,
+  certificate_rejected,
 };
 
 // A verdict with nothing but notices is green. The values are on the wire.
