@@ -296,8 +296,11 @@ int run_recover(const CommandLine& line) {
   net::UvRng rng;
   const tools::restore::Survivor survivor =
       tools::restore::inspect_survivor(disk, line.data_dir, net::UvClock().wall_us() / 1000);
-  const Status done =
-      control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line, survivor.is_sharded);
+  auto required = control::RequiredReplicas::any;
+  if (line.accepts_empty) required = control::RequiredReplicas::none;
+  if (line.requires_complete) required = control::RequiredReplicas::all;
+  const Status done = control::recover_as_new_cluster(disk, rng, line.data_dir, &print_line,
+                                                      survivor.is_sharded, required);
   if (!done) return fail(done.error());
   for (const std::string& text : survivor.transactions) print_line(text);
   return EXIT_SUCCESS;
@@ -578,5 +581,10 @@ int run_program(const std::vector<std::string>& arguments) {
 
 // NOLINTNEXTLINE(bugprone-exception-escape): see run_program()
 int main(int argc, char** argv) {
-  return quoris::run_program(quoris::program::arguments_of(argc, argv));
+  const std::vector<std::string> arguments = quoris::program::arguments_of(argc, argv);
+  // `ps` shows the memory of argv to all users. The program reads only its copy.
+  for (const std::string& shown : quoris::server::mask_secrets(arguments)) {
+    shown.copy(*++argv, shown.size());
+  }
+  return quoris::run_program(arguments);
 }

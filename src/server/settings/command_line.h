@@ -70,6 +70,8 @@ struct CommandLine {
   std::vector<std::string> includes;    // --include
   std::vector<Assignment> assignments;  // in the order of the flags
   std::string data_dir;                 // of the checks and of `recover`
+  bool accepts_empty = false;           // recover --empty
+  bool requires_complete = false;       // recover --complete
   std::vector<std::string> rest;        // for a subcommand that reads its own options
 };
 
@@ -78,6 +80,10 @@ struct CommandLine {
 
 // `arguments` don't include the program's own name.
 [[nodiscard]] Result<CommandLine> parse_command_line(std::span<const std::string> arguments);
+
+// Returns the arguments with an asterisk for each byte that may be secret: the values of sensitive
+// settings and of a tool's --password, and the login and parameters of a URL.
+[[nodiscard]] std::vector<std::string> mask_secrets(std::vector<std::string> arguments);
 
 // Reads the entries "NAME=value" that begin with QUORIS_; sorted by name, so that their order in
 // the environment doesn't matter. An unknown one is harmless, and what Kubernetes, Docker and
