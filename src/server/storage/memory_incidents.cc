@@ -11,12 +11,23 @@ namespace quoris::server {
 
 void MemoryIncidents::report(MemoryAction action, const Caller& caller, std::string_view command,
                              std::string_view reason) {
-  constexpr size_t kSeriesMax = 64;
+  report(action, client_of(caller), command, reason);
+}
+
+MemoryIncidents::Client MemoryIncidents::client_of(const Caller& caller) const {
   constexpr size_t kNameBytesMax = 128;
+  return {.address = std::string(caller.address()),
+          .name = std::string(caller.name().substr(0, kNameBytesMax)),
+          .user = std::string(owner_.user_name(caller).substr(0, kNameBytesMax))};
+}
+
+void MemoryIncidents::report(MemoryAction action, const Client& client, std::string_view command,
+                             std::string_view reason) {
+  constexpr size_t kSeriesMax = 64;
   const bool is_refusal = action == MemoryAction::refused;
-  const std::string_view address = caller.address();
+  const std::string_view address = client.address;
   const Labels labels{.client = std::string(address.substr(0, address.rfind(':'))),
-                      .user = std::string(owner_.user_name(caller).substr(0, kNameBytesMax)),
+                      .user = client.user,
                       .command = std::string(command),
                       .action = is_refusal ? "refused" : "disconnected"};
   if (counts_.size() >= kSeriesMax && !counts_.contains(labels)) {
@@ -30,8 +41,7 @@ void MemoryIncidents::report(MemoryAction action, const Caller& caller, std::str
   }
   runtime_.log().write(LogLevel::warning,
                        "{} client addr={} name={} user={} cmd={} to stay within memory-limit: {}{}",
-                       labels.action, address,
-                       quote_for_display(caller.name().substr(0, kNameBytesMax)),
+                       labels.action, address, quote_for_display(client.name),
                        quote_for_display(labels.user), command, reason,
                        is_refusal ? " (logged at most once a minute)" : "");
 }

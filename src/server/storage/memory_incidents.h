@@ -28,11 +28,22 @@ class MemoryIncidents {
     friend auto operator<=>(const Labels&, const Labels&) = default;
   };
 
+  struct Client {
+    std::string address;
+    std::string name;
+    std::string user;
+  };
+
   MemoryIncidents(Runtime& runtime, StorageOwner& owner) : runtime_(runtime), owner_(owner) {}
 
   // `command` is a name from the command table, or empty. `reason` is a clause for the log, such
   // as "its unread replies take 5000 bytes".
   void report(MemoryAction action, const Caller& caller, std::string_view command,
+              std::string_view reason);
+
+  // The same in two steps, for memory that may outlive its caller.
+  [[nodiscard]] Client client_of(const Caller& caller) const;
+  void report(MemoryAction action, const Client& client, std::string_view command,
               std::string_view reason);
 
   // The number of entries is bounded: the rarest one gives way to a new one.
