@@ -52,10 +52,12 @@ void Engine::adopt(std::shared_ptr<const Catalog> catalog) {
 
 void Engine::follow_writes(Work& work) {
   refresh();
-  if (state_->marks.size() == 0) return;
+  if (state_->marks.size() == 0) return state_->marks.end_promise();
   state_->marks.apply(work);
   Work pacing(kPacingStepsMax);
+  const IndexSet::Use use(state_->indexes);
   for (const auto& [name, index] : state_->indexes.live()) index->keep_pace(pacing);
+  state_->indexes.fail_refused();
 }
 
 void Engine::work(Work& work) {
@@ -73,20 +75,30 @@ size_t Engine::run_removals(const std::function<void()>& remove) {
 
 size_t Engine::dead_memory() const { return state_->indexes.dead_memory(); }
 
-QueryMemory& Engine::query_memory() {
-  QueryMemory& memory = state_->query_memory;
-  memory.limit = state_->owner.query_memory_max(memory.used);
-  return memory;
+std::vector<EngineHolder> Engine::holders() {
+  std::vector<EngineHolder> all;
+  state_->indexes.list_holders(all);
+  CursorTable& cursors = state_->cursors;
+  cursors.for_each_idle([&](uint64_t id, size_t bytes) {
+    all.push_back({EngineHolder::Kind::cursor, bytes, [&cursors, id] { cursors.shed(id); }});
+  });
+  return all;
 }
 
-size_t Engine::used_query_memory() const { return state_->query_memory.used; }
+MemoryAccount& Engine::query_memory() { return state_->query_memory; }
 
-Index* Engine::ready_index(const Schema& schema) {
+size_t Engine::used_query_memory() const { return state_->query_memory.used(); }
+
+bool Engine::with_ready_index(const Schema& schema,
+                              const std::function<void(const Index&)>& visit) {
   refresh();
   Work all = Work::unlimited();
   state_->marks.apply(all);
   LiveIndex* const index = state_->indexes.find(schema);
-  return index != nullptr && index->build().is_done() ? &index->index() : nullptr;
+  if (index == nullptr || !index->build().is_done()) return false;
+  const IndexSet::Use use(state_->indexes);
+  visit(index->index());
+  return true;
 }
 
 void Engine::load(GraphCache cache) { state_->indexes.load(std::move(cache)); }

@@ -28,11 +28,29 @@ namespace quoris::search {
 class Catalog;
 class EngineState;
 class Index;
-struct QueryMemory;
+class MemoryAccount;
+struct DocumentCost;
 struct Schema;
 
 // A query in MULTI or a script can't pause, so it fails after this many steps.
 inline constexpr size_t kAtomicStepsMax = 2000 * kStepsPerMs;
+
+enum class MemoryUse : uint8_t { query, indexing };
+
+// Something that the engine can give up to free memory.
+struct EngineHolder {
+  enum class Kind : uint8_t { garbage, cursor, build, index };
+
+  Kind kind = Kind::garbage;
+  size_t bytes = 0;
+  std::function<void()> shed{};
+};
+
+// The memory that the index entries of marked keys will take.
+struct PendingIndexBytes {
+  size_t admitted = 0;  // estimated from the values of large writes
+  size_t guessed = 0;   // from the growth of the other keys
+};
 
 // What the engine tells and asks its node.
 class EngineOwner {
@@ -42,16 +60,27 @@ class EngineOwner {
   // A change has left about `steps` for work(). The call comes in the middle of that change.
   virtual void note_deferred(size_t steps) = 0;
 
-  // Returns the bytes by which indexes may still grow. It is negative above the limit.
-  [[nodiscard]] virtual int64_t spare_memory() = 0;
+  // See MemoryAccount::Take. It may shed holders, but changes no key.
+  [[nodiscard]] virtual bool take_memory(MemoryUse use, size_t bytes, size_t held) = 0;
+  [[nodiscard]] virtual size_t available_memory() = 0;
 
-  // Returns the limit for all queries and cursors together, which take `used` bytes now.
-  [[nodiscard]] virtual size_t query_memory_max(size_t used) = 0;
+  // Returns true if indexes may grow by so much, without shedding anything. It is false for no
+  // growth at all if they are above their limit.
+  [[nodiscard]] virtual bool has_room_for(const DocumentCost& cost) = 0;
+
+  // Returns true if a write of `bytes` may run, and then be indexed at this cost.
+  [[nodiscard]] virtual bool admit_write(const DocumentCost& cost, size_t bytes) = 0;
+
+  // Replaces the last promise. The call may come in the middle of a change.
+  virtual void promise_memory(PendingIndexBytes bytes) = 0;
+
+  // `key` is the document that was being indexed, if any.
+  virtual void note_failure(std::string_view index, const std::optional<std::string>& key) = 0;
 };
 
 struct IndexStatus {
   std::string name{};
-  const Index* index = nullptr;  // null if its build did not fit; valid until the engine changes
+  const Index* index = nullptr;  // null if it does not fit; valid until the engine changes
   bool is_building = false;
   double progress = 1;  // of the build, from 0 to 1
   size_t documents = 0;
@@ -96,12 +125,15 @@ class Engine {
   // The bytes that work() will free. Store::memory() counts all others.
   [[nodiscard]] size_t dead_memory() const;
 
-  // Also updates the limit.
-  [[nodiscard]] QueryMemory& query_memory();
+  // Returns what can be shed at this moment. Unlike the other methods, it may be called at any time.
+  [[nodiscard]] std::vector<EngineHolder> holders();
+
+  [[nodiscard]] MemoryAccount& query_memory();
   [[nodiscard]] size_t used_query_memory() const;
 
-  // Returns the index with all writes applied, or null if it is building or has another definition.
-  [[nodiscard]] Index* ready_index(const Schema& schema);
+  // Calls `visit` on the index with all writes applied. Returns false instead if the index is
+  // building, has failed, or has another definition.
+  bool with_ready_index(const Schema& schema, const std::function<void(const Index&)>& visit);
 
   // Called before the first work().
   void load(GraphCache cache);

@@ -9,12 +9,14 @@
 namespace quoris::search {
 namespace {
 
+constexpr size_t kSampledEntryBytesMax = size_t{256} << 10;
+
 // Returns a low estimate, because a build that turns out too large still fails safely. A sample
 // overstates the terms, which later documents share, so the size of the keys caps the result.
-uint64_t estimate_index_bytes(const IndexedKeys& keys,
-                              const std::shared_ptr<const Schema>& schema) {
-  constexpr size_t kSampledEntryBytesMax = size_t{256} << 10;
-  Index sample(schema);
+uint64_t estimate_small_entries(const IndexedKeys& keys,
+                                const std::shared_ptr<const Schema>& schema,
+                                MemoryAccount& account) {
+  Index sample(schema, nullptr, &account);
   const size_t empty_bytes = sample.memory();
   Work work(2 * kStepsPerMs);
   size_t entry_bytes = 0;
@@ -36,6 +38,33 @@ uint64_t estimate_index_bytes(const IndexedKeys& keys,
   return static_cast<uint64_t>(bytes * static_cast<double>(keys.size()) / std::max(scanned, 1.0));
 }
 
+// Large entries are no sample of the others, so this looks further, and counts only what it finds.
+DocumentCost estimate_large_entries(const IndexedKeys& keys,
+                                    const std::shared_ptr<const Schema>& schema,
+                                    MemoryAccount& account, Breath& breath) {
+  const Index empty(schema);
+  const DocumentReader reader(*schema, breath);
+  Work work(20 * kStepsPerMs);
+  DocumentCost sum;
+  const auto add = [&](const store::Entry& entry) {
+    if (entry.memory() <= kSampledEntryBytesMax || work.is_spent()) return;
+    if (!reader.due_times(entry, kBeforeAllExpiry, work)) return;
+    MemoryCharge memory(&account);
+    const auto contents = reader.read(entry, kBeforeAllExpiry, work, memory);
+    if (!contents) return;
+    const DocumentCost cost = estimate_document(empty, entry.key(), *contents, work, breath);
+    sum.kept += cost.kept;
+    sum.working = std::max(sum.working, cost.working + memory.bytes());
+  };
+  for (size_t i = 0; i < keys.partitions() && !work.is_spent(); ++i) {
+    uint64_t cursor = 0;
+    do {
+      cursor = keys.scan(i, cursor, *schema, work, add);
+    } while (cursor != 0 && !work.is_spent());
+  }
+  return sum;
+}
+
 }  // namespace
 
 bool require_access(command::DataContext& context, const Schema& schema, KeyAccess access) {
@@ -51,10 +80,17 @@ bool require_index_memory(command::DataContext& context,
   Engine& engine = context.search()->engine();
   // An index that was dropped earlier in this turn no longer counts.
   if (context.store().observer() == nullptr) engine.refresh();
-  const uint64_t bytes = estimate_index_bytes(IndexedKeys(context.store()), schema);
-  const bool fits = bytes <= MemoryNeed::kUncheckedMax ||
-                    (static_cast<int64_t>(bytes) <= engine.state().owner.spare_memory() &&
-                     make_room(context.memory(), {.kept = bytes}));
+  EngineOwner& owner = engine.state().owner;
+  const IndexedKeys keys(context.store());
+  DocumentCost cost;
+  const size_t bound = keys.memory() * kIndexBytesPerByteMax;
+  if (keys.memory() > kSampledEntryBytesMax &&
+      !owner.has_room_for({.kept = bound, .working = bound})) {
+    cost = estimate_large_entries(keys, schema, engine.query_memory(), context.breath());
+  }
+  cost.kept += estimate_small_entries(keys, schema, engine.query_memory());
+  const bool fits = cost.kept <= MemoryNeed::kUncheckedMax ||
+                    (owner.has_room_for(cost) && make_room(context.memory(), {.kept = cost.kept}));
   if (!fits) context.reply().error(engine_errors::kDoesNotFit);
   return fits;
 }

@@ -18,6 +18,7 @@ class DataContext;
 namespace quoris::search {
 
 class Engine;
+struct CursorCaller;
 struct Schema;
 
 enum class KeyAccess : uint8_t { read, write };
@@ -40,8 +41,7 @@ class Host {
   [[nodiscard]] virtual bool may_read(const Schema& schema) = 0;
 
   [[nodiscard]] virtual int64_t monotonic_ms() = 0;
-  // The owner of the caller's cursors.
-  [[nodiscard]] virtual std::string_view user() const = 0;
+  [[nodiscard]] virtual CursorCaller cursor_caller() = 0;
 
   // False in MULTI, in a script, under TRACE and at the primary of a partition.
   [[nodiscard]] virtual bool may_pause() const = 0;

@@ -40,7 +40,8 @@ Partial sample_partial(const Request& request) {
 void merge_encoded(const Request& request, std::string_view encoded) {
   const Result<Partial> partial = decode_partial(encoded);
   if (!partial) return;
-  QueryMemory memory{.limit = 1 << 20};
+  MemoryAccount memory(
+      [&memory](size_t bytes, size_t) { return memory.used() + bytes <= 1 << 20; });
   {
     Merge merge(request, {*partial}, {.memory = &memory});
     Work work(kStepsPerMs);
@@ -53,7 +54,7 @@ void merge_encoded(const Request& request, std::string_view encoded) {
       merge.write(reply);
     }
   }
-  QUORIS_ASSERT(memory.used == 0);
+  QUORIS_ASSERT(memory.used() == 0);
 }
 
 void run_input(std::string_view input) {

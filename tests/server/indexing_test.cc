@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "base/text.h"
+#include "search/engine/state.h"
 #include "server/exec/search/search_calls.h"
 #include "store/catalog_key.h"
 #include "tests/fails_with.h"
@@ -60,6 +61,8 @@ struct Searcher {
   }
 
   [[nodiscard]] size_t memory() { return node.node().storage().store().memory(); }
+
+  [[nodiscard]] MemoryBudget& budget() { return node.node().storage().budget(); }
 
   [[nodiscard]] Indexing& indexing() { return node.node().storage().indexing(); }
 
@@ -296,6 +299,57 @@ TEST_CASE("indexing: a build that does not fit fails, and returns with the memor
   run.wait_ms(1500);
   CHECK(run(kCount) == "*1 :801");
   CHECK_THAT(run("INFO conditions"), !Contains("index-failed"));
+}
+
+TEST_CASE("indexing: a document that does not fit fails its index until it changes", "[server]") {
+  fails_with("search: indexing asks for no memory");
+  Searcher run;
+  REQUIRE(run.node.set("memory-limit", "64mb"));
+  run(kCreate);
+  run.client.ask({"HSET", "plain", "t", std::string(2 << 20, 'x')});
+  run.node.host().heap_bytes = run.budget().ceiling() - (3 << 20);
+  REQUIRE(run("RENAME plain d:1") == "+OK");
+  CHECK_THAT(run(kCount), StartsWith("-OOM the index"));
+  run.wait_ms(3000);
+  CHECK_THAT(run("INFO conditions search"),
+             Contains("index-failed") && Contains("search_builds_total:1"));
+  run("HSET d:1 t common");
+  run.wait_ms(1500);
+  CHECK(run(kCount) == "*1 :1");
+}
+
+TEST_CASE("indexing: only replication sheds an index, which is then built again", "[server]") {
+  Searcher run;
+  REQUIRE(run.node.set("memory-limit", "64mb"));
+  run(kCreate);
+  run.fill(100);
+  const uint64_t bytes = run.budget().available() + 100'000;
+  CHECK_FALSE(run.budget().take(bytes));
+  {
+    const search::IndexSet::Use use(run.indexing().engine().state().indexes);
+    CHECK_FALSE(run.budget().take(bytes, {.priority = MemoryPriority::replication}));
+  }
+  CHECK(run.budget().take(bytes, {.priority = MemoryPriority::replication}));
+  CHECK(run.indexing().engine().status().memory == 0);
+  CHECK_THAT(run(kCount), StartsWith("-OOM the index"));
+  run.wait_ms(1500);
+  CHECK(run(kCount) == "*1 :100");
+}
+
+TEST_CASE("indexing: memory is promised for new keys until they are indexed", "[server]") {
+  Searcher run;
+  run(kCreate);
+  const auto promised_after_burst = [&run] {
+    run.client.send("EVAL \"for i = 1, 9000 do redis.call('HSET', 'd:' .. i, 't', i) end\" 0\n");
+    run.node.node().run_turn();
+    REQUIRE(run.indexing().engine().status().marked_keys > 0);
+    const uint64_t promised = run.budget().promised();
+    run.wait_ms(500);
+    CHECK(run.budget().promised() == 0);
+    return promised;
+  };
+  CHECK(promised_after_burst() > 200'000);
+  CHECK(promised_after_burst() == 0);
 }
 
 TEST_CASE("indexing: a user needs all keys of all prefixes", "[server]") {

@@ -1,4 +1,5 @@
 // The scenario `indexes` passes, and each of its checks finds a planted bug.
+#include "search/memory_account.h"
 #include "tests/sim/runs.h"
 
 namespace quoris::sim::indexes_test {
@@ -29,6 +30,16 @@ TEST_CASE("indexes: a query that shows half a transaction is noticed", "[sim]") 
   check_fails_only_with({{"search: a part ignores newer batches", kSeeds}},
                         three_nodes("--partitions", "4"),
                         {.checker = "indexes", .words = "half a transaction"});
+}
+
+TEST_CASE("indexes: an index that fails for memory gives no wrong answer, and returns", "[sim]") {
+  SimOptions options = three_nodes("--partitions", "4");
+  options.has_fault_points = true;
+  options.favoured_fault_points = {search::kIndexRefusalPoint};
+  const SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report));
+  CHECK(report.passed());
+  CHECK(report.reached.contains(search::kIndexRefusalPoint));
 }
 
 }  // namespace

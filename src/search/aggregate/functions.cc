@@ -61,8 +61,8 @@ Cell count_occurrences(Cells in, RowContext& context) {
   const std::string_view text = require_string(in[0], context);
   const std::string_view part = require_string(in[1], context);
   if (part.empty()) return Cell::of(static_cast<double>(text.size() + 1));
-  MemoryLease lease(context.memory);
-  if (!context.check_memory(lease.add(part.size() * sizeof(uint32_t)))) return {};
+  MemoryCharge charge(context.memory);
+  if (!context.check_memory(charge.add(part.size() * sizeof(uint32_t)))) return {};
   std::vector<uint32_t> borders(part.size());
   const auto extend = [&](uint32_t matched, char byte) {
     while (matched > 0 && (matched == part.size() || part[matched] != byte)) {

@@ -56,12 +56,12 @@ struct Reduction {
 
 class GroupStage final : public RowStage {
  public:
-  GroupStage(const GroupStep& step, HashSecret secret, QueryMemory* memory)
+  GroupStage(const GroupStep& step, HashSecret secret, MemoryAccount* memory)
       : step_(step),
         groups_(secret, memory),
         distinct_(secret, memory),
         firsts_(secret, memory),
-        lease_(memory),
+        charge_(memory),
         offsets_(step.keys.size()) {}
 
   // Each call finds one group of the row, or feeds one value to one reducer.
@@ -109,11 +109,11 @@ class GroupStage final : public RowStage {
   void find_group(const CellRow& row, RowContext& context) {
     key_.clear();
     has_more_groups_ = false;
-    MemoryLease key_lease(context.memory);
+    MemoryCharge key_charge(context.memory);
     for (size_t i = 0; i < step_.keys.size(); ++i) {
       size_t offset = offsets_[i];
       const Cell item = next_item(row[step_.keys[i]], offset);
-      if (!context.check_memory(key_lease.add(2 * item.bytes.size()))) return;
+      if (!context.check_memory(key_charge.add(2 * item.bytes.size()))) return;
       append_cell(key_, item.has_value() ? item : Cell::null());
       if (has_more_groups_) continue;
       offsets_[i] = offset;
@@ -122,7 +122,7 @@ class GroupStage final : public RowStage {
     context.steps += step_.keys.size();
     group_ = groups_.number(key_, context);
     const size_t added = groups_.size() * step_.reducers.size() - reductions_.size();
-    if (added > 0 && context.check_memory(lease_.add(added * sizeof(Reduction)))) {
+    if (added > 0 && context.check_memory(charge_.add(added * sizeof(Reduction)))) {
       reductions_.resize(reductions_.size() + added);
     }
   }
@@ -156,7 +156,7 @@ class GroupStage final : public RowStage {
     append_cell(key_, cell);
     append_sort_key(key_, position);
     const auto number = static_cast<uint32_t>(distinct_.number(key_, context));
-    if (number < successors_.size() || !context.check_memory(lease_.add(sizeof number))) return;
+    if (number < successors_.size() || !context.check_memory(charge_.add(sizeof number))) return;
     successors_.push_back(0);
     Reduction& reduction = reductions_[position];
     (reduction.count++ == 0 ? reduction.first : successors_[reduction.last]) = number;
@@ -192,7 +192,7 @@ class GroupStage final : public RowStage {
   KeyNumbering firsts_;
   std::deque<Reduction> reductions_;  // by group, and then by reducer
   std::deque<uint32_t> successors_;   // links the distinct values of each reduction
-  MemoryLease lease_;
+  MemoryCharge charge_;
   std::string key_;
   size_t pulled_ = 0;
 
@@ -208,7 +208,7 @@ class GroupStage final : public RowStage {
 }  // namespace
 
 std::unique_ptr<RowStage> make_group_stage(const GroupStep& step, HashSecret secret,
-                                           QueryMemory* memory) {
+                                           MemoryAccount* memory) {
   return std::make_unique<GroupStage>(step, secret, memory);
 }
 

@@ -9,6 +9,6 @@ namespace quoris::search {
 
 // The step outlives the stage.
 [[nodiscard]] std::unique_ptr<RowStage> make_group_stage(const GroupStep& step, HashSecret secret,
-                                                         QueryMemory* memory);
+                                                         MemoryAccount* memory);
 
 }  // namespace quoris::search

@@ -22,7 +22,7 @@ size_t KeyNumbering::number(std::string_view key, RowContext& context) {
     if (table.buckets[at].hash == low && keys_[found] == key) return found;
   }
   const bool has_number = keys_.size() < std::numeric_limits<uint32_t>::max();
-  if (!context.check_memory(has_number && lease_.add(sizeof(std::string_view)))) return 0;
+  if (!context.check_memory(has_number && charge_.add(sizeof(std::string_view)))) return 0;
   keys_.push_back(context.copy(bytes_, key));
   table.buckets[at] = {.hash = low, .number_plus_one = static_cast<uint32_t>(keys_.size())};
   ++table.size;
@@ -31,7 +31,7 @@ size_t KeyNumbering::number(std::string_view key, RowContext& context) {
 
 bool KeyNumbering::grow(Table& table, RowContext& context) {
   const size_t count = std::max<size_t>(8, 2 * table.buckets.size());
-  if (!context.check_memory(lease_.add((count - table.buckets.size()) * sizeof(Bucket))))
+  if (!context.check_memory(charge_.add((count - table.buckets.size()) * sizeof(Bucket))))
     return false;
   context.steps += count;
   for (const Bucket& bucket : std::exchange(table.buckets, std::vector<Bucket>(count))) {

@@ -16,8 +16,8 @@ namespace quoris::search {
 
 class KeyNumbering {
  public:
-  KeyNumbering(HashSecret secret, QueryMemory* memory)
-      : secret_(secret), bytes_(memory), lease_(memory) {}
+  KeyNumbering(HashSecret secret, MemoryAccount* memory)
+      : secret_(secret), bytes_(memory), charge_(memory) {}
 
   // A new key gets the number size(). The result means nothing if the context has failed.
   [[nodiscard]] size_t number(std::string_view key, RowContext& context);
@@ -43,7 +43,7 @@ class KeyNumbering {
   std::vector<Table> tables_;
   std::deque<std::string_view> keys_;
   RowArena bytes_;
-  MemoryLease lease_;
+  MemoryCharge charge_;
 };
 
 }  // namespace quoris::search

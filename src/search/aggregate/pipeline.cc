@@ -25,7 +25,7 @@ class ExpressionStage final : public RowStage {
 
 class ArrangeStage final : public RowStage {
  public:
-  ArrangeStage(const ArrangeStep& step, QueryMemory* memory)
+  ArrangeStage(const ArrangeStep& step, MemoryAccount* memory)
       : step_(step), records_(memory), sorter_(step.window.end, memory) {}
 
   Flow push(CellRow& row, RowContext& context) override {
@@ -35,9 +35,10 @@ class ArrangeStage final : public RowStage {
                                                                            : Flow::stop;
     }
     key_.clear();
-    MemoryLease key_lease(context.memory);
+    MemoryCharge key_charge(context.memory);
     for (const SortColumn& key : step_.keys) {
-      if (!context.check_memory(key_lease.add(2 * row[key.column].bytes.size()))) return Flow::stop;
+      if (!context.check_memory(key_charge.add(2 * row[key.column].bytes.size())))
+        return Flow::stop;
       append_sort_key(key_, row[key.column], key.is_descending);
     }
     append_sort_key(key_, position);

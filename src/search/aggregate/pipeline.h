@@ -36,7 +36,7 @@ class RowStage {
 
 class Pipeline {
  public:
-  Pipeline(size_t width, QueryMemory* memory) : context_(memory), row_(width) {}
+  Pipeline(size_t width, MemoryAccount* memory) : context_(memory), row_(width) {}
 
   void add(std::unique_ptr<RowStage> stage) { stages_.push_back({.stage = std::move(stage)}); }
 

@@ -11,7 +11,7 @@ void RecordSorter::add(const RowRecord& record, RowContext& context) {
   constexpr size_t kRunItemsMax = 4096;
   constexpr size_t kRunKeyBytesMax = 1 << 20;
   const bool fits = record.key.size() + record.cells.size() <= std::numeric_limits<uint32_t>::max();
-  if (!context.check_memory(fits && lease_.add(sizeof(Item)))) return;
+  if (!context.check_memory(fits && charge_.add(sizeof(Item)))) return;
   std::array<char, sizeof(uint64_t)> prefix{};
   record.key.copy(prefix.data(), prefix.size());
   open_.push_back({.prefix = __builtin_bswap64(std::bit_cast<uint64_t>(prefix)),

@@ -15,7 +15,7 @@ namespace quoris::search {
 class RecordSorter {
  public:
   // Only the first `wanted` records will be taken.
-  RecordSorter(size_t wanted, QueryMemory* memory) : wanted_(wanted), lease_(memory) {}
+  RecordSorter(size_t wanted, MemoryAccount* memory) : wanted_(wanted), charge_(memory) {}
 
   // Returns false if a record with this key can't be among the wanted ones.
   [[nodiscard]] bool wants(std::string_view key) const {
@@ -55,7 +55,7 @@ class RecordSorter {
   Run open_;
   size_t open_key_bytes_ = 0;
   std::vector<Run> runs_;  // a heap
-  MemoryLease lease_;
+  MemoryCharge charge_;
 };
 
 }  // namespace quoris::search

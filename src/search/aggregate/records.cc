@@ -14,9 +14,9 @@ constexpr size_t kRowBlockBytesMax = 64 << 10;
 
 char* RowArena::allocate(size_t size) {
   if (blocks_.empty() || blocks_.back().capacity() - blocks_.back().size() < size) {
-    const size_t usual = std::clamp(lease_.bytes(), kRowBlockBytesMin, kRowBlockBytesMax);
+    const size_t usual = std::clamp(charge_.bytes(), kRowBlockBytesMin, kRowBlockBytesMax);
     const size_t capacity = size > kRowBlockBytesMax / 4 ? size : std::max(size, usual);
-    if (!lease_.add(capacity)) return nullptr;
+    if (!charge_.add(capacity)) return nullptr;
     blocks_.emplace_back().reserve(capacity);
   }
   std::string& block = blocks_.back();
@@ -25,12 +25,12 @@ char* RowArena::allocate(size_t size) {
 }
 
 void RowArena::clear() {
-  if (blocks_.size() == 1 && lease_.bytes() <= kRowBlockBytesMax) {
+  if (blocks_.size() == 1 && charge_.bytes() <= kRowBlockBytesMax) {
     blocks_[0].clear();
     return;
   }
   blocks_.clear();
-  static_cast<void>(lease_.resize(0));
+  charge_.resize(0);
 }
 
 std::span<char> add_record(RowArena& arena, std::string_view key, std::span<const Cell> cells) {

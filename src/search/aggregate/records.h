@@ -12,14 +12,14 @@
 #include <vector>
 
 #include "search/aggregate/cell.h"
-#include "search/aggregate/query_memory.h"
+#include "search/memory_account.h"
 
 namespace quoris::search {
 
-// Bytes that never move, and count against a QueryMemory.
+// Bytes that never move, and count against a MemoryAccount.
 class RowArena {
  public:
-  explicit RowArena(QueryMemory* memory) : lease_(memory) {}
+  explicit RowArena(MemoryAccount* memory) : charge_(memory) {}
 
   // Returns null if the memory is refused.
   [[nodiscard]] char* allocate(size_t size);
@@ -28,11 +28,11 @@ class RowArena {
   // The arena is of no use after either.
   [[nodiscard]] std::vector<std::string> take_blocks() { return std::move(blocks_); }
 
-  [[nodiscard]] MemoryLease take_lease() { return std::move(lease_); }
+  [[nodiscard]] MemoryCharge take_charge() { return std::move(charge_); }
 
  private:
   std::vector<std::string> blocks_;
-  MemoryLease lease_;
+  MemoryCharge charge_;
 };
 
 struct RowRecord {

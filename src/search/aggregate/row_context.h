@@ -17,7 +17,7 @@ namespace quoris::search {
 struct RowContext {
   static constexpr size_t kBytesPerStep = 8;
 
-  explicit RowContext(QueryMemory* shared) : memory(shared), scratch(shared) {}
+  explicit RowContext(MemoryAccount* shared) : memory(shared), scratch(shared) {}
 
   Cell fail(Error reason) {
     if (!error) error = std::move(reason);
@@ -63,7 +63,7 @@ struct RowContext {
     return Cell::list({bytes, size});
   }
 
-  QueryMemory* memory;
+  MemoryAccount* memory;
   RowArena scratch;  // cleared before each row
   size_t steps = 0;  // not yet charged to a Work
   std::optional<Error> error;

@@ -16,7 +16,7 @@ void Build::add(size_t partition, const Index& index, const IndexedKeys& keys) {
 }
 
 void Build::run(Index& index, const IndexedKeys& keys, Work& work) {
-  while (!is_done() && !work.is_spent()) {
+  while (!is_done() && !work.is_spent() && !index.refusal()) {
     if (!sweeping_.empty()) {
       sweep_next(index, keys, work);
     } else if (!unswept_.empty()) {

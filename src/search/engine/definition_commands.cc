@@ -6,6 +6,7 @@
 #include "command/args.h"
 #include "search/engine.h"
 #include "search/host.h"
+#include "search/index/document_reader.h"
 #include "search/index/index.h"
 #include "search/limits.h"
 #include "search/schema/catalog.h"
@@ -74,21 +75,23 @@ void commit_catalog(command::DataContext& context, const Catalog& catalog,
   context.reply().ok();
 }
 
-// A key with a value of the wrong type is no document, so each key is indexed on trial.
-std::vector<std::string> scan_for_documents(command::DataContext& context,
-                                            const std::shared_ptr<const Schema>& schema) {
+// A key with a value of the wrong type is no document, so the fields of each key are read.
+Result<std::vector<std::string>> scan_for_documents(command::DataContext& context,
+                                                    const Schema& schema, MemoryAccount* account) {
   std::vector<std::string> keys;
-  Index trial(schema);
+  const DocumentReader reader(schema, context.breath());
+  const int64_t over_ms = context.writer().over_ms();
   Work work = Work::unlimited();
+  bool fits = true;
   context.keyspace().for_each([&](const store::Entry& entry) {
     context.step();
-    if (!schema->covers(entry.key())) return true;
-    trial.put(entry, work, context.writer().over_ms());
-    if (trial.documents().size() > 0) keys.emplace_back(entry.key());
-    trial.remove(entry.key(), work);
-    trial.maintain(work);
-    return true;
+    if (!schema.covers(entry.key()) || !reader.due_times(entry, over_ms, work)) return true;
+    MemoryCharge memory(account);
+    if (reader.read(entry, over_ms, work, memory)) keys.emplace_back(entry.key());
+    fits = !memory.is_refused();
+    return fits;
   });
+  if (!fits) return Error{Errc::no_space, kNoMemoryForCommand};
   return keys;
 }
 
@@ -99,16 +102,19 @@ Result<std::vector<std::string>> documents_to_delete(command::DataContext& conte
     return schema_errors::of(schema_errors::kNeedsAllPartitions);
   }
   Engine* const engine = usable_engine(context);
-  const Index* const index = engine == nullptr ? nullptr : engine->ready_index(*schema);
-  if (index == nullptr) return scan_for_documents(context, schema);
-  const DocumentTable& documents = index->documents();
+  if (engine == nullptr) return scan_for_documents(context, *schema, nullptr);
   std::vector<std::string> keys;
-  keys.reserve(documents.size());
-  for (DocId doc = documents.next(1); doc != kEndOfDocs; doc = documents.next(doc + 1)) {
-    context.step();
-    keys.emplace_back(documents.find(doc)->key());
-  }
-  return keys;
+  const auto list = [&](const Index& index) {
+    const DocumentTable& documents = index.documents();
+    keys.reserve(documents.size());
+    for (DocId doc = documents.next(1); doc != kEndOfDocs; doc = documents.next(doc + 1)) {
+      context.step();
+      keys.emplace_back(documents.find(doc)->key());
+    }
+  };
+  if (engine->with_ready_index(*schema, list)) return keys;
+  return scan_for_documents(context, *schema,
+                            context.is_replayed() ? nullptr : &engine->query_memory());
 }
 
 // Returns false after an error reply.

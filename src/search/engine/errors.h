@@ -14,6 +14,8 @@ inline constexpr std::string_view kBuilding =
     "LOADING the index is still being built; FT.INFO shows the progress";
 inline constexpr std::string_view kDoesNotFit =
     "OOM the index does not fit into this node's memory";
+inline constexpr std::string_view kDocumentDoesNotFit =
+    "OOM indexing the document needs more memory than this node has available";
 inline constexpr std::string_view kTooLongToBeAtomic =
     "ERR the query takes too long for MULTI or a script; send it on its own";
 inline constexpr std::string_view kCursorInTransaction =

@@ -22,6 +22,7 @@ void remove_expired(Engine& engine, const Schema& schema, const Scope& scope,
                     const std::function<void(DbIndex, store::Entry&)>& expire) {
   const LiveIndex* const index = updated_index(engine, schema);
   if (index == nullptr) return;
+  const IndexSet::Use use(engine.state().indexes);
   const IndexedKeys keys(engine.state().store);
   const DocumentTable& documents = index->index().documents();
   for (const DueList* list : {&documents.due_keys(), &documents.due_fields()}) {

@@ -11,6 +11,16 @@ namespace {
 // Dropping a smaller index would not help a full node.
 constexpr size_t kFailingIndexBytesMin = size_t{1} << 20;
 
+// A retry waits a second for so many bytes of wasted work, which bounds the cost of repeated failures.
+constexpr size_t kWastedBytesPerSecond = size_t{32} << 20;
+constexpr size_t kRetryWaitSecondsMax = 60;
+
+// After a refusal the node has no memory left, so this much of the index is freed at once.
+constexpr size_t kUrgentFreeingSteps = 100 * kStepsPerMs;
+
+// The margin keeps a build that barely fails from being repeated.
+size_t with_retry_margin(size_t bytes) { return bytes + bytes / 10; }
+
 // A node without partition 0 gets its definitions from another node, some time after its start.
 constexpr size_t kUnclaimedCacheSecondsMax = 60;
 
@@ -49,7 +59,7 @@ void IndexSet::follow(const Catalog& catalog) {
 
 void IndexSet::start(const std::shared_ptr<const Schema>& schema) {
   live_[schema->name] =
-      std::make_unique<LiveIndex>(schema, ++builds_, store_, dead_memory_, breather_);
+      std::make_unique<LiveIndex>(schema, ++builds_, store_, dead_memory_, breather_, account_);
 }
 
 IndexSet::Live::iterator IndexSet::drop(Live::iterator index) {
@@ -77,9 +87,74 @@ LiveIndex* IndexSet::find(const Schema& schema) const {
   return is_same_definition(index->index().schema(), schema) ? index : nullptr;
 }
 
-bool IndexSet::has_failed(const Schema& schema) const {
+const IndexSet::Failure* IndexSet::failure_of(const Schema& schema) const {
   const auto found = failed_.find(schema.name);
-  return found != failed_.end() && is_same_definition(*found->second.schema, schema);
+  if (found == failed_.end()) return nullptr;
+  return is_same_definition(*found->second.schema, schema) ? &found->second : nullptr;
+}
+
+IndexSet::Live::iterator IndexSet::fail(Live::iterator at) {
+  const LiveIndex& index = *at->second;
+  const IndexedKeys keys(store_);
+  const IndexRefusal refusal = index.index().refusal().value_or(IndexRefusal());
+  size_t bytes = net_growth(index.memory(), refusal.kept_bytes);
+  if (!index.was_built()) {
+    const size_t outliers = std::min(bytes, index.index().outlier_bytes());
+    const auto count = static_cast<double>(keys.size());
+    const double scale = count / std::max(index.build().progress(keys) * count, 1.0);
+    const size_t documents =
+        net_growth(bytes - outliers, Index(index.index().shared_schema()).memory());
+    bytes =
+        with_retry_margin(outliers + static_cast<size_t>(static_cast<double>(documents) * scale));
+  }
+  // The document needs more than was available to it.
+  const size_t working = std::min(owner_.available_memory(), 2 * refusal.wanted_bytes);
+  const size_t wasted = index.memory() + working;
+  failed_[at->first] = {
+      .schema = index.index().shared_schema(),
+      .refusal = refusal,
+      .document = {with_retry_margin(refusal.kept_bytes), with_retry_margin(working)},
+      .index_bytes = bytes,
+      .key_bytes = keys.memory(),
+      .wait_s = std::min(wasted / kWastedBytesPerSecond, kRetryWaitSecondsMax)};
+  owner_.note_failure(at->first, refusal.key);
+  const auto next = drop(at);
+  list_prefixes();
+  return next;
+}
+
+void IndexSet::fail_refused() {
+  const size_t before = live_.size();
+  for (auto at = live_.begin(); at != live_.end();) {
+    at = at->second->index().refusal() ? fail(at) : std::next(at);
+  }
+  if (live_.size() < before) free_dropped(Work(kUrgentFreeingSteps));
+}
+
+void IndexSet::free_dropped(Work work) {
+  while (!dropped_.empty() && !work.is_spent()) {
+    Work slice(kStepsPerMs);
+    if (dropped_.back()->release(slice)) dropped_.pop_back();
+    work.spend(slice.spent());
+    if (slice.is_spent()) Breath(breather_).breathe();
+  }
+}
+
+void IndexSet::list_holders(std::vector<EngineHolder>& holders) {
+  using Kind = EngineHolder::Kind;
+  size_t garbage = 0;
+  for (const auto& index : dropped_) garbage += index->index().memory();
+  if (garbage > 0)
+    holders.push_back({Kind::garbage, garbage, [this] { free_dropped(Work::unlimited()); }});
+  if (uses_ > 0) return;
+  for (auto at = live_.begin(); at != live_.end(); ++at) {
+    const auto shed = [this, at] {
+      fail(at);
+      free_dropped(Work::unlimited());
+    };
+    holders.push_back(
+        {at->second->was_built() ? Kind::index : Kind::build, at->second->index().memory(), shed});
+  }
 }
 
 bool IndexSet::cache_altered_graphs(Work& work) {
@@ -103,24 +178,23 @@ bool IndexSet::run_build(LiveIndex& index, Work& work) {
   if (index.build().is_done() || !cache_altered_graphs(work)) return true;
   const size_t before = index.memory();
   index.run_build(work);
+  if (index.index().refusal()) {
+    fail_refused();
+    return false;
+  }
   if (index.build().is_done()) {
     index.restore_graphs(cache_);
     drop_unused_graphs();
     return true;
   }
   const bool has_grown = index.memory() > std::max(before, kFailingIndexBytesMin);
-  if (!has_grown || owner_.spare_memory() >= 0) return true;
-  const IndexedKeys keys(store_);
-  const double scanned = index.build().progress(keys) * static_cast<double>(keys.size());
-  const std::string name = index.index().schema().name;
-  failed_[name] = {.schema = index.index().shared_schema(),
-                   .bytes_per_key = static_cast<double>(index.memory()) / std::max(scanned, 1.0)};
-  drop(live_.find(name));
-  list_prefixes();
+  if (!has_grown || owner_.has_room_for({})) return true;
+  fail(live_.find(index.index().schema().name));
   return false;
 }
 
 void IndexSet::work(Work& work) {
+  const Use use(*this);
   cache_altered_graphs(work);
   while (!dropped_.empty() && dropped_.back()->release(work)) dropped_.pop_back();
   for (size_t left = live_.size(); left > 0 && !work.is_spent(); --left) {
@@ -128,7 +202,9 @@ void IndexSet::work(Work& work) {
     if (next == live_.end()) next = live_.begin();
     last_served_ = next->first;
     LiveIndex& index = *next->second;
-    if (run_build(index, work)) index.maintain(work);
+    if (!run_build(index, work)) continue;
+    index.maintain(work);
+    if (index.index().refusal()) fail_refused();
   }
 }
 
@@ -139,18 +215,33 @@ bool IndexSet::has_work() const {
 
 void IndexSet::on_second() {
   if (!cache_.empty() && ++cache_age_s_ > kUnclaimedCacheSecondsMax) drop_unused_graphs();
-  if (failed_.empty() || has_work()) return;
-  // The margin keeps a build that barely fails from being repeated.
-  constexpr double kRetryMargin = 1.1;
-  const auto keys = static_cast<double>(IndexedKeys(store_).size());
-  const auto spare = static_cast<double>(owner_.spare_memory());
-  const auto fitting = std::ranges::find_if(failed_, [&](const auto& one) {
-    return one.second.bytes_per_key * keys * kRetryMargin < spare;
-  });
-  if (fitting == failed_.end()) return;
-  start(fitting->second.schema);
-  failed_.erase(fitting);
+  const auto is_building = [](const auto& one) { return !one.second->build().is_done(); };
+  if (failed_.empty() || !dropped_.empty() || std::ranges::any_of(live_, is_building)) return;
+  size_t started_bytes = 0;
+  for (auto at = failed_.begin(); at != failed_.end();) {
+    Failure& failure = at->second;
+    DocumentCost cost = cost_of_retry(failure);
+    cost.kept += started_bytes;
+    if (failure.wait_s > 0) --failure.wait_s;
+    if (failure.wait_s > 0 || !owner_.has_room_for(cost)) {
+      ++at;
+      continue;
+    }
+    started_bytes = cost.kept;
+    start(failure.schema);
+    at = failed_.erase(at);
+  }
   list_prefixes();
+}
+
+// It is optimistic about deleted keys, because a build that does not fit only fails again.
+DocumentCost IndexSet::cost_of_retry(const Failure& failure) const {
+  const IndexedKeys keys(store_);
+  const size_t deleted = net_growth(failure.key_bytes, keys.memory());
+  const size_t kept = net_growth(failure.index_bytes, deleted * kIndexBytesPerByteMax / 2);
+  const store::Entry* const entry = failure.refusal.key ? keys.find(*failure.refusal.key) : nullptr;
+  if (entry == nullptr || entry->version() != failure.refusal.version) return {.kept = kept};
+  return {.kept = kept + failure.document.kept, .working = failure.document.working};
 }
 
 void IndexSet::drop_unused_graphs() {

@@ -13,12 +13,38 @@
 
 #include "search/engine.h"
 #include "search/engine/live_index.h"
+#include "search/index/document_cost.h"
 
 namespace quoris::search {
 
 class IndexSet {
  public:
   using Live = std::map<std::string, std::unique_ptr<LiveIndex>, std::less<>>;
+
+  // An index that did not fit, and what another build would need at least.
+  struct Failure {
+    std::shared_ptr<const Schema> schema{};
+    IndexRefusal refusal{};
+    DocumentCost document{};  // of the refused key
+    size_t index_bytes = 0;   // of all other keys
+    size_t key_bytes = 0;     // the memory of the keys at that time
+    size_t wait_s = 0;
+  };
+
+  // No index is shed while one exists. Code that refers to an index holds one if it breathes or
+  // asks for memory.
+  class Use {
+   public:
+    explicit Use(IndexSet& indexes) : indexes_(indexes) { ++indexes_.uses_; }
+
+    ~Use() { --indexes_.uses_; }
+
+    Use(const Use&) = delete;
+    Use& operator=(const Use&) = delete;
+
+   private:
+    IndexSet& indexes_;
+  };
 
   IndexSet(store::Store& store, EngineOwner& owner, Breather* breather)
       : store_(store), owner_(owner), breather_(breather) {}
@@ -30,7 +56,12 @@ class IndexSet {
 
   // Returns null if the index has another definition, or has failed.
   [[nodiscard]] LiveIndex* find(const Schema& schema) const;
-  [[nodiscard]] bool has_failed(const Schema& schema) const;
+  // Returns null unless the index has failed.
+  [[nodiscard]] const Failure* failure_of(const Schema& schema) const;
+
+  // Drops the indexes that were refused memory. It must follow each change of an index.
+  void fail_refused();
+  void list_holders(std::vector<EngineHolder>& holders);
 
   // Calls `visit` for each index that covers the key, perhaps several times.
   template <class Visit>
@@ -59,11 +90,6 @@ class IndexSet {
   [[nodiscard]] EngineStatus status() const;
 
  private:
-  struct Failure {
-    std::shared_ptr<const Schema> schema{};
-    double bytes_per_key = 0;  // of all keys, covered or not
-  };
-
   // An index that FT.ALTER has replaced, while its links are copied to the cache.
   struct Altered {
     std::unique_ptr<LiveIndex> index{};
@@ -75,12 +101,17 @@ class IndexSet {
   bool cache_altered_graphs(Work& work);
   void start(const std::shared_ptr<const Schema>& schema);
   Live::iterator drop(Live::iterator index);
+  Live::iterator fail(Live::iterator at);
+  [[nodiscard]] DocumentCost cost_of_retry(const Failure& failure) const;
+  void free_dropped(Work work);
   void list_prefixes();
   void drop_unused_graphs();
 
   store::Store& store_;
   EngineOwner& owner_;
   Breather* breather_;
+  MemoryAccount account_{std::bind_front(&EngineOwner::take_memory, &owner_, MemoryUse::indexing)};
+  size_t uses_ = 0;
   Tally::Sum dead_memory_ = Tally::make_sum();
   Live live_;
   std::map<std::string, Failure, std::less<>> failed_;

@@ -8,6 +8,12 @@ size_t IndexedKeys::size() const {
   return count;
 }
 
+size_t IndexedKeys::memory() const {
+  size_t bytes = 0;
+  for (size_t i = 0; i < partitions(); ++i) bytes += keyspace(i).memory();
+  return bytes;
+}
+
 store::Entry* IndexedKeys::find(std::string_view key, Slot slot) const {
   store::Keyspace& holder = keyspace(partition_of(slot));
   return holder.find(holder.hashed(key));

@@ -39,6 +39,7 @@ class IndexedKeys {
   }
 
   [[nodiscard]] size_t size() const;
+  [[nodiscard]] size_t memory() const;
 
   // Both also find an expired key.
   [[nodiscard]] store::Entry* find(std::string_view key, Slot slot) const;

@@ -15,8 +15,8 @@ constexpr size_t kUnlinkedVectorsMax = 4096;
 }  // namespace
 
 LiveIndex::LiveIndex(std::shared_ptr<const Schema> schema, uint64_t serial, store::Store& store,
-                     const Tally::Sum& dead_memory, Breather* breather)
-    : keys_(store), index_(std::move(schema), breather), serial_(serial) {
+                     const Tally::Sum& dead_memory, Breather* breather, MemoryAccount& account)
+    : keys_(store), index_(std::move(schema), breather, &account), serial_(serial) {
   if (!QUORIS_PLANTED("search: indexes don't count against maxmemory")) {
     store.count_memory_of(memory_);
   }
@@ -50,7 +50,7 @@ void LiveIndex::rebuild_all() {
 
 void LiveIndex::run_build(Work& work) {
   build_.run(index_, keys_, work);
-  was_built_ = was_built_ || build_.is_done();
+  was_built_ = was_built_ || (build_.is_done() && !index_.refusal());
   count_memory();
 }
 
@@ -63,7 +63,7 @@ bool LiveIndex::hide_expired_fields(int64_t now_ms, Work& work) {
     update(key, keys_.find(key), work);
   }
   while (const DueList::Item* due = index_.documents().due_fields().next({}, now_ms)) {
-    if (work.is_spent()) return false;
+    if (work.is_spent() || index_.refusal()) return false;
     std::string key(due->document->key());
     if (const store::Entry* const entry = keys_.find(key)) {
       index_.put(*entry, work, now_ms);
@@ -78,7 +78,7 @@ bool LiveIndex::hide_expired_fields(int64_t now_ms, Work& work) {
 }
 
 bool LiveIndex::is_backlogged() const {
-  return was_built_ && index_.pending_vectors() > kUnlinkedVectorsMax;
+  return was_built_ && !index_.refusal() && index_.pending_vectors() > kUnlinkedVectorsMax;
 }
 
 void LiveIndex::keep_pace(Work& work) {

@@ -19,7 +19,7 @@ class LiveIndex {
  public:
   // Begins the build. The memory of removed vectors counts in `dead_memory`, the rest in the store.
   LiveIndex(std::shared_ptr<const Schema> schema, uint64_t serial, store::Store& store,
-            const Tally::Sum& dead_memory, Breather* breather);
+            const Tally::Sum& dead_memory, Breather* breather, MemoryAccount& account);
 
   [[nodiscard]] Index& index() { return index_; }
 
@@ -29,6 +29,8 @@ class LiveIndex {
   [[nodiscard]] uint64_t serial() const { return serial_; }
 
   [[nodiscard]] const Build& build() const { return build_; }
+
+  [[nodiscard]] bool was_built() const { return was_built_; }
 
   [[nodiscard]] size_t memory() const { return memory_.value(); }
 

@@ -35,6 +35,15 @@ class Marks {
   // See Engine. The keys are marked too, because a hash may have lost only a field.
   size_t run_removals(const std::function<void()>& remove);
 
+  // Promises memory for a write that is about to mark its key. `bound` is its worst case.
+  void note_large_write(const DocumentCost& cost, size_t bound);
+
+  // Returns the sum of the bounds of the large writes that are not indexed yet.
+  [[nodiscard]] size_t large_writes_bound() const { return large_writes_bound_; }
+
+  // REQUIRES: no key is marked.
+  void end_promise();
+
   [[nodiscard]] size_t size() const { return marked_.size(); }
 
   [[nodiscard]] bool has_replacements() const { return !replaced_.empty(); }
@@ -44,7 +53,10 @@ class Marks {
  private:
   class Watcher;
 
-  void mark(size_t partition, std::string_view key);
+  // `growth` is the change of the keyspace's memory since the last call for it.
+  void mark(size_t partition, std::string_view key, int64_t growth);
+  void note_growth(int64_t bytes);
+  void note_new_document(size_t key_bytes, size_t index_bytes);
   void remove_documents(std::string_view key);
   void apply_until(size_t left, Work& work);
   void apply_one(const std::string& key, Work& work);
@@ -62,6 +74,11 @@ class Marks {
   size_t bytes_ = 0;
   size_t backlog_ = 0;                       // what the last apply() has left
   size_t steps_per_key_ = kStepsPerMs / 50;  // a moving average
+
+  int64_t growth_ = 0;               // of the marked keys, in bytes
+  double index_bytes_per_byte_ = 1;  // a moving average over new documents
+  size_t large_writes_bound_ = 0;
+  PendingIndexBytes promised_;
 };
 
 }  // namespace quoris::search

@@ -13,8 +13,6 @@ namespace {
 // FT.INFO reports the progress of a build that takes longer than this.
 constexpr size_t kInfoBuildStepsMax = 10 * kStepsPerMs;
 
-Error index_does_not_fit() { return {Errc::no_space, std::string(engine_errors::kDoesNotFit)}; }
-
 }  // namespace
 
 Part::Part(Engine& engine, Request request, Scope scope, JobOptions options)
@@ -29,16 +27,17 @@ Result<PartState> Part::run(int64_t now_ms, Work& work) {
   engine_->refresh();
   EngineState& state = engine_->state();
   const Schema& schema = *request_.schema;
-  if (state.indexes.has_failed(schema)) return index_does_not_fit();
+  const IndexSet::Use use(state.indexes);
+  if (state.indexes.find(schema) == nullptr) return answer_without_index();
+  const bool is_current =
+      QUORIS_PLANTED("search: a query overtakes marked keys") || state.marks.apply(work);
   LiveIndex* const index = state.indexes.find(schema);
-  if (index == nullptr) return PartState::gone;
+  if (index == nullptr) return answer_without_index();
   if (std::exchange(serial_, index->serial()) != index->serial() || now_ms < scope_.now_ms) {
     job_.reset();
   }
   scope_.now_ms = now_ms;
-  if (!QUORIS_PLANTED("search: a query overtakes marked keys") && !state.marks.apply(work)) {
-    return PartState::running;
-  }
+  if (!is_current) return PartState::running;
 
   const IndexedKeys keys(state.store);
   if (!index->build().is_done_in(scope_, keys) &&
@@ -47,13 +46,30 @@ Result<PartState> Part::run(int64_t now_ms, Work& work) {
       if (!key_count_.run(keys, schema, scope_, work)) return PartState::running;
     } else {
       const size_t before = work.spent();
-      if (!state.indexes.run_build(*index, work)) return index_does_not_fit();
+      if (!state.indexes.run_build(*index, work)) return answer_without_index();
       build_steps_ += work.spent() - before;
       if (!index->build().is_done_in(scope_, keys)) return PartState::building;
     }
   }
-  if (!index->hide_expired_fields(now_ms, work)) return PartState::running;
+  const bool is_ready = index->hide_expired_fields(now_ms, work);
+  if (index->index().refusal()) {
+    state.indexes.fail_refused();
+    return answer_without_index();
+  }
+  if (!is_ready) return PartState::running;
   return run_job(*index, work);
+}
+
+Result<PartState> Part::answer_without_index() {
+  const IndexSet::Failure* const failure = engine_->state().indexes.failure_of(*request_.schema);
+  if (failure == nullptr) return PartState::gone;
+  const std::string error(engine_errors::kDoesNotFit);
+  if (request_.kind != RequestKind::info) return Error{Errc::no_space, error};
+  // Applications use an index once `indexing` is 0, so a failed one counts as unfinished.
+  partial_ = {.counts = {.failures = 1, .is_building = true, .progress = 0},
+              .failed_key = failure->refusal.key.value_or("N/A").substr(0, kReportedKeyBytesMax),
+              .failure = error};
+  return PartState::done;
 }
 
 Result<PartState> Part::run_job(LiveIndex& index, Work& work) {

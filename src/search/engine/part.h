@@ -36,6 +36,7 @@ class Part {
   [[nodiscard]] Partial take() { return std::move(partial_); }
 
  private:
+  [[nodiscard]] Result<PartState> answer_without_index();
   [[nodiscard]] Result<PartState> run_job(LiveIndex& index, Work& work);
 
   Engine* engine_;

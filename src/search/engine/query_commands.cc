@@ -32,10 +32,6 @@ std::shared_ptr<const Schema> readable_index(DataContext& context,
   return schema && require_access(context, **schema, KeyAccess::read) ? *schema : nullptr;
 }
 
-CursorCaller cursor_caller_of(Host& host) {
-  return {.user = host.user(), .monotonic_ms = host.monotonic_ms()};
-}
-
 // A query from its arguments to its reply. Each method that returns true has written the reply.
 class QueryCommand final : public PausedCommand {
  public:
@@ -87,8 +83,8 @@ class QueryCommand final : public PausedCommand {
     const Result<bool> is_merged = answer_->run(work);
     if (!is_merged) return fail(context, is_merged.error().message);
     if (!*is_merged) return false;
-    answer_->write(cursor_caller_of(*context.search()), request_.cursor ? context.rng().next() : 0,
-                   context.reply());
+    answer_->write(request_.cursor ? context.search()->cursor_caller() : CursorCaller(),
+                   request_.cursor ? context.rng().next() : 0, context.reply());
     return true;
   }
 
@@ -156,7 +152,7 @@ void handle_ft_cursor(DataContext& context) {
   const auto schema = readable_index(context, context.arguments().subspan(1));
   if (schema == nullptr) return;
   const Status done = host->engine().state().cursors.execute(
-      context.arguments(), *schema, cursor_caller_of(*host), context.reply());
+      context.arguments(), *schema, host->cursor_caller(), context.reply());
   if (!done) context.reply().error(done.error().message);
 }
 

@@ -1,11 +1,12 @@
 // EngineState: the parts of an Engine, for the files of this module.
 #pragma once
 
+#include <functional>
 #include <memory>
 
-#include "search/aggregate/query_memory.h"
 #include "search/engine/index_set.h"
 #include "search/engine/marks.h"
+#include "search/memory_account.h"
 #include "search/results/cursor_table.h"
 #include "search/schema/catalog.h"
 
@@ -22,7 +23,7 @@ class EngineState {
   store::Version stored_version = store::kNoVersion;  // of the store's catalog, when last seen
   IndexSet indexes{store, owner, breather};
   Marks marks{store, indexes, owner};
-  QueryMemory query_memory{};
+  MemoryAccount query_memory{std::bind_front(&EngineOwner::take_memory, &owner, MemoryUse::query)};
   CursorTable cursors{};
 };
 

@@ -5,6 +5,7 @@
 
 #include "search/vector/elements.h"
 #include "store/collections/hash/hash_value.h"
+#include "types/json/document/document.h"
 #include "types/json/limits.h"
 
 namespace quoris::search {
@@ -21,19 +22,24 @@ size_t indexed_bytes(const FieldContent& content) {
   return bytes;
 }
 
-// Adds values to one field's content. Each function returns false for a value of the wrong type.
+// Adds values to one field's content. Each function returns false for a value of the wrong type,
+// or if memory is refused.
 class ContentBuilder {
  public:
   using Json = types::json::Value;
   using JsonKind = types::json::Kind;
 
-  ContentBuilder(const Field& field, FieldContent& content) : field_(field), content_(content) {}
+  ContentBuilder(const Field& field, FieldContent& content, MemoryCharge& memory)
+      : field_(field), content_(content), memory_(memory) {}
 
   bool add_hash_value(const store::StringView& value) {
+    return add_hash_text(value.text(content_.digits));
+  }
+
+  bool add_hash_text(std::string_view text) {
     content_.is_present = true;
-    const std::string_view text = value.text(content_.digits);
     if (field_.type == FieldType::vector) {
-      if (text.size() != blob_bytes(field_.vector)) return false;
+      if (text.size() != blob_bytes(field_.vector) || !memory_.add(text.size())) return false;
       content_.vectors = text;
       return true;
     }
@@ -62,6 +68,13 @@ class ContentBuilder {
   }
 
  private:
+  template <class Items>
+  [[nodiscard]] bool may_append(const Items& items, size_t count = 1) {
+    if (items.size() + count <= items.capacity()) return true;
+    const size_t growth = std::max(items.capacity(), count) * sizeof(items[0]);
+    return memory_.ask(2 * growth) && memory_.add(growth);
+  }
+
   [[nodiscard]] bool is_list_of_values(Json value) const {
     if (value.kind() != JsonKind::array) return false;
     if (field_.type != FieldType::vector) return true;
@@ -84,6 +97,9 @@ class ContentBuilder {
       return value.kind() == JsonKind::string && add_string(value.string());
     }
     if (!value.is_number()) return false;
+    // The document will be rejected, so the remaining numbers need no memory.
+    if (!field_.no_index && indexed_bytes(content_) > kIndexedBytesMax) return true;
+    if (!may_append(content_.numbers)) return false;
     const double number = types::json::as_double(value.number());
     content_.numbers.push_back(number == 0 ? 0 : number);
     return true;
@@ -91,6 +107,7 @@ class ContentBuilder {
 
   bool add_vector(Json array) {
     if (array.kind() != JsonKind::array || array.size() != field_.vector.dimensions) return false;
+    if (!may_append(content_.vectors, blob_bytes(field_.vector))) return false;
     types::json::Item item;
     for (auto items = array.items(); items.next(item);) {
       if (!item.value.is_number()) return false;
@@ -101,10 +118,11 @@ class ContentBuilder {
   }
 
   bool add_string(std::string_view text) {
+    if (!may_append(content_.texts)) return false;
     content_.texts.push_back(text);
     if (field_.type != FieldType::geo) return true;
     std::optional<command::geo::Place> place = parse_field_place(text);
-    if (!place) return false;
+    if (!place || !may_append(content_.numbers)) return false;
     // The geohash of the map's eastern or northern edge would lie outside all squares.
     constexpr double kInside = 1e-9;
     place->longitude = std::min(place->longitude, command::geo::kLongitudeMax - kInside);
@@ -115,7 +133,36 @@ class ContentBuilder {
 
   const Field& field_;
   FieldContent& content_;
+  MemoryCharge& memory_;
 };
+
+enum class FieldVerdict : uint8_t { valid, invalid, too_large };
+
+FieldVerdict valid_if(bool is_valid) {
+  return is_valid ? FieldVerdict::valid : FieldVerdict::invalid;
+}
+
+// `add(position, builder)` adds the values of one field, and returns a FieldVerdict.
+template <class Add>
+DocumentReader::Contents read_contents(const Schema& schema, Work& work, MemoryCharge& memory,
+                                       const Add& add) {
+  constexpr size_t kStepsPerField = 10;
+  std::vector<FieldContent> contents(schema.fields.size());
+  size_t bytes = 0;
+  for (size_t i = 0; i < contents.size(); ++i) {
+    const auto position = static_cast<uint16_t>(i);
+    ContentBuilder builder(schema.fields[i], contents[i], memory);
+    if (const FieldVerdict verdict = add(i, builder); verdict != FieldVerdict::valid) {
+      return RejectedField{.position = position,
+                           .is_too_large = verdict == FieldVerdict::too_large};
+    }
+    if (schema.key_type == KeyType::json) work.spend(contents[i].vectors.size() / 4);
+    work.spend(kStepsPerField + contents[i].texts.size() + contents[i].numbers.size());
+    if (!schema.fields[i].no_index) bytes += indexed_bytes(contents[i]);
+    if (bytes > kIndexedBytesMax) return RejectedField{.position = position, .is_too_large = true};
+  }
+  return contents;
+}
 
 int64_t due_time_of(int64_t expire_at_ms) {
   return expire_at_ms == store::kNoExpiry ? kNeverDue : expire_at_ms;
@@ -157,30 +204,34 @@ std::optional<DueTimes> DocumentReader::due_times(const store::Entry& entry, int
   return due.field_ms == kBeforeAllExpiry ? std::nullopt : std::optional(due);
 }
 
-Result<std::vector<FieldContent>, RejectedField> DocumentReader::read(const store::Entry& entry,
-                                                                      int64_t over_ms,
-                                                                      Work& work) const {
-  constexpr size_t kStepsPerField = 10;
-  std::vector<FieldContent> contents(schema_.fields.size());
-  size_t bytes = 0;
-  for (size_t i = 0; i < contents.size(); ++i) {
-    const Field& field = schema_.fields[i];
-    const RejectedField invalid{.position = static_cast<uint16_t>(i)};
-    const RejectedField too_large{.position = invalid.position, .is_too_large = true};
-    ContentBuilder builder(field, contents[i]);
-    if (entry.type() == store::Type::json) {
-      const auto matches = paths_[i].find(entry, work, breath_);
-      if (!matches) return too_large;
-      if (!builder.add_matches(*matches)) return invalid;
-      work.spend(contents[i].vectors.size() / 4);
-    } else if (const auto value = store::HashView(entry, over_ms).find(field.identifier)) {
-      if (!builder.add_hash_value(*value)) return invalid;
+DocumentReader::Contents DocumentReader::read(const store::Entry& entry, int64_t over_ms,
+                                              Work& work, MemoryCharge& memory) const {
+  if (entry.type() == store::Type::json)
+    return read_json(types::json::root_of(entry), work, memory);
+  return read_contents(schema_, work, memory, [&](size_t field, ContentBuilder& builder) {
+    const auto value = store::HashView(entry, over_ms).find(schema_.fields[field].identifier);
+    return valid_if(!value || builder.add_hash_value(*value));
+  });
+}
+
+DocumentReader::Contents DocumentReader::read_json(types::json::Value root, Work& work,
+                                                   MemoryCharge& memory) const {
+  return read_contents(schema_, work, memory, [&](size_t field, ContentBuilder& builder) {
+    const auto matches = paths_[field].find(root, work, breath_, memory);
+    return matches ? valid_if(builder.add_matches(*matches)) : FieldVerdict::too_large;
+  });
+}
+
+DocumentReader::Contents DocumentReader::read_pairs(
+    std::span<const std::string_view> names_and_values, Work& work, MemoryCharge& memory) const {
+  return read_contents(schema_, work, memory, [&](size_t field, ContentBuilder& builder) {
+    breath_.work(names_and_values.size() / 32);
+    for (size_t end = names_and_values.size(); end >= 2; end -= 2) {
+      if (names_and_values[end - 2] != schema_.fields[field].identifier) continue;
+      return valid_if(builder.add_hash_text(names_and_values[end - 1]));
     }
-    work.spend(kStepsPerField + contents[i].texts.size() + contents[i].numbers.size());
-    if (!field.no_index) bytes += indexed_bytes(contents[i]);
-    if (bytes > kIndexedBytesMax) return too_large;
-  }
-  return contents;
+    return FieldVerdict::valid;
+  });
 }
 
 }  // namespace quoris::search

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "base/result.h"
 #include "search/index/document_table.h"
 #include "search/index/field_values.h"
+#include "search/memory_account.h"
 #include "search/schema/schema.h"
 #include "search/work.h"
 #include "store/entry.h"
@@ -29,17 +31,24 @@ struct FieldContent {
 
 class DocumentReader {
  public:
+  // One content for each field, or the first field whose value has the wrong type or size. It means
+  // nothing if memory was refused.
+  using Contents = Result<std::vector<FieldContent>, RejectedField>;
+
   DocumentReader(const Schema& schema, Breath& breath);
 
   // Returns nothing if the entry is no document of this schema at `over_ms`.
   [[nodiscard]] std::optional<DueTimes> due_times(const store::Entry& entry, int64_t over_ms,
                                                   Work& work) const;
 
-  // Returns one content for each field, or the first field whose value has the wrong type or size.
   // REQUIRES: due_times() accepts the entry.
-  [[nodiscard]] Result<std::vector<FieldContent>, RejectedField> read(const store::Entry& entry,
-                                                                      int64_t over_ms,
-                                                                      Work& work) const;
+  [[nodiscard]] Contents read(const store::Entry& entry, int64_t over_ms, Work& work,
+                              MemoryCharge& memory) const;
+
+  // These two read values that are not stored yet. REQUIRES: the schema is for their type of key.
+  [[nodiscard]] Contents read_json(types::json::Value root, Work& work, MemoryCharge& memory) const;
+  [[nodiscard]] Contents read_pairs(std::span<const std::string_view> names_and_values, Work& work,
+                                    MemoryCharge& memory) const;
 
  private:
   const Schema& schema_;

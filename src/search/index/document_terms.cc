@@ -17,7 +17,11 @@ void DocumentTerms::add(size_t field, const FieldContent& content) {
   const Field& options = schema_.fields[field];
   if (!content.is_present && options.index_missing) draft_of(missing_space(field), "");
   if (options.no_index) return;
-  for (const std::string_view text : content.texts) spend(text.size() / 4);
+  for (const std::string_view text : content.texts) {
+    spend(text.size() / 4);
+    // The text may be a single term, which is folded and copied before it is charged.
+    if (!memory_.ask(2 * text.size())) return;
+  }
   if (options.type == FieldType::text) add_texts(field, content);
   if (options.type != FieldType::tag) return;
   for (const std::string_view value : content.texts) add_tags(field, value);
@@ -27,6 +31,7 @@ std::string DocumentTerms::write(DocId doc) {
   std::string ids;
   uint64_t previous = 0;
   for (auto at = drafts_.begin(); at != drafts_.end(); at = drafts_.erase(at)) {
+    if (!memory_.ask(2 * at->second.payload.bytes().size())) break;
     dictionary_.add_posting(*at->second.term, doc, at->second.payload.bytes());
     append_fields(ids, at->first - previous);
     previous = at->first;
@@ -40,9 +45,10 @@ void DocumentTerms::add_texts(size_t field, const FieldContent& content) {
   uint32_t position = 0;
   std::string word;
   for (const std::string_view text : content.texts) {
+    if (memory_.is_refused()) return;
     if (text.empty() && schema_.fields[field].index_empty) add_word("", {ordinal, position++});
     const uint32_t first = position;
-    for (Tokenizer words(text); words.next(word);) {
+    for (Tokenizer words(text); !memory_.is_refused() && words.next(word);) {
       spend(kStepsToReadToken);
       if (!is_stop_word(schema_, word)) add_word(word, {ordinal, position++});
     }
@@ -53,6 +59,7 @@ void DocumentTerms::add_texts(size_t field, const FieldContent& content) {
 void DocumentTerms::add_word(std::string_view word, Occurrence occurrence) {
   const Field& options = schema_.fields[occurrence.field];
   length_ += options.weight;
+  memory_.add(kOccurrenceBytes);
   Draft& draft = draft_of(TermSpace::words, word);
   draft.payload.add(occurrence);
   if (options.no_stem || word.size() < kStemmedWordBytesMin) return;
@@ -67,7 +74,7 @@ void DocumentTerms::add_word(std::string_view word, Occurrence occurrence) {
 void DocumentTerms::add_tags(size_t field, std::string_view value) {
   const Field& options = schema_.fields[field];
   std::string_view tag;
-  for (TagSplitter tags(value, options.separator); tags.next(tag);) {
+  for (TagSplitter tags(value, options.separator); !memory_.is_refused() && tags.next(tag);) {
     spend(kStepsToReadToken);
     if (tag.empty() && !options.index_empty) continue;
     draft_of(tag_space(field), options.case_sensitive ? tag : fold_case(tag));
@@ -78,6 +85,8 @@ DocumentTerms::Draft& DocumentTerms::draft_of(TermSpace space, std::string_view 
   spend(kStepsToInternTerm);
   IndexedTerm& term = dictionary_.intern(space, text);
   Draft& draft = drafts_[term.id];
+  if (draft.term != nullptr) return draft;
+  memory_.add(kDraftBytes + (term.documents == 0 ? TermDictionary::term_bytes(text) : 0));
   draft.term = &term;
   return draft;
 }

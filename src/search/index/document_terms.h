@@ -19,9 +19,19 @@ namespace quoris::search {
 
 class DocumentTerms {
  public:
+  // The memory of each distinct term until write(), and of each occurrence of a word.
+  static constexpr size_t kDraftBytes = 96;
+  static constexpr size_t kOccurrenceBytes = 3;
+
+  // If memory is refused, the methods stop early, and leave terms without postings behind.
   DocumentTerms(const Schema& schema, TermDictionary& dictionary, Stemmer& stemmer, Work& work,
-                Breath& breath)
-      : schema_(schema), dictionary_(dictionary), stemmer_(stemmer), work_(work), breath_(breath) {}
+                Breath& breath, MemoryCharge& memory)
+      : schema_(schema),
+        dictionary_(dictionary),
+        stemmer_(stemmer),
+        work_(work),
+        breath_(breath),
+        memory_(memory) {}
 
   // REQUIRES: fields come in ascending order, and write() follows.
   void add(size_t field, const FieldContent& content);
@@ -49,6 +59,7 @@ class DocumentTerms {
   Stemmer& stemmer_;
   Work& work_;
   Breath& breath_;
+  MemoryCharge& memory_;
   std::map<uint64_t, Draft> drafts_;  // by term id
   double length_ = 0;
 };

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "types/json/document/document.h"
 #include "types/json/path/matches.h"
 
 namespace quoris::search {
@@ -35,16 +34,17 @@ FieldPath::FieldPath(std::string_view text) {
   path_ = std::make_shared<const types::json::Path>(std::move(*path));
 }
 
-std::optional<std::vector<types::json::Value>> FieldPath::find(const store::Entry& entry,
-                                                               Work& work, Breath& breath) const {
+std::optional<std::vector<types::json::Value>> FieldPath::find(types::json::Value root, Work& work,
+                                                               Breath& breath,
+                                                               MemoryGuard& memory) const {
   constexpr size_t kStepsPerPath = 10;
   constexpr size_t kStepsPerJsonStep = 2;
   std::vector<types::json::Value> values;
   if (path_ == nullptr) return values;
   const uint64_t before = breath.total();
-  types::json::Budget budget(breath);
-  const auto matches = types::json::find_matches(types::json::root_of(entry), path_->segments,
-                                                 types::json::Wanted::values, budget);
+  types::json::Budget budget(breath, true, &memory);
+  const auto matches =
+      types::json::find_matches(root, path_->segments, types::json::Wanted::values, budget);
   work.spend(kStepsPerPath + kStepsPerJsonStep * (breath.total() - before));
   if (!matches) return std::nullopt;
   values.reserve(matches->all.size());

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/breath.h"
+#include "base/memory_guard.h"
 #include "command/geo/geohash.h"
 #include "search/work.h"
 #include "store/entry.h"
@@ -35,11 +36,11 @@ class FieldPath {
  public:
   explicit FieldPath(std::string_view text);
 
-  // Returns all matches, or nothing if the path exceeds a limit of JSON commands. The values are
-  // valid until the entry changes. REQUIRES: the entry holds JSON.
-  [[nodiscard]] std::optional<std::vector<types::json::Value>> find(const store::Entry& entry,
-                                                                    Work& work,
-                                                                    Breath& breath) const;
+  // Returns all matches, or nothing if the path exceeds a limit of JSON commands, or the memory.
+  // The values are valid until the document changes.
+  [[nodiscard]] std::optional<std::vector<types::json::Value>> find(types::json::Value root,
+                                                                    Work& work, Breath& breath,
+                                                                    MemoryGuard& memory) const;
 
  private:
   std::shared_ptr<const types::json::Path> path_;  // shared, because a Path can't be copied

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/planted.h"
+#include "search/index/document_cost.h"
 #include "search/index/document_reader.h"
 #include "search/index/document_terms.h"
 #include "search/text/analyzer.h"
@@ -18,6 +20,9 @@ constexpr size_t kStepsToChangeVector = 100;
 constexpr size_t kStepsToRemovePosting = 60;
 constexpr size_t kStepsToVisitColumn = 4;
 constexpr size_t kIndexedBytesPerStep = 16;
+
+constexpr size_t kDocumentRecordBytes = 128;
+constexpr size_t kOutlierDocumentBytes = size_t{1} << 20;
 
 }  // namespace
 
@@ -39,9 +44,10 @@ struct Index::Readers {
   Stemmer stemmer;
 };
 
-Index::Index(std::shared_ptr<const Schema> schema, Breather* breather)
+Index::Index(std::shared_ptr<const Schema> schema, Breather* breather, MemoryAccount* memory)
     : schema_(std::move(schema)),
       breath_(breather),
+      account_(QUORIS_PLANTED("search: indexing asks for no memory") ? nullptr : memory),
       readers_(new Readers{DocumentReader(*schema_, breath_), Stemmer(schema_->language)}),
       columns_(schema_->fields.size()) {
   for (size_t i = 0; i < columns_.size(); ++i) {
@@ -53,6 +59,7 @@ Index::Index(std::shared_ptr<const Schema> schema, Breather* breather)
 Index::~Index() = default;
 
 bool Index::put(const store::Entry& entry, Work& work, int64_t over_ms) {
+  if (refusal_) return false;
   const std::optional<DueTimes> due = readers_->fields.due_times(entry, over_ms, work);
   if (!due) return remove(entry.key(), work);
   work.spend(kStepsToFindDocumentByKey);
@@ -60,7 +67,17 @@ bool Index::put(const store::Entry& entry, Work& work, int64_t over_ms) {
     if (old->version() == entry.version() && old->due() == *due) return false;
     erase(*old, work);
   }
-  add(entry, *due, over_ms, work);
+  const size_t before = memory();
+  MemoryCharge charge(account_);
+  add(entry, *due, over_ms, work, charge);
+  if (charge.is_refused()) {
+    refusal_ = {.key = std::string(entry.key()),
+                .version = entry.version(),
+                .kept_bytes = net_growth(memory(), before),
+                .wanted_bytes = charge.refused_bytes()};
+  } else if (charge.bytes() > kOutlierDocumentBytes) {
+    outlier_bytes_ += net_growth(memory(), before);
+  }
   ++changes_;
   return true;
 }
@@ -68,28 +85,31 @@ bool Index::put(const store::Entry& entry, Work& work, int64_t over_ms) {
 bool Index::remove(std::string_view key, Work& work) {
   work.spend(kStepsToFindDocumentByKey);
   const Document* old = documents_.find_any(key);
-  if (old == nullptr) return false;
+  if (old == nullptr || refusal_) return false;
   erase(*old, work);
   ++changes_;
   return true;
 }
 
-void Index::add(const store::Entry& entry, const DueTimes& due, int64_t over_ms, Work& work) {
+void Index::add(const store::Entry& entry, const DueTimes& due, int64_t over_ms, Work& work,
+                MemoryCharge& charge) {
   work.spend(kStepsToChangeDocument + entry.key().size() / kIndexedBytesPerStep);
   DocumentTable::NewDocument added{.key = entry.key(), .version = entry.version(), .due = due};
-  const auto contents = readers_->fields.read(entry, over_ms, work);
+  const auto contents = readers_->fields.read(entry, over_ms, work, charge);
+  if (!charge.add(kDocumentRecordBytes + entry.key().size())) return;
   if (!contents) {
     added.rejected = contents.error();
     return documents_.add(added);
   }
 
   const DocId doc = documents_.last_id() + 1;
-  DocumentTerms terms(*schema_, dictionary_, readers_->stemmer, work, breath_);
+  DocumentTerms terms(*schema_, dictionary_, readers_->stemmer, work, breath_, charge);
   for (size_t i = 0; i < columns_.size(); ++i) {
     const Field& field = schema_->fields[i];
     const FieldContent& content = (*contents)[i];
     Column& column = columns_[i];
     terms.add(i, content);
+    if (!charge.add(column_bytes(field, content)) || charge.is_refused()) return;
     if (!field.no_index || field.sortable) {
       column.numbers.put(doc, content.numbers, breath_);
       work.spend(content.numbers.size() * kStepsToChangeNumber);
@@ -97,6 +117,7 @@ void Index::add(const store::Entry& entry, const DueTimes& due, int64_t over_ms,
     if (field.sortable && !content.texts.empty()) {
       const std::string_view text = content.texts[0];
       const bool is_folded = schema_->key_type == KeyType::hash && !field.unf;
+      if (is_folded && !charge.ask(2 * text.size())) return;
       column.sort_texts[doc].append(is_folded ? fold_case(text) : text, column.text_memory);
       work.spend(kStepsToVisitColumn + text.size() / kIndexedBytesPerStep);
     }
@@ -106,6 +127,7 @@ void Index::add(const store::Entry& entry, const DueTimes& due, int64_t over_ms,
     }
   }
   const std::string term_ids = terms.write(doc);
+  if (!charge.ask(term_ids.size())) return;
   added.term_ids = term_ids;
   added.length = terms.length();
   documents_.add(added);
@@ -139,15 +161,18 @@ void Index::erase(const Document& document, Work& work) {
 }
 
 void Index::maintain(Work& work) {
+  const size_t before = memory();
   // The first field changes with each call, so that a busy one does not starve the others.
   for (size_t i = 0; i < columns_.size() && !work.is_spent(); ++i) {
     Column& column = columns_[maintained_++ % columns_.size()];
     if (column.vectors) column.vectors->maintain(work);
   }
+  // One slice adds few links, so it can ask afterwards.
+  if (!MemoryCharge(account_).add(net_growth(memory(), before))) refusal_ = IndexRefusal();
 }
 
 bool Index::needs_maintenance() const {
-  return std::ranges::any_of(columns_, [](const Column& column) {
+  return !refusal_ && std::ranges::any_of(columns_, [](const Column& column) {
     return column.vectors && column.vectors->needs_maintenance();
   });
 }

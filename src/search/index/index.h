@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -21,6 +22,7 @@
 #include "search/index/range_cursor.h"
 #include "search/index/removal_log.h"
 #include "search/index/term_dictionary.h"
+#include "search/memory_account.h"
 #include "search/schema/schema.h"
 #include "search/work.h"
 #include "store/entry.h"
@@ -29,11 +31,20 @@ namespace quoris::search {
 
 class VectorIndex;
 
+// The step for which an index was refused memory.
+struct IndexRefusal {
+  std::optional<std::string> key{};  // nothing if it was linking vectors
+  store::Version version = store::kNoVersion;
+  size_t kept_bytes = 0;    // what the unfinished document has added to the index
+  size_t wanted_bytes = 0;  // including working memory
+};
+
 class Index {
  public:
   // The schema is shared with the catalog and with running queries. One document is indexed in one
   // call, so a huge one calls the breather, which must not use the index.
-  explicit Index(std::shared_ptr<const Schema> schema, Breather* breather = nullptr);
+  explicit Index(std::shared_ptr<const Schema> schema, Breather* breather = nullptr,
+                 MemoryAccount* memory = nullptr);
   ~Index();
   Index(const Index&) = delete;
   Index& operator=(const Index&) = delete;
@@ -47,6 +58,12 @@ class Index {
   // are left out. The caller checks the key's prefix. Both return true if the index changed.
   bool put(const store::Entry& entry, Work& work, int64_t over_ms = kBeforeAllExpiry);
   bool remove(std::string_view key, Work& work);
+
+  // After a refusal the index is incomplete for good. It ignores changes, and must not be queried.
+  [[nodiscard]] const std::optional<IndexRefusal>& refusal() const { return refusal_; }
+
+  // Returns the memory that unusually large documents have added so far.
+  [[nodiscard]] size_t outlier_bytes() const { return outlier_bytes_; }
 
   // Links new vectors and frees removed ones. Nothing else is deferred.
   void maintain(Work& work);
@@ -106,11 +123,15 @@ class Index {
   struct Column;
   struct Readers;
 
-  void add(const store::Entry& entry, const DueTimes& due, int64_t over_ms, Work& work);
+  void add(const store::Entry& entry, const DueTimes& due, int64_t over_ms, Work& work,
+           MemoryCharge& charge);
   void erase(const Document& document, Work& work);
 
   std::shared_ptr<const Schema> schema_;
   Breath breath_;
+  MemoryAccount* account_;
+  std::optional<IndexRefusal> refusal_;
+  size_t outlier_bytes_ = 0;
   std::unique_ptr<Readers> readers_;
   DocumentTable documents_;
   TermDictionary dictionary_;

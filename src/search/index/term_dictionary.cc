@@ -13,11 +13,15 @@ uint64_t term_order_prefix(TermSpace space, std::string_view text) {
   return prefix;
 }
 
-size_t indexed_term_memory(const IndexedTerm& term) {
-  return footprint::of_bytes(sizeof term + sizeof(TermSpace) + term.text_size);
+size_t indexed_term_memory(std::string_view text) {
+  return footprint::of_bytes(sizeof(IndexedTerm) + sizeof(TermSpace) + text.size());
 }
 
 }  // namespace
+
+size_t TermDictionary::term_bytes(std::string_view text) {
+  return indexed_term_memory(text) + 2 * sizeof(Item);
+}
 
 const IndexedTerm* TermDictionary::find(TermSpace space, std::string_view text) const {
   const ListPosition at = lower_bound(space, text);
@@ -35,7 +39,7 @@ IndexedTerm& TermDictionary::intern(TermSpace space, std::string_view text) {
   std::memcpy(tail, &space, sizeof space);
   text.copy(tail + sizeof space, text.size());
   ordered_.insert(at, {.prefix = term_order_prefix(space, text), .term = term.get()});
-  memory_ += indexed_term_memory(*term);
+  memory_ += indexed_term_memory(text);
   return *term;
 }
 
@@ -81,7 +85,7 @@ bool TermDictionary::holds(ListPosition at, TermSpace space, std::string_view te
 }
 
 void TermDictionary::free_term(const IndexedTerm& term) {
-  memory_ -= indexed_term_memory(term);
+  memory_ -= indexed_term_memory(term.text());
   by_id_.erase(term.id);
 }
 

@@ -47,6 +47,9 @@ struct IndexedTerm {
 
 class TermDictionary {
  public:
+  // Returns about the bytes of a term that has one document.
+  [[nodiscard]] static size_t term_bytes(std::string_view text);
+
   [[nodiscard]] const IndexedTerm* find(TermSpace space, std::string_view text) const;
 
   // REQUIRES: the term exists.

@@ -1,5 +1,7 @@
 #include "search/results/cursor_table.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "search/aggregate/records.h"
 #include "search/results/errors.h"
@@ -16,7 +18,12 @@ Status CursorTable::open(CursorRows rows, const CursorCaller& caller, uint64_t r
   const RequestPlan& plan = *rows.request.plan;
   size_t name_bytes = 0;
   for (const ReplyColumn& column : plan.columns) name_bytes += sizeof column + column.name.size();
-  if (!rows.lease.add(name_bytes)) return pipeline_errors::no_memory();
+  if (!rows.charge.add(name_bytes)) return pipeline_errors::no_memory();
+  // Small cursors are never shed, so they must leave memory for small queries.
+  constexpr size_t kBytesLeftForQueries = 1 << 20;
+  if (rows.count > rows.request.cursor->count && !rows.charge.ask(kBytesLeftForQueries)) {
+    return pipeline_errors::no_memory();
+  }
   rows.request.plan = std::make_shared<const RequestPlan>(
       RequestPlan{.columns = plan.columns, .whole_hash = plan.whole_hash});
 
@@ -24,7 +31,8 @@ Status CursorTable::open(CursorRows rows, const CursorCaller& caller, uint64_t r
   constexpr uint64_t kRandomIds = uint64_t{1} << 46;
   uint64_t id = 1 + random % kRandomIds;
   while (cursors_.contains(id)) ++id;
-  Cursor cursor{.rows = std::move(rows), .user = std::string(caller.user)};
+  Cursor cursor{
+      .rows = std::move(rows), .user = std::string(caller.user), .on_shed = caller.on_shed};
   cursor.deadline_ms = caller.monotonic_ms + cursor.rows.request.cursor->idle_ms;
   write_page(cursor, id, cursor.rows.count, reply);
   if (cursor.rows.count > 0) cursors_.emplace(id, std::move(cursor));
@@ -54,20 +62,34 @@ Status CursorTable::execute(std::span<const std::string_view> words, const Schem
     return make(is_read ? request_errors::kNoCursorToRead : request_errors::kNoCursorToDelete);
   }
   Cursor& cursor = found->second;
+  cursor.is_in_use = true;
   if (is_read) {
     CursorOptions& options = *cursor.rows.request.cursor;
-    if (*count > 0) options.count = *count;
+    if (*count > 0) options.count = std::min<size_t>(*count, cursor.rows.count);
     cursor.deadline_ms = caller.monotonic_ms + options.idle_ms;
     write_page(cursor, found->first, 0, reply);
   } else {
     reply.ok();
   }
+  cursor.is_in_use = false;
   if (!is_read || cursor.rows.count == 0) cursors_.erase(found);
   return ok();
 }
 
 void CursorTable::expire(int64_t monotonic_ms) {
   std::erase_if(cursors_, [=](const auto& one) { return one.second.deadline_ms <= monotonic_ms; });
+}
+
+void CursorTable::for_each_idle(const std::function<void(uint64_t id, size_t bytes)>& visit) const {
+  for (const auto& [id, cursor] : cursors_) {
+    if (!cursor.is_in_use) visit(id, cursor.rows.charge.bytes());
+  }
+}
+
+void CursorTable::shed(uint64_t id) {
+  const Cursor& cursor = cursors_.at(id);
+  if (cursor.on_shed) cursor.on_shed(cursor.rows.charge.bytes());
+  cursors_.erase(id);
 }
 
 void CursorTable::write_page(Cursor& cursor, uint64_t id, size_t total, resp::ReplyWriter& reply) {
@@ -91,7 +113,7 @@ void CursorTable::write_page(Cursor& cursor, uint64_t id, size_t total, resp::Re
       --rows.count;
       ++written;
     } else {
-      static_cast<void>(rows.lease.resize(rows.lease.bytes() - block.size()));
+      rows.charge.resize(rows.charge.bytes() - block.size());
       std::string().swap(block);
       ++cursor.block;
       cursor.offset = 0;

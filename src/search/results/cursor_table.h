@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -13,7 +14,7 @@
 
 #include "base/result.h"
 #include "resp/reply_writer.h"
-#include "search/aggregate/query_memory.h"
+#include "search/memory_account.h"
 #include "search/results/request.h"
 
 namespace quoris::search {
@@ -24,12 +25,13 @@ struct CursorRows {
   Request request{};
   std::vector<std::string> blocks{};  // aggregate/records.h
   size_t count = 0;
-  MemoryLease lease{};
+  MemoryCharge charge{};
 };
 
 struct CursorCaller {
   std::string_view user{};
   int64_t monotonic_ms = 0;
+  std::function<void(size_t bytes)> on_shed{};  // kept by the cursor that this caller opens
 };
 
 // A method that returns an error has written nothing.
@@ -47,12 +49,18 @@ class CursorTable {
 
   void expire(int64_t monotonic_ms);
 
+  // Visits all cursors but the one whose page is being written. Only those may be shed.
+  void for_each_idle(const std::function<void(uint64_t id, size_t bytes)>& visit) const;
+  void shed(uint64_t id);
+
   [[nodiscard]] size_t size() const { return cursors_.size(); }
 
  private:
   struct Cursor {
     CursorRows rows{};
     std::string user{};
+    std::function<void(size_t bytes)> on_shed{};
+    bool is_in_use = false;
     int64_t deadline_ms = 0;
     size_t block = 0;
     size_t offset = 0;

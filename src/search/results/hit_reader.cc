@@ -103,7 +103,10 @@ Cell HitReader::read_json_path(const CellSource& source) {
   // One row can't pause, and may have thousands of paths.
   constexpr size_t kRowStepsMax = 1000 * kStepsPerMs;
   Work work = Work::unlimited();
-  const auto matches = source.path->find(*entry_, work, context_.breath);
+  MemoryCharge memory(context_.row.memory);
+  const auto matches =
+      source.path->find(types::json::root_of(*entry_), work, context_.breath, memory);
+  if (!context_.row.check_memory(!memory.is_refused())) return {};
   context_.row.steps += work.spent();
   if (!matches || context_.row.steps > kRowStepsMax) {
     return context_.row.fail(request_errors::make(request_errors::kCostlyPath, source.identifier));
@@ -117,8 +120,8 @@ Cell HitReader::read_json_path(const CellSource& source) {
 }
 
 Cell HitReader::print(types::json::Value value) {
-  MemoryLease printer_lease(context_.row.memory);
-  if (!context_.row.check_memory(printer_lease.add(value.packed_size()))) return {};
+  MemoryCharge printer_charge(context_.row.memory);
+  if (!context_.row.check_memory(printer_charge.add(value.packed_size()))) return {};
   types::json::Printer printer(context_.breath);
   printer.value(value);
   if (printer.is_too_large()) return context_.row.fail(request_errors::make(printer.error()));

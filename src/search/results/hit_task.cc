@@ -23,7 +23,7 @@ class HitTask final : public PartTask {
                  .row = RowContext(options_.memory),
                  .breath = Breath(options_.breather)},
         records_(options_.memory),
-        lease_(options_.memory) {}
+        charge_(options_.memory) {}
 
   Result<bool> run(const PartView& view, Work& work) override {
     // To outrun the writers, a slice takes two more hits for each write during the pause.
@@ -290,9 +290,9 @@ class HitTask final : public PartTask {
 
   void charge_memory() {
     const size_t hits = seen_.size() + hits_.size() - attempt_.next_hit;
-    context_.row.check_memory(lease_.resize(matcher_bytes_ + hits * sizeof(SeenHit) +
-                                            heap_.capacity() * sizeof(RankedHit) +
-                                            attempt_.key_bytes));
+    context_.row.check_memory(charge_.resize(matcher_bytes_ + hits * sizeof(SeenHit) +
+                                             heap_.capacity() * sizeof(RankedHit) +
+                                             attempt_.key_bytes));
   }
 
   Request request_;
@@ -300,7 +300,7 @@ class HitTask final : public PartTask {
   JobOptions options_;
   HitContext context_;
   RowArena records_;
-  MemoryLease lease_;
+  MemoryCharge charge_;
   size_t matcher_bytes_ = 0;
 
   Attempt attempt_;

@@ -80,6 +80,7 @@ class IndexInfoWriter {
       if (partial.failure.empty()) continue;
       failure = partial.failure;
       key = partial.failed_key;
+      if (failure.starts_with("OOM")) break;  // the whole index has failed
     }
     pair("Index Errors").map(3);
     reply_.simple("indexing failures");

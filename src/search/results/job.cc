@@ -68,7 +68,6 @@ class InfoTask final : public PartTask {
   // Reports the first rejected key in the scope, if any. Returns false if it needs another slice.
   bool find_failure(const PartView& view, Work& work) {
     constexpr size_t kStepsPerRejectedKey = 5;
-    constexpr size_t kReportedKeyBytesMax = 1024;
     while (const Document* rejected = view.index.documents().next_rejected(last_hidden_ + 1)) {
       if (has_slot_of(view.scope, *rejected) && rejected->due().key_ms > view.scope.now_ms &&
           !view.scope.excluded_keys.contains(rejected->key())) {

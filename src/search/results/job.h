@@ -12,7 +12,7 @@
 #include "base/breath.h"
 #include "base/ids.h"
 #include "base/result.h"
-#include "search/aggregate/query_memory.h"
+#include "search/memory_account.h"
 #include "search/query/scope.h"
 #include "search/results/partial.h"
 #include "search/results/request.h"
@@ -36,7 +36,7 @@ struct JobOptions {
   bool only_statistics = false;
   // No other part will be merged, so the documents before a deep page need not be copied.
   bool is_only_part = false;
-  QueryMemory* memory = nullptr;
+  MemoryAccount* memory = nullptr;
   Breather* breather = nullptr;  // for one huge document
 };
 

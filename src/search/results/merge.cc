@@ -12,12 +12,12 @@ namespace quoris::search {
 
 // The finished rows: records for a cursor, and otherwise the bytes of the reply.
 struct MergedRows {
-  explicit MergedRows(QueryMemory* memory) : records(memory), reply_lease(memory) {}
+  explicit MergedRows(MemoryAccount* memory) : records(memory), reply_charge(memory) {}
 
   size_t count = 0;
   RowArena records;
   ByteChain reply;
-  MemoryLease reply_lease;
+  MemoryCharge reply_charge;
 };
 
 namespace {
@@ -25,8 +25,8 @@ namespace {
 // Yields the rows of all parts that lie in the plan's window, in the order of their rank.
 class PartialsStage final : public RowStage {
  public:
-  PartialsStage(const RequestPlan& plan, std::vector<Partial> partials, QueryMemory* memory)
-      : plan_(plan), sorter_(plan.window.end, memory), lease_(memory) {
+  PartialsStage(const RequestPlan& plan, std::vector<Partial> partials, MemoryAccount* memory)
+      : plan_(plan), sorter_(plan.window.end, memory), charge_(memory) {
     for (Partial& partial : partials) {
       position_ += partial.skipped;
       for (std::string& block : partial.blocks) blocks_.push_back(std::move(block));
@@ -42,7 +42,7 @@ class PartialsStage final : public RowStage {
     }
     if (next_block_ < blocks_.size()) {
       unread_ = blocks_[next_block_++];
-      context.check_memory(lease_.add(unread_.size()));
+      context.check_memory(charge_.add(unread_.size()));
       return Flow::again;
     }
     std::optional<std::string_view> cells = sorter_.take(context);
@@ -66,7 +66,7 @@ class PartialsStage final : public RowStage {
   std::string_view unread_;
   RecordSorter sorter_;
   size_t position_ = 0;
-  MemoryLease lease_;
+  MemoryCharge charge_;
 };
 
 class OutputStage final : public RowStage {
@@ -86,9 +86,12 @@ class OutputStage final : public RowStage {
     ++rows_.count;
     if (request_.cursor) {
       context.check_memory(!add_record(rows_.records, {}, row).empty());
+      // Only an unlimited page repeats the names of the columns without a bound.
+      if (request_.cursor->count == SIZE_MAX)
+        context.check_memory(rows_.reply_charge.add(name_bytes_));
     } else if (rows_.count > kResultsMax) {
       context.fail(request_errors::make(request_errors::kTooManyRows));
-    } else if (context.check_memory(rows_.reply_lease.resize(rows_.reply.memory() + bytes))) {
+    } else if (context.check_memory(rows_.reply_charge.resize(rows_.reply.memory() + bytes))) {
       write_result_row(request_, row, writer_);
     }
     return Flow::stop;
@@ -165,7 +168,7 @@ CursorRows Merge::take_rows() {
   return {.request = state_->request,
           .blocks = state_->rows.records.take_blocks(),
           .count = state_->rows.count,
-          .lease = state_->rows.records.take_lease()};
+          .charge = state_->rows.records.take_charge()};
 }
 
 }  // namespace quoris::search

@@ -10,7 +10,7 @@
 #include "base/hash.h"
 #include "base/result.h"
 #include "resp/reply_writer.h"
-#include "search/aggregate/query_memory.h"
+#include "search/memory_account.h"
 #include "search/results/cursor_table.h"
 #include "search/results/partial.h"
 #include "search/results/request.h"
@@ -21,7 +21,7 @@ namespace quoris::search {
 struct MergeOptions {
   resp::Protocol protocol = resp::Protocol::resp2;
   HashSecret secret{};  // for the tables of GROUPBY
-  QueryMemory* memory = nullptr;
+  MemoryAccount* memory = nullptr;
 };
 
 class Merge {

@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "base/field_codec.h"
+#include "search/aggregate/errors.h"
 #include "search/results/errors.h"
 
 namespace quoris::search {
@@ -26,6 +27,11 @@ size_t Partial::memory() const {
   size_t bytes = blocks.capacity() * sizeof(std::string);
   for (const std::string& block : blocks) bytes += block.capacity();
   return bytes;
+}
+
+Status require_memory_to_send(const Partial& partial, size_t parts, MemoryAccount& account) {
+  if (MemoryCharge(&account).ask((2 + parts) * partial.memory())) return ok();
+  return pipeline_errors::no_memory();
 }
 
 std::string encode_partial(const Partial& partial) {

@@ -9,9 +9,12 @@
 #include <vector>
 
 #include "base/result.h"
+#include "search/memory_account.h"
 #include "search/query/scope.h"
 
 namespace quoris::search {
+
+inline constexpr size_t kReportedKeyBytesMax = 1024;
 
 // The counts of FT.INFO. All but `failures` describe a node's whole index, whatever the scope.
 struct IndexCounts {
@@ -45,6 +48,11 @@ struct Partial {
 
   [[nodiscard]] size_t memory() const;
 };
+
+// Checks that there is memory for the copies on the way to the node that merges. That node receives
+// `parts` such answers at once, and is assumed to have as much memory as this one.
+[[nodiscard]] Status require_memory_to_send(const Partial& partial, size_t parts,
+                                            MemoryAccount& account);
 
 [[nodiscard]] std::string encode_partial(const Partial& partial);
 [[nodiscard]] Result<Partial> decode_partial(std::string_view bytes);

@@ -13,7 +13,7 @@ AtomicQuery::AtomicQuery(Engine& engine, const NodeQuery& query, Request request
       query_(query),
       request_(std::move(request)),
       breath_(breath),
-      lease_(&engine.query_memory()) {}
+      added_memory_(&engine.query_memory()) {}
 
 Status AtomicQuery::charge(size_t steps) {
   breath_.work(steps / (kStepsPerMs / Breath::kUnits));
@@ -26,10 +26,11 @@ Status AtomicQuery::add(const store::Entry& entry) {
   constexpr size_t kStepsToVisit = 10;
   if (!request_.schema->covers(entry.key())) return charge(kStepsToVisit);
   Breather* const breather = this;
-  if (added_ == nullptr) added_ = std::make_unique<Index>(request_.schema, breather);
+  if (added_ == nullptr)
+    added_ = std::make_unique<Index>(request_.schema, breather, &engine_.query_memory());
   Work work = Work::unlimited();
   added_->put(entry, work, query_.now_ms);
-  if (!lease_.resize(added_->memory())) {
+  if (added_->refusal() || !added_memory_.resize(added_->memory())) {
     return Error{Errc::no_space, std::string(kNoMemoryForCommand)};
   }
   return charge(kStepsToVisit + work.spent());
@@ -48,9 +49,8 @@ Result<JobOptions> AtomicQuery::job_options() {
 
 Result<bool> AtomicQuery::run_on_engine(const Scope& scope, std::vector<std::string>& items) {
   if (query_.wanted == NodeQuery::Wanted::keys) {
-    const Index* const index = engine_.ready_index(*request_.schema);
-    if (index != nullptr) list_keys(*index, scope, items);
-    return index != nullptr;
+    return engine_.with_ready_index(*request_.schema,
+                                    [&](const Index& index) { list_keys(index, scope, items); });
   }
   Result<JobOptions> options = job_options();
   if (!options) return options.error();
@@ -66,7 +66,7 @@ Result<bool> AtomicQuery::run_on_engine(const Scope& scope, std::vector<std::str
     if (*state != PartState::building) return charged.error();
     return Error{Errc::limit_exceeded, std::string(engine_errors::kBuilding)};
   }
-  items.push_back(encode_partial(part.take()));
+  if (const Status appended = append(part.take(), items); !appended) return appended.error();
   return true;
 }
 
@@ -87,8 +87,15 @@ Status AtomicQuery::run_on_added(const EntryLookup& lookup, std::vector<std::str
     if (Status charged = charge(slice.spent()); !charged) return charged;
     is_done = *result;
   }
-  items.push_back(encode_partial(job.take()));
-  return Done{};
+  return append(job.take(), items);
+}
+
+Status AtomicQuery::append(const Partial& partial, std::vector<std::string>& items) {
+  // The sequencer keeps the answers of all nodes, and decodes them twice in each run.
+  constexpr size_t kPartsAtSequencer = 9;
+  Status fits = require_memory_to_send(partial, kPartsAtSequencer, engine_.query_memory());
+  if (fits) items.push_back(encode_partial(partial));
+  return fits;
 }
 
 void AtomicQuery::list_keys(const Index& index, const Scope& scope,

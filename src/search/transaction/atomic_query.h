@@ -54,13 +54,14 @@ class AtomicQuery final : private Breather {
 
   [[nodiscard]] Status charge(size_t steps);
   [[nodiscard]] Result<JobOptions> job_options();
+  [[nodiscard]] Status append(const Partial& partial, std::vector<std::string>& items);
   void list_keys(const Index& index, const Scope& scope, std::vector<std::string>& keys);
 
   Engine& engine_;
   const NodeQuery& query_;
   Request request_;
   Breath& breath_;
-  MemoryLease lease_;  // for added_
+  MemoryCharge added_memory_;
   std::unique_ptr<Index> added_;
   size_t steps_ = 0;
 };

@@ -38,14 +38,16 @@ Status run_node_query(AtomicQuery& query, store::Store& store,
   if (!has_index) return has_index.error();
   if (*has_index || QUORIS_PLANTED("indexes: a transaction's new index is empty")) return Done{};
   QUORIS_REACHED("indexes: a transaction's query scans the keys");
-  bool fits = true;
+  Status added = Done{};
   for (const PartitionIndex partition : partitions) {
     // Database 0 of a partition has the partition's number.
     store.db(DbIndex{raw(partition)}).for_each([&](const store::Entry& entry) {
-      fits = scope.excluded_keys.contains(entry.key()) || query.add(entry).has_value();
-      return fits;
+      if (!scope.excluded_keys.contains(entry.key())) added = query.add(entry);
+      return added.has_value();
     });
-    if (!fits) return Error{Errc::limit_exceeded, std::string(engine_errors::kBuilding)};
+    if (added) continue;
+    if (added.error().code == Errc::no_space) return added;
+    return Error{Errc::limit_exceeded, std::string(engine_errors::kBuilding)};
   }
   const IndexedKeys keys(store);
   return query.run_on_added(

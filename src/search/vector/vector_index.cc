@@ -67,6 +67,14 @@ Result<QueryVector> make_query_vector(const VectorOptions& options, std::string_
   return QueryVector{VectorSpace(options).prepare(blob)};
 }
 
+size_t bytes_per_vector(const VectorOptions& options) {
+  constexpr size_t kHeaderAndTableBytes = 96;
+  const size_t degree = options.algorithm == VectorAlgorithm::hnsw
+                            ? std::min<size_t>(options.m, VectorGraph::kDegreeMax)
+                            : 0;
+  return VectorSpace(options).stored_bytes() + 2 * degree * sizeof(VectorId) + kHeaderAndTableBytes;
+}
+
 VectorIndex::VectorIndex(const VectorOptions& options)
     : state_(std::make_unique<VectorState>(options)) {}
 

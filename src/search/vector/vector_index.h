@@ -31,6 +31,9 @@ struct QueryVector {
 [[nodiscard]] Result<QueryVector> make_query_vector(const VectorOptions& options,
                                                     std::string_view blob);
 
+// Returns about the bytes that a distinct vector takes once it is linked.
+[[nodiscard]] size_t bytes_per_vector(const VectorOptions& options);
+
 class VectorIndex {
  public:
   explicit VectorIndex(const VectorOptions& options);

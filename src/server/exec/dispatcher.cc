@@ -698,7 +698,7 @@ void Dispatcher::run_data(Caller& caller, const command::Command& command,
                                 .memory = &memory},
                                arguments);
   context.know_hash(key.argument, key.hash);
-  if (spec.group == command::CommandGroup::search) [[unlikely]] {
+  if (concerns_search(spec.group)) [[unlikely]] {
     exec_.search().run(caller, command, context);
   } else {
     run_handler(command, context);

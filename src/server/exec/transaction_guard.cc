@@ -8,8 +8,11 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "command/errors.h"
+#include "search/admission.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/exec.h"
+#include "server/exec/search/search_calls.h"
+#include "server/storage/indexing.h"
 
 namespace quoris::server {
 namespace {
@@ -22,6 +25,19 @@ bool has_set_with_get(const TransactionMemory& memory, const Transaction& transa
                       std::ranges::any_of(arguments.subspan(3), is_get));
   });
   return found;
+}
+
+// Returns the number of commands up to the last write that an index may refuse.
+size_t end_of_large_documents(Exec& exec, const Transaction& transaction) {
+  if (transaction.bytes + total_length(transaction.borrowed) <= search::kLargeDocumentBytes)
+    return 0;
+  size_t count = 0;
+  size_t end = 0;
+  transaction.for_each([&](const command::Command& command, auto arguments) {
+    ++count;
+    if (exec.search().is_large_document(command, arguments)) end = count;
+  });
+  return end;
 }
 
 size_t queued_argument_count(const Transaction& transaction, size_t index) {
@@ -79,6 +95,8 @@ TransactionGuard::Method TransactionGuard::plan() {
   size_t read_end = 0;
   bool knows_sets = false;
   bool sets_reply = false;
+  const size_t documents_end =
+      parts_.storage.indexing().is_used() ? end_of_large_documents(parts_.exec, transaction) : 0;
   for (size_t i = 0; i < transaction.queue.size(); ++i) {
     const QueuedKind kind = memory_.kind_of(*transaction.queue[i].command);
     if (kind == QueuedKind::inert) continue;
@@ -92,7 +110,7 @@ TransactionGuard::Method TransactionGuard::plan() {
     if (has_options && !std::exchange(knows_sets, true)) {
       sets_reply = has_set_with_get(memory_, transaction);
     }
-    if (kind == QueuedKind::refusable || (has_options && sets_reply)) {
+    if (kind == QueuedKind::refusable || (has_options && sets_reply) || i + 1 == documents_end) {
       guarded_ = i + 1;
       method = so_far;
     } else if (read_end > guarded_ && is_data_write(*transaction.queue[i].command)) {

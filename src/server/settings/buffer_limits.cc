@@ -51,7 +51,6 @@ BufferLimits buffer_limits(const SettingValues& values) {
           .requests = share(16, 32),
           .staging = share(32, 8),
           .exports = share(32, 16),
-          .cursors = std::min(spare_memory(values) / 4, 4096 * kMiB),
           .log_sync = share(32, 32),
           .log = spare_memory(values) / 8,
           .free_pages = share(32, 16),

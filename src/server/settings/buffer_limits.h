@@ -26,7 +26,6 @@ struct BufferLimits {
   uint64_t requests = 0;    // the open requests of this node's clients
   uint64_t staging = 0;     // a resync stages the rest on disk
   uint64_t exports = 0;     // an export keeps the rest on disk
-  uint64_t cursors = 0;     // the rows that the cursors of FT.AGGREGATE keep
   uint64_t log_sync = 0;    // this much unsynced log starts an fsync
   uint64_t log = 0;         // this much unsynced log makes writers wait for the fsync
   uint64_t free_pages = 0;  // what the allocator may keep for reuse when memory is short

@@ -1,10 +1,11 @@
 #include "server/storage/indexing.h"
 
 #include <algorithm>
-#include <limits>
 
 #include "base/fault_point.h"
+#include "base/text.h"
 #include "base/units.h"
+#include "search/index/document_cost.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -31,11 +32,13 @@ search::Work search_slice(size_t steps) {
   return search::Work(has_tiny_search_slices() ? kTinySteps : steps);
 }
 
-// A limit of 0 stands for none.
-int64_t room_below(uint64_t limit, uint64_t used) {
-  constexpr uint64_t kUnlimited = std::numeric_limits<int64_t>::max();
-  return static_cast<int64_t>(limit == 0 ? kUnlimited : std::min(limit, kUnlimited)) -
-         static_cast<int64_t>(used);
+// A query or a document that takes no more than this is never the cause of a shortage.
+constexpr size_t kOrdinarySearchBytes = kMiB;
+
+MemoryPriority priority_of_search_holder(search::EngineHolder::Kind kind) {
+  using Kind = search::EngineHolder::Kind;
+  if (kind == Kind::index) return MemoryPriority::index;
+  return kind == Kind::build ? MemoryPriority::index_build : MemoryPriority::client;
 }
 
 }  // namespace
@@ -43,7 +46,17 @@ int64_t room_below(uint64_t limit, uint64_t used) {
 Indexing::Indexing(Runtime& runtime, Storage& storage)
     : runtime_(runtime),
       storage_(storage),
-      engine_(storage.store(), runtime.cluster() != nullptr, *this, &runtime.edge()) {}
+      admitted_(storage.budget()),
+      guessed_(storage.budget()),
+      engine_(storage.store(), runtime.cluster() != nullptr, *this, &runtime.edge()) {
+  storage_.budget().add_holders(*this);
+}
+
+Indexing::~Indexing() { storage_.budget().remove_holders(*this); }
+
+bool Indexing::is_used() const {
+  return has_had_news_ || storage_.store().has_needed(store::DataFormat::search);
+}
 
 search::Work Indexing::begin_slice() const {
   const size_t left = kQueryStepsPerTurn - std::min(kQueryStepsPerTurn, query_steps_);
@@ -79,29 +92,87 @@ bool Indexing::wants_turn() const {
 }
 
 void Indexing::note_deferred(size_t steps) {
-  has_news_ = true;
+  has_news_ = has_had_news_ = true;
   if (charge_) charge_(steps * (kNsPerMs / kStepsPerMs));
 }
 
-// A full node is slightly above `maxmemory`, and must get its indexes back after a restart or
-// SWAPDB. So builds have a margin.
-int64_t Indexing::spare_memory() {
-  const SettingValues& values = runtime_.values();
-  const uint64_t counted = storage_.counted_memory();
-  const uint64_t maxmemory = runtime_.gate().has(GateReason::following)
-                                 ? storage_.budget().data_limit_with_margin()
-                                 : values.maxmemory;
-  if (maxmemory == 0) return room_below(values.memory_limit - values.memory_limit / 8, counted);
-  const MemoryLimit& limit = storage_.memory_limit();
-  if (limit.eviction_rule() && !limit.refuses_writes()) return room_below(maxmemory, 0);
-  const uint64_t margin = is_starting_ ? storage_.limits().headroom / 2 : 0;
-  return room_below(maxmemory + std::max(margin, maxmemory / 16), counted);
+bool Indexing::take_memory(search::MemoryUse use, size_t bytes, size_t held) {
+  MemoryBudget& budget = storage_.budget();
+  const bool is_ordinary = held + bytes <= kOrdinarySearchBytes;
+  if (use == search::MemoryUse::query) {
+    // A query leaves room for one copy of what it holds, as a reply does.
+    if (budget.take(bytes + held)) return true;
+    if (engine_.used_query_memory() + bytes <= kOrdinarySearchBytes / 2) return true;
+  } else {
+    if (QUORIS_FAULT_POINT(search::kIndexRefusalPoint)) return false;
+    // The promises were made for this. A large document competes like the client that wrote it.
+    const search::PendingIndexBytes promised{admitted_.bytes(), guessed_.bytes()};
+    promise_memory({});
+    const bool fits = budget.take(
+        bytes, {is_ordinary ? MemoryPriority::protected_client : MemoryPriority::client, held});
+    admitted_.set(promised.admitted);
+    guessed_.set(promised.guessed);
+    if (fits) return true;
+  }
+  // Others may fill the heap for a moment, which must not cost an index or a small query.
+  return is_ordinary && storage_.used_memory() + bytes <= budget.ceiling() + budget.ceiling() / 128;
 }
 
-size_t Indexing::query_memory_max(size_t used) {
-  const int64_t room = room_below(runtime_.values().memory_limit, storage_.used_memory());
-  return std::min<size_t>(storage_.limits().cursors,
-                          used + static_cast<size_t>(std::max<int64_t>(room, 0)) / 2);
+size_t Indexing::available_memory() {
+  const MemoryBudget& budget = storage_.budget();
+  const uint64_t own = engine_.dead_memory() + admitted_.bytes() + guessed_.bytes();
+  return net_growth(budget.ceiling() + own, storage_.used_memory() + budget.promised());
+}
+
+bool Indexing::has_room_for(const search::DocumentCost& cost) {
+  const MemoryBudget& budget = storage_.budget();
+  const uint64_t data = std::min(storage_.counted_memory(), storage_.data_memory());
+  const bool is_standby = runtime_.gate().has(GateReason::following);
+  const MemoryLimit& eviction = storage_.memory_limit();
+  if (eviction.eviction_rule() && !eviction.refuses_writes()) {
+    const uint64_t growth = std::min<uint64_t>(cost.kept, net_growth(budget.data_limit(), data));
+    return cost.kept <= budget.data_limit() && growth + cost.working <= available_memory();
+  }
+  // A full node is slightly above its limit, and must get its indexes back after SWAPDB or FT.ALTER.
+  // Writes are refused within the margin, so a node that serves them uses only a part of it.
+  uint64_t limit = budget.data_limit_with_margin();
+  if (!is_starting_ && !is_standby) limit = std::min(limit, budget.data_limit() / 16 * 17);
+  return data + cost.kept <= limit && cost.kept + cost.working <= available_memory();
+}
+
+// No key is evicted for it: replicas and later builds need the same memory beside a full store.
+bool Indexing::admit_write(const search::DocumentCost& cost, size_t bytes) {
+  if (cost.kept + cost.working <= kOrdinarySearchBytes) return true;
+  // The value is in the store and in its batch while it is indexed.
+  return storage_.budget().take(cost.kept + cost.working + 2 * bytes) &&
+         (cost.kept <= kOrdinarySearchBytes || has_room_for({.kept = cost.kept}));
+}
+
+// A guess may be far too high, so it grows only into the memory that is meant for data.
+void Indexing::promise_memory(search::PendingIndexBytes bytes) {
+  admitted_.set(bytes.admitted);
+  if (bytes.guessed <= guessed_.bytes()) return guessed_.set(bytes.guessed);
+  const uint64_t room = net_growth(storage_.budget().data_limit(), storage_.used_memory());
+  guessed_.set(std::clamp<uint64_t>(room, guessed_.bytes(), bytes.guessed));
+}
+
+void Indexing::note_failure(std::string_view index, const std::optional<std::string>& key) {
+  constexpr size_t kLoggedBytesMax = 256;
+  has_news_ = true;
+  runtime_.log().write(
+      LogLevel::warning,
+      "the search index {} ran out of memory{}; its queries fail until it fits and is built again",
+      quote_for_display(index.substr(0, kLoggedBytesMax)),
+      key ? " at the key " + quote_for_display(key->substr(0, kLoggedBytesMax)) : "");
+}
+
+void Indexing::list_holders(std::vector<MemoryHolder>& holders) {
+  for (search::EngineHolder& holder : engine_.holders()) {
+    holders.push_back(
+        {priority_of_search_holder(holder.kind), holder.bytes, std::move(holder.shed)});
+  }
+  holders.push_back({MemoryPriority::index_build, admitted_.bytes() + guessed_.bytes(),
+                     [this] { promise_memory({}); }});
 }
 
 void Indexing::schedule_work() {

@@ -10,17 +10,24 @@
 
 #include "base/time_share.h"
 #include "search/engine.h"
+#include "server/storage/memory_budget.h"
 
 namespace quoris::server {
 
 class Runtime;
 class Storage;
 
-class Indexing final : private search::EngineOwner {
+class Indexing final : private search::EngineOwner, private MemoryHolders {
  public:
   Indexing(Runtime& runtime, Storage& storage);
+  ~Indexing() override;
+  Indexing(const Indexing&) = delete;
+  Indexing& operator=(const Indexing&) = delete;
 
   [[nodiscard]] search::Engine& engine() { return engine_; }
+
+  // Returns false if the node has never seen the definition of an index.
+  [[nodiscard]] bool is_used() const;
 
   // Sets the listener that is told how many nanoseconds of indexing the running command has caused.
   void set_cost_listener(std::function<void(uint64_t)> listener) { charge_ = std::move(listener); }
@@ -44,19 +51,27 @@ class Indexing final : private search::EngineOwner {
 
  private:
   void note_deferred(size_t steps) override;
-  [[nodiscard]] int64_t spare_memory() override;
-  [[nodiscard]] size_t query_memory_max(size_t used) override;
+  [[nodiscard]] bool take_memory(search::MemoryUse use, size_t bytes, size_t held) override;
+  [[nodiscard]] size_t available_memory() override;
+  [[nodiscard]] bool has_room_for(const search::DocumentCost& cost) override;
+  [[nodiscard]] bool admit_write(const search::DocumentCost& cost, size_t bytes) override;
+  void promise_memory(search::PendingIndexBytes bytes) override;
+  void note_failure(std::string_view index, const std::optional<std::string>& key) override;
+  void list_holders(std::vector<MemoryHolder>& holders) override;
 
   void schedule_work();
   void work(const TimeShare& share);
 
   Runtime& runtime_;
   Storage& storage_;
+  MemoryPromise admitted_;  // both as in search::PendingIndexBytes
+  MemoryPromise guessed_;
   search::Engine engine_;
   std::function<void(uint64_t)> charge_;
   size_t query_steps_ = 0;  // in this turn
   bool is_scheduled_ = false;
   bool has_news_ = false;  // the engine may have new work
+  bool has_had_news_ = false;
   bool is_starting_ = false;
 };
 

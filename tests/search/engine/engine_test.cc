@@ -32,9 +32,18 @@ class Member final : public EngineOwner {
 
   void note_deferred(size_t steps) override { deferred = steps; }
 
-  int64_t spare_memory() override { return INT64_MAX; }
+  bool take_memory(MemoryUse /*use*/, size_t /*bytes*/, size_t /*held*/) override { return true; }
 
-  size_t query_memory_max(size_t /*used*/) override { return SIZE_MAX; }
+  size_t available_memory() override { return SIZE_MAX; }
+
+  bool has_room_for(const DocumentCost& /*cost*/) override { return true; }
+
+  bool admit_write(const DocumentCost& /*cost*/, size_t /*bytes*/) override { return true; }
+
+  void promise_memory(PendingIndexBytes /*bytes*/) override {}
+
+  void note_failure(std::string_view /*index*/,
+                    const std::optional<std::string>& /*key*/) override {}
 
   void define() {
     auto catalog = std::make_shared<Catalog>();
@@ -204,7 +213,7 @@ TEST_CASE("engine: the writers of a long list of vectors pay for their links", "
   CHECK(member.status().pending_vectors <= 4200);
   member.fill(5000, 5500);
   CHECK(member.deferred < kStepsPerMs);
-  REQUIRE(member.engine.ready_index(*member.schema) != nullptr);
+  REQUIRE(member.engine.with_ready_index(*member.schema, [](const Index&) {}));
   member.fill(6000, 6001);
   CHECK(member.deferred >= kStepsPerMs);
 }

@@ -109,7 +109,9 @@ class ResultsBench {
       "L2"};
   std::mt19937 random{5};
   Scope scope{.now_ms = data.bench.now_ms};
-  QueryMemory memory;
+  size_t memory_limit = SIZE_MAX;
+  MemoryAccount memory{
+      [this](size_t bytes, size_t) { return memory.used() + bytes <= memory_limit; }};
   CursorTable cursors;
   CursorCaller caller{.user = "ann"};
   size_t lookups = 0;
@@ -158,7 +160,7 @@ TEST_CASE("results: any division into parts and any slice size give the same rep
     CHECK(whole.starts_with('*'));
     CHECK(bench.merged(request, parts, steps) == whole);
   }
-  CHECK(bench.memory.used == 0);
+  CHECK(bench.memory.used() == 0);
 }
 
 TEST_CASE("results: a job amid writes and expiry answers for its last slice", "[search]") {
@@ -218,11 +220,11 @@ TEST_CASE("results: many groups are sorted in short slices, within the memory li
   CHECK(bench.merged(request, {partial}, 100) ==
         "*2 :14400 *6 $1 a $2 10 $1 b $2 34 $1 c $4 1234 ");
   CHECK(bench.longest_slice < kStepsPerMs);
-  bench.memory.limit = 100'000;
+  bench.memory_limit = 100'000;
   CHECK(bench.merged(request, {partial}) == pipeline_errors::kNoMemory);
   bench.data.run({"HSET", "k", "large", std::string(200'000, 'x')});
   CHECK(bench.ask("FT.SEARCH i *") == pipeline_errors::kNoMemory);
-  CHECK(bench.memory.used == 0);
+  CHECK(bench.memory.used() == 0);
 }
 
 TEST_CASE("results: a truncated or foreign partial answer is refused", "[search]") {
@@ -252,9 +254,9 @@ TEST_CASE("results: cursors belong to a user, expire when idle, and are limited"
   CHECK(bench.ask(line) == request_errors::kTooManyCursors);
   bench.caller.monotonic_ms += 50;
   CHECK(bench.read_cursor() == request_errors::kNoCursorToRead);
-  CHECK(bench.memory.used > 0);
+  CHECK(bench.memory.used() > 0);
   bench.cursors.expire(bench.caller.monotonic_ms);
-  CHECK(bench.memory.used == 0);
+  CHECK(bench.memory.used() == 0);
 }
 
 }  // namespace

@@ -107,9 +107,13 @@ void find_limits(Modules& node, RaisedConditions& found) {
 void find_index_faults(Indexing& indexing, RaisedConditions& found) {
   if (indexing.is_starting()) found.raise(Condition::indexes_loading);
   const search::EngineStatus status = indexing.engine().status();
-  if (std::ranges::any_of(status.indexes, [](const auto& one) { return one.index == nullptr; })) {
-    found.raise(Condition::index_failed);
-  }
+  const auto failed =
+      std::ranges::find_if(status.indexes, [](const auto& one) { return one.index == nullptr; });
+  if (failed == status.indexes.end()) return;
+  constexpr size_t kShownNameBytesMax = 64;
+  found.raise(Condition::index_failed,
+              fmt::format("the search index {} does not fit into memory, so its queries fail",
+                          quote_for_display(failed->name.substr(0, kShownNameBytesMax))));
 }
 
 void find_certificates(Modules& node, RaisedConditions& found) {

@@ -5,14 +5,18 @@
 #include <vector>
 
 #include "base/planted.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "command/errors.h"
+#include "search/admission.h"
 #include "search/engine/errors.h"
+#include "search/results/cursor_table.h"
 #include "search/schema/schema.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
 #include "server/exec/key_use.h"
 #include "server/storage/indexing.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 
@@ -47,7 +51,9 @@ class SearchCalls::Call final : public search::Host {
                                               access::reads_key);
   }
 
-  [[nodiscard]] std::string_view user() const override { return cursor_owner(caller_); }
+  search::CursorCaller cursor_caller() override {
+    return cursor_caller_of(calls_.storage_, caller_, monotonic_ms());
+  }
 
   int64_t monotonic_ms() override {
     return static_cast<int64_t>(calls_.exec_.dispatcher().clock_ns() / kNsPerMs);
@@ -76,12 +82,53 @@ class SearchCalls::Call final : public search::Host {
   std::unique_ptr<search::PausedCommand> state_;
 };
 
-std::string_view cursor_owner(const Caller& caller) {
-  return caller.bound_by == nullptr ? std::string_view() : caller.bound_by->name();
+search::CursorCaller cursor_caller_of(Storage& storage, const Caller& caller,
+                                      int64_t monotonic_ms) {
+  MemoryIncidents& incidents = storage.memory_incidents();
+  auto on_shed = [&incidents, client = incidents.client_of(caller)](size_t bytes) {
+    incidents.report(MemoryAction::refused, client, "ft.cursor",
+                     fmt::format("its cursor of {} bytes was dropped", bytes));
+  };
+  return {.user = caller.bound_by == nullptr ? std::string_view() : caller.bound_by->name(),
+          .monotonic_ms = monotonic_ms,
+          .on_shed = std::move(on_shed)};
 }
 
 void SearchCalls::run(Caller& caller, const command::Command& command,
                       command::DataContext& context) {
+  if (command.spec->group != command::CommandGroup::search) {
+    if (is_large_document(command, context.arguments()) && !admit(caller, command, context)) return;
+    return run_handler(command, context);
+  }
+  const uint64_t errors = context.reply().errors();
+  const uint64_t reported = exec_.transaction_memory().refusals;
+  run_search_command(caller, command, context);
+  if (context.reply().errors() == errors || context.reply().last_error_code() != "OOM") return;
+  if (exec_.transaction_memory().refusals != reported) return;
+  storage_.memory_incidents().report(MemoryAction::refused, caller, command.full_name,
+                                     kSearchRefusalReason);
+}
+
+bool SearchCalls::is_large_document(const command::Command& command,
+                                    std::span<const std::string_view> arguments) const {
+  return command.has(command::denyoom) && concerns_search(command.spec->group) &&
+         storage_.indexing().is_used() && total_length(arguments) > search::kLargeDocumentBytes;
+}
+
+bool SearchCalls::admit(Caller& caller, const command::Command& command,
+                        command::DataContext& context) {
+  TransactionMemory& transaction = exec_.transaction_memory();
+  if (context.is_replayed() || transaction.must_finish) return true;
+  if (search::admit_documents(storage_.indexing().engine(), command.spec->name, context))
+    return true;
+  ++transaction.refusals;
+  storage_.memory_incidents().report(MemoryAction::refused, caller, command.full_name,
+                                     "the document's index entries do not fit");
+  return false;
+}
+
+void SearchCalls::run_search_command(Caller& caller, const command::Command& command,
+                                     command::DataContext& context) {
   Call call(*this, caller, command, context);
   const uint64_t began_ns = exec_.dispatcher().clock_ns();
   const auto elapsed_ns = [&] { return runtime_.env().clock.monotonic_ns() - began_ns; };

@@ -1,4 +1,5 @@
 // SearchCalls: runs the handlers of search commands, and continues the queries that have paused.
+// It also admits large writes to hashes and JSON documents.
 //
 // A paused query blocks its session, so a pipeline keeps its order, and a client has at most one.
 // In a cluster a plan runs the slices instead (routing/search/).
@@ -22,8 +23,18 @@ class Runtime;
 class Session;
 class Storage;
 
-// Returns the name under which a caller keeps cursors. Users who may do everything share one.
-[[nodiscard]] std::string_view cursor_owner(const Caller& caller);
+inline constexpr std::string_view kSearchRefusalReason = "the query or its index does not fit";
+
+// Users who may do everything share their cursors.
+[[nodiscard]] search::CursorCaller cursor_caller_of(Storage& storage, const Caller& caller,
+                                                    int64_t monotonic_ms);
+
+// Returns true for the groups whose commands SearchCalls::run() must run.
+[[nodiscard]] constexpr bool concerns_search(command::CommandGroup group) {
+  using command::CommandGroup;
+  return group == CommandGroup::search || group == CommandGroup::hash ||
+         group == CommandGroup::module;
+}
 
 class SearchCalls {
  public:
@@ -31,6 +42,10 @@ class SearchCalls {
       : runtime_(runtime), storage_(storage), connections_(connections), exec_(exec) {}
 
   void run(Caller& caller, const command::Command& command, command::DataContext& context);
+
+  // Returns true for a write that may be refused because its index entries don't fit.
+  [[nodiscard]] bool is_large_document(const command::Command& command,
+                                       std::span<const std::string_view> arguments) const;
 
   // Gives the paused queries a slice each, in rotation, until the turn's budget is spent.
   void resume();
@@ -46,6 +61,10 @@ class SearchCalls {
     uint64_t spent_ns = 0;
   };
 
+  void run_search_command(Caller& caller, const command::Command& command,
+                          command::DataContext& context);
+  [[nodiscard]] bool admit(Caller& caller, const command::Command& command,
+                           command::DataContext& context);
   void pause(Session& session, Paused paused);
 
   Runtime& runtime_;

@@ -122,7 +122,11 @@ SearchPartAnswer PartServer::run(const JobName& name, PartJob job,
     if (parked_.size() >= kParkedJobsMax) return {.state = SearchPartState::crowded};
     parked_.emplace(name, Parked{std::move(job), node_.runtime.env().clock.monotonic_ns()});
   } else if (result.state == SearchPartState::done) {
-    for (const Result<search::Partial>& partial : job.take()) {
+    const size_t parts = request.partition_count / job.partitions().size();
+    search::MemoryAccount& memory = node_.storage.indexing().engine().query_memory();
+    for (Result<search::Partial>& partial : job.take()) {
+      const Status fits = partial ? search::require_memory_to_send(*partial, parts, memory) : ok();
+      if (!fits) partial = fits.error();
       result.results.push_back(
           {.is_error = !partial,
            .bytes = partial ? search::encode_partial(*partial) : partial.error().message});

@@ -11,6 +11,7 @@
 #include "cluster/member/contract/timing.h"
 #include "cluster/member/member.h"
 #include "command/errors.h"
+#include "search/aggregate/errors.h"
 #include "search/engine/errors.h"
 #include "search/schema/catalog.h"
 #include "server/connection/session.h"
@@ -272,6 +273,16 @@ uint64_t SearchRun::sequencer_pause_us() const {
 
 Step SearchRun::collect(const PlanContext& context, Responses responses) {
   if (std::ranges::none_of(responses, is_unanswered_part)) answered_ns_ = now_ns();
+  // Each answer is decoded in two steps, and the second copy stays.
+  size_t received = 0;
+  for (const Response& response : responses) received += response.reply.size();
+  search::MemoryCharge memory(&node_.storage.indexing().engine().query_memory());
+  if (!memory.ask(received + received / responses.size())) {
+    node_.storage.memory_incidents().report(MemoryAction::refused, session_,
+                                            commands_.front().command->full_name,
+                                            kSearchRefusalReason);
+    return fail(context, responses, search_error_reply(search::pipeline_errors::kNoMemory));
+  }
   Verdict verdict;
   for (size_t i = 0; i < sent_.size(); ++i) {
     if (judge(context, responses[i], verdict)) continue;
@@ -440,7 +451,9 @@ Step SearchRun::merge() {
       if (!is_merged) {
         query.error = is_merged.error().message;
       } else if (*is_merged) {
-        answer_->write({cursor_owner(session_), static_cast<int64_t>(before_ns / kNsPerMs)},
+        const auto now_ms = static_cast<int64_t>(before_ns / kNsPerMs);
+        answer_->write(query.request.cursor ? cursor_caller_of(node_.storage, session_, now_ms)
+                                            : search::CursorCaller(),
                        query.request.cursor ? node_.runtime.env().rng.next() : 0, writer);
       } else if (is_overdue()) {
         query.error = search::engine_errors::kTimeout;
@@ -451,6 +464,11 @@ Step SearchRun::merge() {
     }
     if (!query.error.empty()) writer.error(query.error);
     if (writer.errors() > 0) node_.runtime.count_error(writer.last_error_code());
+    if (writer.errors() > 0 && writer.last_error_code() == "OOM") {
+      node_.storage.memory_incidents().report(MemoryAction::refused, session_,
+                                              commands_[merged_].command->full_name,
+                                              kSearchRefusalReason);
+    }
     report(merged_, writer.errors() > 0, bytes.size());
     bytes.copy_to(reply_);
   }

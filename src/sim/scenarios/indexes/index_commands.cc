@@ -132,14 +132,15 @@ Words draw_index_query(SimRng& rng, const std::string& index, uint64_t round) {
 
 Words index_script(const std::vector<Words>& commands, const Words& keys, uint64_t variant,
                    bool is_undone) {
-  // In ARGV each command follows the count of its words. A missing index does not end the script.
+  // In ARGV each command follows the count of its words. A missing or failed index does not end the script.
   std::string source =
       "local at, results = 1, {} "
       "while at <= #ARGV do "
       "  local last = at + ARGV[at] "
       "  local result = redis.pcall(unpack(ARGV, at + 1, last)) "
       "  local why = type(result) == 'table' and result.err "
-      "  if why and not why:find('no such index') and not why:find('Unknown') then "
+      "  if why and not (why:find('no such index') or why:find('Unknown') "
+      "or why:find('OOM the index')) then "
       "    return result "
       "  end "
       "  results[#results + 1] = result "

@@ -3,7 +3,8 @@
 // Each group of documents is a register that transactions write and queries read. Its history must
 // be linearizable, so a query is complete and current, and shows no write that is lost or undone. A
 // query shows all documents of a group or none, and the writes of its own transaction. The
-// existence of each index is a register too.
+// existence of each index is a register too. A fault point makes indexes fail for memory, on some
+// nodes or on all. Their queries then get -OOM, and they must be built again before the end.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -15,6 +16,7 @@
 
 #include "base/fault_point.h"
 #include "cluster/data/transport/peers.h"
+#include "search/engine/errors.h"
 #include "sim/scenarios/indexes/index_commands.h"
 #include "sim/scenarios/indexes/register_history.h"
 #include "sim/scenarios/transactions/transaction_scenario.h"
@@ -82,6 +84,10 @@ class IndexesScenario final : public TransactionScenario {
   [[nodiscard]] bool is_predicted_error(const Reply& reply) const override {
     if (reply.value.text.find("on every node of the cluster") != std::string::npos) {
       return context().options.upgrade_from != nullptr;
+    }
+    if (reply.value.text.starts_with(search::engine_errors::kDoesNotFit)) {
+      QUORIS_REACHED("sim: a transaction queries a failed index");
+      return true;
     }
     return is_unknown_index(reply.value) ||
            reply.value.text.find("not enough memory") != std::string::npos;

@@ -1,0 +1,121 @@
+"""Large documents, queries and cursors stay within `memory-limit`."""
+
+import json
+
+from support.cluster import ClusterTest
+from support.harness import need_quoris, start_quoris, wait_until
+from support.resp import Refused
+
+# The heap may take 23 MiB.
+SMALL = ("--memory-limit", "40mb", "--save", "", "--appendonly", "no")
+IDS = ",".join(map(str, range(100000, 260000)))  # 1 MB, and 28 MB while it is indexed
+COUNT = ("FT.SEARCH", "docs", "*", "LIMIT", 0, 0, "TIMEOUT", 60000)
+VECTOR = "VECTOR HNSW 8 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 M 128"
+
+
+def setUpModule():
+    need_quoris()
+
+
+def create(client, schema, on="HASH"):
+    client.call("FT.CREATE", "docs", "ON", on, "PREFIX", 1, "d:", "SCHEMA", *schema.split())
+
+
+def wait_for_count(client, count):
+    wait_until(lambda: client.raw(*COUNT) == b"*1\r\n:%d\r\n" % count, "the index is built", 60)
+
+
+class SmallNode(ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.server = start_quoris(*SMALL)
+        self.addCleanup(self.server.stop)
+        self.client = self.enterContext(self.server.client())
+
+    def assert_refused(self, error, *words):
+        with self.assertRaisesRegex(Refused, error):
+            self.client.call(*words)
+
+    def assert_logged(self, text):
+        wait_until(lambda: text in self.server.output(), f"the log has {text}")
+
+    def test_a_write_is_judged_by_its_distinct_terms(self):
+        create(self.client, "ids TEXT")
+        self.assert_refused("OOM indexing", "HSET", "d:1", "ids", IDS)
+        self.assert_logged("cmd=hset")
+        self.client.call("HSET", "d:2", "ids", "repeated " * (len(IDS) // 9), "other", IDS)
+        self.assertEqual(self.client.call(*COUNT), [1])
+        self.client.call("SELECT", 1)
+        self.client.call("HSET", "d:1", "ids", IDS)
+
+    def test_json_is_estimated_at_its_path(self):
+        create(self.client, f"$.a.ids AS ids TAG $.v[*] AS v {VECTOR}", "JSON")
+        self.client.call("JSON.SET", "d:1", "$", '{"a":{"ids":[]},"v":[]}')
+        self.assert_refused("OOM indexing", "JSON.SET", "d:1", "$.a.ids", json.dumps(IDS.split(",")))
+        vectors = [[n] for n in range(25000)]
+        self.assert_refused("OOM indexing", "JSON.ARRAPPEND", "d:1", "$.v", *map(str, vectors))
+        self.client.call("JSON.SET", "d:1", "$.other", json.dumps(vectors))
+        self.assertEqual(self.client.call(*COUNT), [1])
+
+    def test_a_definition_is_refused_for_one_large_key(self):
+        self.client.call("HSET", "d:1", "ids", IDS)
+        self.assert_refused("OOM the index", "FT.CREATE", "docs", "SCHEMA", "ids", "TAG")
+        self.assert_logged("cmd=ft.create")
+
+    def test_an_index_fails_at_a_document_and_returns_with_more_memory(self):
+        create(self.client, "ids TAG")
+        self.client.call("HSET", "plain", "ids", IDS)
+        self.client.call("RENAME", "plain", "d:1")
+        self.assert_refused("OOM the index", *COUNT)
+        self.assert_logged('"docs" ran out of memory at the key "d:1"')
+        errors = self.client.call("FT.INFO", "docs")[-1]
+        self.assertEqual((errors[3][:3], errors[5]), (b"OOM", b"d:1"))
+        self.client.call("CONFIG", "SET", "memory-limit", "100mb")
+        wait_for_count(self.client, 1)
+
+    def test_numbers_and_vectors_fail_an_index_whose_documents_can_still_be_dropped(self):
+        for schema, value in (("NUMERIC", [1] * 700000), (VECTOR, [[n] for n in range(25000)])):
+            create(self.client, f"$ AS v {schema}", "JSON")
+            self.client.call("JSON.SET", "plain", "$", json.dumps(value, separators=",:"))
+            self.client.call("RENAME", "plain", "d:1")
+            self.assert_refused("OOM the index", *COUNT)
+            self.client.call("FT.DROPINDEX", "docs", "DD")
+            self.assertEqual(self.client.call("DBSIZE"), 0)
+
+    def test_a_large_query_is_refused_and_cursors_give_way(self):
+        create(self.client, "ids TAG")
+        for n in range(50):
+            self.client.call("HSET", f"d:{n}", "body", "x" * 50000)
+        query = ("FT.AGGREGATE", "docs", "*", "LOAD", 1, "body")
+        copies = [word for n in range(10) for word in ("APPLY", "@body", "AS", f"copy{n}")]
+        self.assert_refused("OOM the query", *query, *copies)
+        self.assert_logged("cmd=ft.aggregate")
+        with self.assertRaisesRegex(Refused, "OOM the query"):
+            for _ in range(10):
+                self.client.call(*query, "WITHCURSOR", "COUNT", 1)
+        for n in range(12):
+            self.client.call("SETRANGE", n, 900000, "x")
+        self.assert_logged("its cursor of")
+        self.assertEqual(self.client.call(*COUNT), [50])
+
+
+class SmallCluster(ClusterTest):
+    def test_a_transaction_is_refused_whole_and_all_replicas_fail_and_return(self):
+        cluster = self.cluster(3, *SMALL, "--request-timeout", "30000")
+        cluster.wait_settled()
+        primary, client, _ = (self.enterContext(node.client()) for node in cluster.primary_first())
+        create(client, "ids TAG")
+        for sender in (primary, client):
+            sender.pipeline([("MULTI",), ("SET", "a", 1), ("HSET", "d:1", "ids", IDS)])
+            self.assertIn(b"-EXECABORT", sender.raw("EXEC"))
+        self.assertEqual(client.call("DBSIZE"), 0)
+
+        def all_show(field, value):
+            return all(node.info("search")[field] == value for node in cluster.nodes)
+
+        client.call("HSET", "plain", "ids", IDS)
+        client.call("RENAME", "plain", "d:1")
+        wait_until(lambda: all_show("search_indexes_failed", "1"), "the index has failed", 60)
+        self.assertEqual(client.call("FT.INFO", "docs")[-1][5], b"d:1")
+        client.call("HSET", "d:1", "ids", "1,2")
+        wait_until(lambda: all_show("search_documents", "1"), "the index is built again", 60)
