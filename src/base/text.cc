@@ -10,6 +10,8 @@
 #include <system_error>
 #include <utility>
 
+#include "base/large_bytes.h"
+
 namespace quoris {
 
 namespace {
@@ -241,6 +243,10 @@ std::string to_upper(std::string_view text) {
 
 namespace {
 
+// A match calls the thread's Breather after this many steps, a few microseconds. Shorter matches
+// never do, so a loop over many texts counts its own work.
+constexpr size_t kGlobStepsPerBreath = 2048;
+
 // Whether `c` belongs to the class whose '[' stands before `at`; moves `at` behind the class.
 bool class_matches(std::string_view pattern, size_t& at, char c, bool ignore_case) {
   const auto fold = [ignore_case](char raw) { return ignore_case ? lower(raw) : raw; };
@@ -299,6 +305,8 @@ bool glob_match(std::string_view pattern, std::string_view text, bool ignore_cas
     if (at == text.size() || text[at] != pattern[at]) return false;
   }
   size_t position = at;
+  size_t steps = 0;
+  if (pattern.size() + text.size() > kGlobStepsPerBreath) breathe_in_copy();
   size_t star = kNone;  // behind the last star
   size_t taken_to = 0;  // where its match ends so far
   while (position < text.size()) {
@@ -313,6 +321,11 @@ bool glob_match(std::string_view pattern, std::string_view text, bool ignore_cas
       continue;
     }
     if (star == kNone) return false;
+    steps += at - star + 1;
+    if (steps > kGlobStepsPerBreath) [[unlikely]] {
+      steps = 0;
+      breathe_in_copy();
+    }
     at = star;
     position = ++taken_to;
     if (!ignore_case && is_glob_literal(pattern[at])) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/byte_chain.h"
+#include "base/text.h"
 
 namespace quoris::large_bytes_test {
 
@@ -17,6 +18,14 @@ struct CountingBreather final : Breather {
 
   size_t count = 0;
 };
+
+TEST_CASE("large bytes: a long match lets others run, and a short one does not", "[base]") {
+  CountingBreather breather;
+  CHECK(glob_match("user:*:name", "user:1234:name"));
+  CHECK(breather.count == 0);
+  CHECK_FALSE(glob_match('*' + std::string(500, 'a') + 'b', std::string(1'500, 'a')));
+  CHECK(breather.count > 100);
+}
 
 TEST_CASE("large bytes: a long copy lets others run after each slice", "[base]") {
   std::string value;
