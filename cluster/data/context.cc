@@ -64,6 +64,7 @@ bool Context::is_blocked(PartitionIndex partition, Level level) const {
 
 void Context::execute(NodeNumber from, const Request& request, std::string& reply) const {
   Executor& executor = parts_.executor;
+  const RunningRequestScope running(parts_.busy, from, request.id);
   executor.note_origin(from);
   executor.note_write_level(request.write);
   if (request.attachments.empty()) {

@@ -78,6 +78,10 @@ class Replicator final : public store::BatchListener {
 
   void on_withdrawn(NodeNumber from, const Withdrawal& withdrawal);
 
+  void on_accusation(NodeNumber from, const member::Accusation& accusation) {
+    coordinator_.on_accusation(from, accusation);
+  }
+
   // --- clients: member::Requests describes these ------------------------------------------------
   void submit(Command&& command, Ended&& ended) {
     order_.submit(std::move(command), std::move(ended));

@@ -50,6 +50,7 @@ using BusyMessages =
     bus::MessageTable<bus::Row<"BUSY", 70, bus::LinkKind::control, BusyNotice>,
                       bus::Row<"WITHDRAW", 71, bus::LinkKind::control, WithdrawRequest>,
                       bus::Row<"WITHDRAW-REPLY", 72, bus::LinkKind::control, WithdrawReply>,
-                      bus::Row<"KILL-SCRIPT", 73, bus::LinkKind::control, KillScript>>;
+                      bus::Row<"KILL-SCRIPT", 73, bus::LinkKind::control, KillScript>,
+                      bus::Row<"ACCUSATION", 74, bus::LinkKind::control, Accusation>>;
 
 }  // namespace quoris::member

@@ -4,11 +4,13 @@
 
 #include "base/assert.h"
 #include "base/fault_point.h"
+#include "base/planted.h"
 #include "base/units.h"
 #include "cluster/bus/channel.h"
 #include "cluster/control/control.h"
 #include "cluster/member/busy_messages.h"
 #include "cluster/member/contract/timing.h"
+#include "cluster/topology/features.h"
 #include "cluster/topology/node_numbers.h"
 
 namespace quoris::member {
@@ -17,6 +19,9 @@ namespace {
 
 // A busy primary can fail over only with this many replicas, so that the others form a majority.
 constexpr uint8_t kFailoverReplicasMin = 3;
+
+// A request that adds less to the memory above the ceiling is not what fills the node.
+constexpr uint64_t kHarmlessExcessBytes = uint64_t{1} << 20;
 
 template <class Message>
 void send_busy_message(bus::Links& links, NodeNumber to, const Message& message) {
@@ -43,6 +48,7 @@ void BusyNodes::note_turn() {
 
 void BusyNodes::note_breath() {
   const uint64_t now = now_us();
+  if (running_.id != 0) watch_request(now);
   if (std::exchange(is_turning_, false)) held_since_us_ = counted_us_ = now;
   if (held_since_us_ == 0 || now < held_since_us_ + timing().busy_notice_interval_us) return;
   busy_us_ += now - std::exchange(counted_us_, now);
@@ -73,6 +79,7 @@ bool BusyNodes::fail_over() {
   QUORIS_ASSERT(script_.is_past_threshold);
   if (is_failing_over_ || control_.map().replication_in_force < kFailoverReplicasMin) return false;
   is_failing_over_ = true;
+  accuse_of_failure();
   control_.status().set_flag(membership::Notes::kScriptFailover, true);
   return true;
 }
@@ -90,6 +97,55 @@ void BusyNodes::end_script() {
   is_failing_over_ = false;
   control_.status().set_flag(membership::Notes::kScriptFailover, false);
   if (is_busy_ && ended.is_past_threshold) send_notices();
+}
+
+// --- harmful requests ---------------------------------------------------------------------------
+
+void BusyNodes::watch_request(uint64_t now) {
+  if (first_breath_us_ == 0) {
+    first_breath_us_ = now;
+    first_excess_ = memory_excess_();
+  } else if (harm_ != Harm::none) {
+    if (now >= accused_us_ + timing().busy_notice_interval_us) accuse(harm_);
+  } else if (now > first_breath_us_ + timeouts_.request_us ||
+             memory_excess_() > first_excess_ + kHarmlessExcessBytes ||
+             QUORIS_PLANTED("busy: every long request is accused")) {
+    accuse(Harm::dangerous);
+  }
+}
+
+void BusyNodes::accuse_of_failure() {
+  if (running_.id == 0) return;
+  if (first_breath_us_ == 0) first_breath_us_ = now_us();
+  accuse(Harm::fatal);
+}
+
+void BusyNodes::end_long_request() {
+  if (harm_ == Harm::dangerous && !QUORIS_PLANTED("busy: an accusation is never withdrawn")) {
+    accuse(Harm::none);
+  }
+  harm_ = Harm::none;
+  first_breath_us_ = 0;
+}
+
+void BusyNodes::accuse(Harm harm) {
+  harm_ = harm;
+  accused_us_ = now_us();
+  const NodeNumber to = running_.coordinator;
+  const Accusation accusation{.primary = control_.boot(),
+                              .request = running_.id,
+                              .command = running_.command,
+                              .harm = harm};
+  if (to == control_.number()) return on_accusation(to, accusation);
+  const topology::Member* const member = control_.map().find(to);
+  if (member == nullptr || !topology::supports(*member, topology::Feature::client_limits)) return;
+  send_busy_message(links_, to, accusation);
+  links_.flush();
+}
+
+void BusyNodes::on_accusation(NodeNumber primary, const Accusation& accusation) {
+  Accusation& latest = accusations_[{primary, accusation.request}];
+  if (latest.harm != Harm::fatal) latest = accusation;
 }
 
 // --- other nodes --------------------------------------------------------------------------------
@@ -148,6 +204,8 @@ Status BusyNodes::on_message(const bus::Sender& from, bus::Words words) {
     if (!notice->is_busy) return ok();
     busy_[node] = {.at_us = now_us(),
                    .running = {.node = node, .boot = notice->boot, .script = notice->script}};
+  } else if (const auto* accusation = std::get_if<Accusation>(&*message)) {
+    on_accusation(node, *accusation);
   } else if (const auto* request = std::get_if<WithdrawRequest>(&*message)) {
     const auto granted = grant_ ? grant_(node, request->withdrawal) : std::nullopt;
     if (granted) send_busy_message(links_, node, WithdrawReply{.withdrawal = *granted});

@@ -19,6 +19,7 @@
 #include "base/env.h"
 #include "base/result.h"
 #include "cluster/member/contract/busy.h"
+#include "cluster/member/contract/request.h"
 
 namespace quoris::bus {
 class Links;
@@ -41,6 +42,9 @@ class BusyNodes final : public BusyPeers {
 
   // Decides which of its queued requests another node may cancel. Runs during long commands too.
   using Grant = std::function<std::optional<Withdrawal>(NodeNumber, const Withdrawal&)>;
+
+  // The latest accusation by each primary of each request.
+  using Accusations = std::map<std::pair<NodeNumber, uint64_t>, Accusation>;
 
   // All arguments must outlive this object.
   BusyNodes(Clock& clock, bus::Links& links, control::Control& control)
@@ -73,6 +77,17 @@ class BusyNodes final : public BusyPeers {
     return std::exchange(granted_, {});
   }
 
+  // --- harmful requests -------------------------------------------------------------------------
+  void set_timeouts(Timeouts timeouts) { timeouts_ = timeouts; }
+
+  // The gauge returns the bytes by which this node exceeds its memory ceiling.
+  void set_memory_gauge(std::function<uint64_t()> gauge) { memory_excess_ = std::move(gauge); }
+
+  // Tells the running request's coordinator, if there is one, that this node fails because of it.
+  void accuse_of_failure();
+
+  [[nodiscard]] Accusations take_accusations() { return std::exchange(accusations_, {}); }
+
   // --- BusyPeers --------------------------------------------------------------------------------
   [[nodiscard]] uint64_t working_us() const override { return now_us() - busy_us_; }
 
@@ -96,6 +111,10 @@ class BusyNodes final : public BusyPeers {
 
   [[nodiscard]] uint64_t now_us() const;
   void send_notices();
+  void watch_request(uint64_t now);
+  void end_long_request() override;
+  void accuse(Harm harm);
+  void on_accusation(NodeNumber primary, const Accusation& accusation);
 
   Clock& clock_;
   bus::Links& links_;
@@ -115,6 +134,13 @@ class BusyNodes final : public BusyPeers {
   bool is_kill_forced_ = false;
   uint64_t killed_ = 0;
   bool is_failing_over_ = false;
+
+  Timeouts timeouts_;
+  std::function<uint64_t()> memory_excess_ = [] { return uint64_t{0}; };
+  uint64_t first_excess_ = 0;  // at the running request's first breath
+  Harm harm_ = Harm::none;     // of the running request
+  uint64_t accused_us_ = 0;
+  Accusations accusations_;
 
   std::map<NodeNumber, Heard> busy_;
   std::map<NodeNumber, std::pair<BootNumber, uint64_t>> killed_at_;

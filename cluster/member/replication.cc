@@ -233,6 +233,7 @@ size_t Replication::memory() const { return replicator_ == nullptr ? 0 : replica
 
 void Replication::set_timeouts(Timeouts timeouts) {
   timeouts_ = timeouts;
+  parts_.member.busy().set_timeouts(timeouts);
   if (replicator_ != nullptr) replicator_->set_timeouts(timeouts);
 }
 
@@ -301,6 +302,10 @@ void Replication::receive() {
   if (!std::exchange(has_events_, false)) return;
   // Fault injection: leave the events queued until the next tick.
   if (QUORIS_FAULT_POINT("member: maps and frames are handled late")) return;
+  // Accusations come first, because a map or a frame may cause a retry.
+  for (const auto& [key, accusation] : parts_.member.busy().take_accusations()) {
+    replicator_->on_accusation(key.first, accusation);
+  }
   entered_map_ = parts_.member.map().version;
   replicator_->on_map(parts_.member.map());
   entered_map_ = replicator_->map_version();  // a fork may have waited, or have taken long
@@ -458,12 +463,16 @@ bool Replication::publish(const Notification& message) {
   if (is_directed) audience_->note_published(now_us);
   const MessageAudience::Channel channel{
       .name = message.subject, .is_shard = message.kind == Notification::Kind::shard_message};
+  // Matching a long pattern yields to the control link, which may replace the map.
+  recipients_.clear();
   for (const topology::Member& member : parts_.member.map().members) {
-    if (member.number == parts_.member.number()) continue;
-    const bool is_skipped = is_directed && audience_->may_skip(member.number, channel, now_us);
-    message_order_->set_skipped(member.number, is_skipped);
+    if (member.number != parts_.member.number()) recipients_.push_back(member.number);
+  }
+  for (const NodeNumber node : recipients_) {
+    const bool is_skipped = is_directed && audience_->may_skip(node, channel, now_us);
+    message_order_->set_skipped(node, is_skipped);
     if (is_skipped) continue;
-    for (const Notification& part : published.parts) notify(member.number, part);
+    for (const Notification& part : published.parts) notify(node, part);
   }
   has_congested_notification_ = has_congested_link();
   has_events_ = has_events_ || published.is_held;

@@ -338,6 +338,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   MemoryLimits memory_limits_;
   Timeouts timeouts_;
+  std::vector<NodeNumber> recipients_;  // reused by publish()
   size_t transaction_limit_ = size_t{256} << 20;
   uint64_t anti_entropy_interval_us_ = 0;
 

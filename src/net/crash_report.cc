@@ -56,6 +56,7 @@ struct CrashState {
 };
 
 CrashState crash_state;
+thread_local CrashListener* crash_listener = nullptr;
 
 // Writes lines in the format of SpdlogSink, but without locks or allocations, and thus in UTC.
 class CrashLog {
@@ -113,6 +114,8 @@ void log_stack(const CrashLog& log) {
   const StackTrace stack = StackTrace::capture();
   // Everything after this line needs memory, and may fail.
   log.write("stack addresses: {:#x}", fmt::join(stack.addresses(), " "));
+  // Finding the symbols can take longer than a failover.
+  if (crash_listener != nullptr) crash_listener->on_crash();
   // An exception's message may quote users' data.
   if (const std::type_info* const type = crash_state.uncaught) {
     log.write("uncaught exception: {}", DemangledName(type->name()).text());
@@ -154,6 +157,8 @@ void on_fatal_signal(int signal, siginfo_t* info, void* /*context*/) {
 }
 
 }  // namespace
+
+void set_crash_listener(CrashListener* listener) { crash_listener = listener; }
 
 void install_crash_report(std::string_view version, const std::string& log_path) {
   crash_state.version = version;

@@ -15,4 +15,15 @@ namespace quoris::net {
 // REQUIRES: `version` is never freed.
 void install_crash_report(std::string_view version, const std::string& log_path);
 
+class CrashListener {
+ public:
+  virtual ~CrashListener() = default;
+  // Runs in the signal handler, after the essentials are logged. If it faults or hangs, the process
+  // dies without the rest of the report.
+  virtual void on_crash() = 0;
+};
+
+// Sets the listener for crashes of the calling thread. May be null.
+void set_crash_listener(CrashListener* listener);
+
 }  // namespace quoris::net

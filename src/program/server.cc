@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "cluster/control/control.h"
 #include "cluster/control/identity/set_aside.h"
+#include "cluster/member/busy_nodes.h"
 #include "net/crash_report.h"
 #include "net/files.h"
 #include "persistence/manifest.h"
@@ -63,11 +64,17 @@ Server::~Server() {
 
 int Server::run() {
   set_copy_breather(this);
+  net::set_crash_listener(this);
   loop_->run();
+  net::set_crash_listener(nullptr);
   set_copy_breather(nullptr);
   if (has_stop_signal_) next_start_.reset();
   if (!next_start_) log().write(LogLevel::notice, "the server has stopped");
   return exit_status_;
+}
+
+void Server::on_crash() {
+  if (cluster_) cluster_->member().busy().accuse_of_failure();
 }
 
 // --- NodeEdge -----------------------------------------------------------------------------------

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "net/crash_report.h"
 #include "net/event_loop.h"
 #include "net/listener.h"
 #include "net/process.h"
@@ -37,7 +38,7 @@ namespace quoris::program {
 // Without a log, snapshots or a cluster the node needs no data directory.
 [[nodiscard]] bool keeps_nothing(const server::SettingValues& values);
 
-class Server final : public server::NodeEdge {
+class Server final : public server::NodeEdge, private net::CrashListener {
  public:
   // `settings` outlive it.
   [[nodiscard]] static Result<std::unique_ptr<Server>> open(server::Settings& settings,
@@ -81,6 +82,8 @@ class Server final : public server::NodeEdge {
 
  private:
   explicit Server(server::Settings& settings) : settings_(settings) {}
+
+  void on_crash() override;
 
   [[nodiscard]] const server::SettingValues& values() const { return settings_.values(); }
 

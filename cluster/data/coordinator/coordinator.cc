@@ -170,12 +170,13 @@ void Coordinator::pump(Lane& lane, uint64_t now_us) {
 bool Coordinator::needs_lookup(const OpenRequest& request) const {
   if (request.attempt == 0 || QUORIS_PLANTED("data: a write is sent twice")) return false;
   // A commit record also has the replies of reads that shared a batch with another client's write.
-  return request.command.partition == sequencer_ || has_history(request);
+  return request.command.partition == sequencer_ || has_history(request) || request.is_harmful;
 }
 
 bool Coordinator::try_send(OpenRequest& request, const topology::Partition& entry,
                            uint64_t now_us) {
   if (request.is_parked()) return false;
+  if (request.previous != nullptr && request.previous->has_harmful_command()) return false;
   if (request.is_given_up() || (is_batched(request) && request.attempt > 0)) return true;
   if (now_us < request.not_before_us || awaits_room(request)) return false;
   // tick() will fail a blocked or unsendable request. Later requests must wait for that outcome.
@@ -227,7 +228,7 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, u
       }
       info.lookup = Lookup{.in_place = request.in_place,
                            .first_epoch = request.first_epoch,
-                           .may_run = request.may_run};
+                           .may_run = request.may_run && !request.is_harmful};
     }
   }
   if (request.attempt > 0) QUORIS_REACHED("data: a request is sent again");
@@ -238,8 +239,8 @@ void Coordinator::send(OpenRequest& request, const topology::Partition& entry, u
   request.executor = entry.primary;
   request.sent_us = now_us;
   request.outdated_us = request.not_before_us = 0;
-  request.executor_busy_us = request.suspected_us = request.blocked_us = 0;
-  request.has_failed_over = false;
+  request.executor_busy_us = 0;
+  request.is_suspected = request.has_failed_over = false;
   request.effect_if_lost = command.is_read ? Effect::ran : Effect::in_doubt;
   request.set_state(Attempt::sent);
   request.position = delegate_.send(entry.primary.node, message);
@@ -264,6 +265,10 @@ void Coordinator::end(OpenRequest& request, Outcome outcome, std::string&& reply
   }
   // A read has no effect, so it is never uncertain.
   if (command.is_read && outcome == Outcome::uncertain) outcome = Outcome::refused;
+  // Clients repeat a refused command by themselves, and so would harm the next primary.
+  if (outcome != Outcome::done && (request.is_harmful || request.is_accused())) {
+    outcome = command.is_read ? Outcome::harmful : Outcome::uncertain;
+  }
   if (outcome == Outcome::done || outcome == Outcome::uncertain) note_executed(request);
   if (outcome == Outcome::uncertain) {
     Unsettled& unsettled = unsettled_[command.partition];
@@ -301,6 +306,9 @@ void Coordinator::on_answer(Answer&& answer) {
   // A connection's requests are never open in two epochs, because two primaries can't keep order.
   QUORIS_INVARIANT(request->lane->last->epoch <= request->epoch);
   if (answer.outcome == Outcome::pending) return restart_timeouts(*request->lane);
+  if (request->is_accused() || request->is_harmful) [[unlikely]] {
+    if (handle_accused(*request, answer.outcome)) return;
+  }
   if (answer.outcome == Outcome::refused) return on_refused(*request);
   // A read that was given up may have seen a later hint of its connection.
   if (request->is_given_up() && request->command.is_read && !request->waits_in_place()) {
@@ -394,20 +402,10 @@ void Coordinator::end_parked(uint64_t id, Outcome outcome, std::string&& reply) 
 // --- retries ------------------------------------------------------------------------------------
 
 void Coordinator::lose(OpenRequest& request) {
-  if (!take_back(request)) return retry(request);
+  if (!take_back(request) || (request.is_accused() && request.is_sent())) return retry(request);
   if (request.is_sent()) request.set_state(Attempt::queued);
   ++request.attempt;  // a late answer to the old attempt is ignored
   pump(*request.lane);
-}
-
-bool Coordinator::may_have_caused_failover(const OpenRequest& request) const {
-  const Command& command = request.command;
-  const bool may_be_long = (request.blocked_us != 0 && command.runs_script && !command.is_read) ||
-                           request.suspected_us > request.sent_us + command.timeout_us;
-  if (!may_be_long || QUORIS_PLANTED("busy: a script is retried after its failover")) return false;
-  return request.has_failed_over || delegate_.has_failed(request.executor.node) ||
-         !delegate_.is_current(request.executor) ||
-         QUORIS_PLANTED("busy: a transfer counts as a failover");
 }
 
 void Coordinator::retry(OpenRequest& request) {
@@ -415,6 +413,10 @@ void Coordinator::retry(OpenRequest& request) {
   request.raise(request.effect_if_lost);
   if (request.effect_if_lost == Effect::in_doubt) {
     request.lane->written = std::max(request.lane->written, request.id);
+  }
+  if (std::exchange(request.harm, member::Harm::none) != member::Harm::none) {
+    QUORIS_REACHED("data: a harmful request may not run again");
+    request.is_harmful = true;
   }
   // A request of a closed connection is not retried: it might pop an element that nobody receives.
   if (may_have_caused_failover(request) || request.demand() != Demand::wanted ||
@@ -441,15 +443,9 @@ bool Coordinator::is_lost(OpenRequest& request, const topology::Partition& entry
   if (!request.is_sent()) return false;
   if (delegate_.is_busy(request.executor.node)) {
     request.executor_busy_us = delegate_.now_us();
-    if (request.command.runs_script || !delegate_.runs_script(request.executor.node)) {
-      request.suspected_us = request.executor_busy_us;
-    }
+    request.is_suspected = request.is_suspected || may_be_long_command(request);
   }
-  if (entry.epoch == request.epoch || entry.primary == request.executor) {
-    if (delegate_.is_blocked(request.command.partition, Level::one))
-      request.blocked_us = delegate_.now_us();
-    return false;
-  }
+  if (entry.epoch == request.epoch || entry.primary == request.executor) return false;
   const uint64_t now_us = delegate_.now_us();
   // The node may have recovered by the time its answer arrives.
   if (delegate_.has_failed(request.executor.node)) request.has_failed_over = true;
@@ -685,7 +681,7 @@ bool Coordinator::may_agree(const Lane& lane) const {
       command.is_read && command.read != Level::all && (!command.key.empty() || command.has_keys);
   const bool is_alone = (request.next == nullptr && request.id >= lane.executed) ||
                         QUORIS_PLANTED("data: copies answer in front of others");
-  if (!may_ask || !is_alone) return false;
+  if (!may_ask || !is_alone || request.is_accused() || request.is_harmful) return false;
   const auto unsettled = unsettled_.find(command.partition);
   if (unsettled == unsettled_.end()) return true;
   const topology::Partition* entry = delegate_.entry(command.partition);

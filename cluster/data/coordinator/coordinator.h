@@ -86,6 +86,9 @@ class Coordinator {
     // --- failovers
     // Tells a failover from a transfer. BusyWatch implements it.
     [[nodiscard]] virtual bool has_failed(NodeNumber /*node*/) const { return false; }
+
+    // Returns false if the node's release is older than 0.6.0.
+    [[nodiscard]] virtual bool sends_accusations(NodeNumber /*node*/) const { return true; }
   };
 
   // `sequencer` is the index under which transactions are submitted.
@@ -137,6 +140,7 @@ class Coordinator {
   void on_restart(NodeNumber node, BootNumber boot);
   // Marks these requests as unsent, because their primary has promised to refuse them.
   void on_withdrawn(const topology::Primary& executor, const member::Withdrawal& withdrawal);
+  void on_accusation(NodeNumber primary, const member::Accusation& accusation);
   void tick();
 
   // --- connections ------------------------------------------------------------------------------
@@ -198,6 +202,8 @@ class Coordinator {
                               uint64_t now_us);
   void send(OpenRequest& request, const topology::Partition& entry, uint64_t now_us);
   void end(OpenRequest& request, Outcome outcome, std::string&& reply = {});
+  // Handles the answer to an accused or harmful request. Returns false if the usual rules apply.
+  [[nodiscard]] bool handle_accused(OpenRequest& request, Outcome outcome);
   void on_refused(OpenRequest& request);
   void park(OpenRequest& request);
   // Returns true if the primary must look for earlier attempts of this request or of a later write.
@@ -214,8 +220,8 @@ class Coordinator {
   void lose(OpenRequest& request);
   // Queues a retry of a request whose last attempt may have run, or ends it if no retry is allowed.
   void retry(OpenRequest& request);
-  // Returns true if the request may be a long command that has made its primary fail. A retry would
-  // do the same to the next primary.
+  // These guess whether the request has stalled a primary that sends no accusations.
+  [[nodiscard]] bool may_be_long_command(const OpenRequest& request) const;
   [[nodiscard]] bool may_have_caused_failover(const OpenRequest& request) const;
   // Tries to withdraw the request's last attempt. Returns true if that attempt can never run.
   bool take_back(OpenRequest& request);

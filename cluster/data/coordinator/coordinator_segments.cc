@@ -91,6 +91,7 @@ void Coordinator::on_bundle_returned(OpenRequest& bundle) {
 void Coordinator::expand_bundle(OpenRequest& bundle) {
   std::vector<member::SegmentEntry> entries = bundle.command.bundle->expand();
   QUORIS_ASSERT(entries.size() == bundle.id_count);
+  const uint32_t harmful = bundle.is_harmful ? bundle.accused_command : 0;
   OpenRequest* request = nullptr;
   for (member::SegmentEntry& entry : entries) {
     request = request == nullptr ? &bundle : &lanes_.split(*request);
@@ -102,6 +103,7 @@ void Coordinator::expand_bundle(OpenRequest& bundle) {
     request->first_epoch = bundle.first_epoch;
     request->epoch = bundle.epoch;
     request->may_run = bundle.may_run;
+    request->is_harmful = request->id - bundle.id + 1 == harmful;
     request->awaited = bundle.awaited;
     request->failovers = bundle.failovers;
     request->held_us = bundle.held_us;

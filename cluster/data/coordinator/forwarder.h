@@ -48,6 +48,7 @@ class Forwarder final : public Coordinator::Delegate {
     return context_.is_blocked(partition, level);
   }
 
+  [[nodiscard]] bool sends_accusations(NodeNumber node) const override;
   [[nodiscard]] bool is_silent(PartitionIndex partition) const override;
   [[nodiscard]] bool has_heard(NodeNumber node) const override;
   [[nodiscard]] bool has_sent_hints(PartitionIndex partition) override;

@@ -15,6 +15,7 @@
 #include "base/table_sizes.h"
 #include "cluster/data/coordinator/agreement.h"
 #include "cluster/data/transport/messages.h"
+#include "cluster/member/contract/busy.h"
 #include "cluster/member/contract/request.h"
 #include "cluster/member/contract/segment.h"
 #include "store/keyspace/prefetch.h"
@@ -75,17 +76,19 @@ class OpenRequest {
   bool may_run = true;                 // false if a retry may only fetch an earlier result
   topology::Primary awaited;           // the primary at the last tick
   uint8_t failovers = 0;               // how many failovers have extended the deadline
+  bool is_harmful = false;       // an accused attempt was lost, so retries only fetch its result
+  uint32_t accused_command = 0;  // of a bundle, as in member::RunningRequest
 
   // --- the last attempt
   Effect effect_if_lost = Effect::ran;
+  member::Harm harm = member::Harm::none;  // as the primary has reported it
+  bool is_suspected = false;  // it may be the long command of a primary that sends no accusations
   bool has_failed_over = false;  // a tick has seen the primary replaced and failed
   Epoch epoch{0};
   topology::Primary executor;
   uint64_t position = 0;  // the attempt's position in the send queue, for take_back()
   uint64_t sent_us = 0;
   uint64_t executor_busy_us = 0;  // when the primary was last seen busy; 0 if never
-  uint64_t suspected_us = 0;      // the same, unless it was running another request's script
-  uint64_t blocked_us = 0;        // when a script was last seen to block the primary; 0 if never
   uint64_t outdated_us = 0;       // when the wait for a replaced primary began, like `due_us`; or 0
 
   // --- time
@@ -133,6 +136,13 @@ class OpenRequest {
   [[nodiscard]] bool is_sent() const { return state_ >= Attempt::sent; }
 
   [[nodiscard]] bool waits_in_place() const { return state_ == Attempt::in_place; }
+
+  [[nodiscard]] bool is_accused() const { return harm != member::Harm::none; }
+
+  // Returns true for a bundle that will expand, so that all commands but the accused one can run.
+  [[nodiscard]] bool has_harmful_command() const {
+    return is_harmful && command.bundle != nullptr && accused_command != 0;
+  }
 
   [[nodiscard]] bool is_parked() const { return state_ == Attempt::parked; }
 

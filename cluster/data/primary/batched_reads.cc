@@ -34,6 +34,7 @@ void BatchedReads::run(NodeNumber from, const Request& request) {
               .answer = {.id = request.id, .attempt = request.attempt, .reply = {}},
               .level = request.read,
               .waiting = std::vector<Part>(request.batched.size())};
+  const RunningRequestScope running(context_.parts().busy, from, request.id);
   context_.executor().note_origin(from);
   context_.executor().execute_batched(request.batched, request.content, reply.answer.reply);
   for (size_t i = 0; i < request.batched.size(); ++i) {

@@ -14,6 +14,24 @@ namespace quoris::data {
 
 using member::Withdrawal;
 
+// Names the request that runs in this scope, so that it can be accused. `busy` may be null.
+class RunningRequestScope {
+ public:
+  RunningRequestScope(member::BusyPeers* busy, NodeNumber from, uint64_t id) : busy_(busy) {
+    if (busy_ != nullptr) busy_->begin_request({.id = id, .coordinator = from});
+  }
+
+  ~RunningRequestScope() {
+    if (busy_ != nullptr) busy_->end_request();
+  }
+
+  RunningRequestScope(const RunningRequestScope&) = delete;
+  RunningRequestScope& operator=(const RunningRequestScope&) = delete;
+
+ private:
+  member::BusyPeers* busy_;
+};
+
 class BusyWatch {
  public:
   BusyWatch(const ReplicatorParts& parts, const topology::ClusterMap& map, Peers& peers)

@@ -43,6 +43,31 @@ struct Withdrawal {
       kFields{};
 };
 
+// What a request has done to the node that runs it. docs/internals/requests.md, "Harmful requests".
+enum class Harm : uint8_t {
+  none,
+  dangerous,  // it is still running, past `request-timeout` or the memory ceiling
+  fatal,      // it has crashed the process, or caused a failover
+};
+
+struct RunningRequest {
+  uint64_t id = 0;  // 0 if no request runs
+  NodeNumber coordinator{0};
+  uint32_t command = 0;  // the running command of a bundle, counted from 1; otherwise 0
+};
+
+// Tells a coordinator what its request has done; Harm::none withdraws that. Needs Feature::client_limits.
+struct Accusation {
+  BootNumber primary{0};
+  uint64_t request = 0;
+  uint32_t command = 0;  // as in RunningRequest
+  Harm harm = Harm::none;
+
+  static constexpr FieldList<&Accusation::primary, &Accusation::request, &Accusation::command,
+                             &Accusation::harm>
+      kFields{};
+};
+
 // The data path's view of busy nodes.
 class BusyPeers {
  public:
@@ -59,6 +84,23 @@ class BusyPeers {
   [[nodiscard]] virtual bool runs_script(NodeNumber node) const = 0;
   // Asks a blocked primary to cancel its unread requests. The message is sent once and may be lost.
   virtual void withdraw(NodeNumber primary, const Withdrawal& withdrawal) = 0;
+
+  // These enclose each request that this node runs as a primary or as the sequencer.
+  void begin_request(const RunningRequest& request) { running_ = request; }
+
+  void end_request() {
+    if (first_breath_us_ != 0) [[unlikely]]
+      end_long_request();
+    running_.id = 0;
+  }
+
+  [[nodiscard]] RunningRequest& running() { return running_; }
+
+ protected:
+  virtual void end_long_request() = 0;
+
+  RunningRequest running_;
+  uint64_t first_breath_us_ = 0;  // of the running request; 0 if it has not yielded
 };
 
 }  // namespace quoris::member

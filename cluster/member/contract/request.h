@@ -26,6 +26,8 @@ enum class Outcome : uint8_t {
   unknown = 7,     // the primary can't tell whether an earlier attempt has run
   redirected = 8,  // a script needs keys of another partition, or a bundle must expand
   pending = 9,     // the request still waits, and its timeout starts again
+  // Callers get this outcome, but it is never sent.
+  harmful = 10,  // a read has stalled or crashed its primary, and must not be repeated
 };
 
 // The setting `request-timeout`, and the timeouts that follow from it. All other durations of the

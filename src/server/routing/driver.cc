@@ -35,6 +35,9 @@ constexpr std::string_view kReplicaMissing =
     "-UNAVAILABLE nothing was done: ALL needs every replica of these keys, and one is "
     "unavailable\r\n";
 
+constexpr std::string_view kHarmfulRead =
+    "-ERR this command stalled or crashed its primary, so it was not retried\r\n";
+
 // Returns the -BUSY error, which names SCRIPT KILL or FUNCTION KILL depending on what is running.
 std::string_view busy_reply(const member::BusyNodes& busy) {
   static const std::string script_reply = '-' + std::string(errors::kBusy) + "\r\n";
@@ -255,6 +258,7 @@ std::function<void(std::string_view)> Driver::defer_reply(Session& session) {
 
 std::string_view Driver::error_reply(Outcome outcome, SessionId id) const {
   if (outcome == Outcome::uncertain) return errors::kUncertain;
+  if (outcome == Outcome::harmful) return kHarmfulRead;
   if (outcome == Outcome::busy) return busy_reply(runtime_.cluster()->busy());
   const Session* const session = connections_.clients().find(id);
   if (session != nullptr && runtime_.client_mode(session->port) == ClusterClientMode::slots) {

@@ -92,6 +92,8 @@ class SplitPlan final : public Plan {
   Step next(const PlanContext& context, Responses responses) override {
     if (stage_ == Stage::sequencer && !responses.empty()) return step::Reply{responses[0].reply};
     if (whole_.empty()) return merge(responses);  // it is never sent again
+    const auto harmful = std::ranges::find(responses, member::Outcome::harmful, &Response::outcome);
+    if (harmful != responses.end()) return step::Reply{harmful->reply};
     const auto failed = std::ranges::find_if(responses, is_failed_part);
     const bool has_failed = failed != responses.end();
     const bool is_outdated = responses.empty() || (!has_failed && !is_valid(responses));

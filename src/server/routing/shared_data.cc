@@ -2,6 +2,7 @@
 
 #include <limits>
 
+#include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
@@ -47,6 +48,7 @@ SharedData::~SharedData() = default;
 bool SharedData::is_wanted() const { return cluster_.is_member() && cluster_.map().shares_data(); }
 
 void SharedData::begin() {
+  cluster_.busy().set_memory_gauge([this] { return storage_.budget().shortage(); });
   const Durability& durability = storage_.durability();
   replication_.begin({.directory = durability.directory(),
                       .recovered = durability.recovered(),

@@ -45,6 +45,8 @@ struct Desk : Coordinator::Delegate {
 
   [[nodiscard]] bool has_failed(NodeNumber node) const override { return node == failed; }
 
+  [[nodiscard]] bool sends_accusations(NodeNumber /*node*/) const override { return !is_older; }
+
   [[nodiscard]] bool runs_script(NodeNumber /*node*/) const override { return is_in_script; }
 
   [[nodiscard]] bool is_blocked(PartitionIndex /*partition*/, Level /*level*/) const override {
@@ -103,6 +105,7 @@ struct Desk : Coordinator::Delegate {
   NodeNumber busy{0};
   NodeNumber failed{0};
   bool is_in_script = false;
+  bool is_older = false;
   bool is_quiet = false;
   bool is_heard = true;
   std::vector<uint64_t> cancelled;
@@ -461,11 +464,12 @@ TEST_CASE("coordinator: a request is retried if its busy primary dies", "[data]"
   CHECK(desk.sent.size() == 2);
 }
 
-TEST_CASE("coordinator: a request that may be the long command is not retried", "[data]") {
+TEST_CASE("coordinator: only an older primary's long command is guessed", "[data]") {
   const bool runs_script = GENERATE(false, true);
   Failover desk;
   desk.is_in_script = GENERATE(false, true);
-  const bool is_suspect = runs_script || !desk.is_in_script;
+  desk.is_older = GENERATE(false, true);
+  const bool is_suspect = desk.is_older && (runs_script || !desk.is_in_script);
   std::optional<Outcome> ended;
   desk.coordinator.submit({.connection = 1, .content = "write", .runs_script = runs_script},
                           [&](Outcome outcome, std::string&& /*reply*/) { ended = outcome; });
@@ -480,6 +484,7 @@ TEST_CASE("coordinator: a request that may be the long command is not retried", 
 
 TEST_CASE("coordinator: a long command is not retried if its failed primary answers", "[data]") {
   Desk desk;
+  desk.is_older = true;
   desk.ask("SORT a STORE b");
   desk.busy = NodeNumber{1};
   desk.now += desk.held_us = member::Timeouts::kDefaultUs + 1;
@@ -494,6 +499,31 @@ TEST_CASE("coordinator: a long command is not retried if its failed primary answ
   }
   desk.answer(0, Outcome::uncertain);
   CHECK(desk.ends == Ends{"SORT a STORE b: uncertain"});
+}
+
+TEST_CASE("coordinator: only a fatal accusation outlasts the primary's answer", "[data]") {
+  const member::Harm harm = GENERATE(member::Harm::dangerous, member::Harm::fatal);
+  Failover desk;
+  desk.ask("EVAL");
+  desk.coordinator.on_accusation(
+      NodeNumber{1}, {.primary = BootNumber{1}, .request = desk.sent[0].id, .harm = harm});
+  desk.begin_epoch(2);
+  desk.answer(0, GENERATE(Outcome::refused, Outcome::uncertain));
+  CHECK(desk.lookup_of(1).value_or(Lookup()).may_run == (harm == member::Harm::dangerous));
+  desk.answer(1, Outcome::done);
+  CHECK(desk.ends == Ends{"EVAL: done"});
+}
+
+TEST_CASE("coordinator: replicas are not asked for a read that crashed its primary", "[data]") {
+  const bool is_own_primary = GENERATE(false, true);
+  Desk desk;
+  desk.ask("GET a", true);
+  desk.coordinator.on_accusation(
+      is_own_primary ? NodeNumber{1} : NodeNumber{2},
+      {.primary = BootNumber{1}, .request = desk.sent[0].id, .harm = member::Harm::fatal});
+  desk.now += 500'000;
+  desk.coordinator.tick();
+  CHECK(desk.questions.empty() == is_own_primary);
 }
 
 TEST_CASE("coordinator: a read that was given up ignores its answer", "[data]") {

@@ -5,7 +5,9 @@
 #include "base/fault_point.h"
 #include "base/planted.h"
 #include "base/text.h"
+#include "cluster/member/busy_nodes.h"
 #include "cluster/member/contract/bundle.h"
+#include "cluster/member/member.h"
 #include "server/exec/exec.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
@@ -123,7 +125,9 @@ void BundleRunner::run(RemoteRequestReader& request, Caller& caller, std::string
   static_cast<void>(memory.make_room());
   const bool is_one_change = !QUORIS_PLANTED("bundles: each write is a change");
   if (is_one_change) outbox.begin();
+  member::RunningRequest& running = runtime_.cluster()->busy().running();
   for (const Call& call : calls_) {
+    ++running.command;
     if (outbox.text() != nullptr) {
       // Redis 7.0 drops a whole MULTI for one command that it lacks.
       outbox.open_text().end_unit();
@@ -134,6 +138,7 @@ void BundleRunner::run(RemoteRequestReader& request, Caller& caller, std::string
     exec_.dispatcher().run_for(caller, *call.command, arguments_of(call), writer, call.key);
     if (writer.errors() != errors && call.command->may_change_data()) has_failed_write = true;
   }
+  running.command = 0;
   if (is_one_change) outbox.end();
   answer = has_failed_write ? member::kBundleErrorMark : member::kBundleMark;
   replies.copy_to(answer);
