@@ -286,6 +286,24 @@ void Machine::kill() {
   state_ = State::idle;
 }
 
+// It changes nothing from here on: as if it had died within this very call.
+void Machine::kill_within_turn() {
+  world_.network().still(host_, true);
+  loop_.pause();
+  timers_.pause();
+  note_serving(false);
+  state_ = State::paused;
+  world_.queue().schedule(0, [this] { kill(); });
+}
+
+void Machine::crash() {
+  if (state_ != State::running) return;
+  member()->busy().accuse_of_failure();
+  armed_ = Armed::nothing;
+  disk_.stop_after(0);
+  kill_within_turn();
+}
+
 void Machine::cut_power() {
   // One that has left since a fault aimed at it is in store, and nobody would switch it on.
   if (!is_deployed_ || state_ == State::off) return;
@@ -441,14 +459,7 @@ void Machine::on_disk_stopped() {
     case Armed::power:
       return cut_power();
     case Armed::kill:
-      // It changes nothing from here on: as if it had died within this very call.
-      world_.network().still(host_, true);
-      loop_.pause();
-      timers_.pause();
-      note_serving(false);
-      state_ = State::paused;
-      world_.queue().schedule(0, [this] { kill(); });
-      return;
+      return kill_within_turn();
     case Armed::nothing:
       return;
   }
@@ -515,10 +526,12 @@ bool Machine::breathe_in_script() {
   if (now_us >= life_->script->ends_us) {
     member.control().end_breath();
     member.busy().end_script();
+    member.busy().end_request();
     life_->script.reset();
     return false;
   }
   const bool is_overdue = now_us >= life_->script->threshold_us;
+  member.busy().begin_request(life_->script->request);
   member.busy().note_script({.has_written = true, .is_past_threshold = is_overdue});
   if (is_overdue && now_us >= life_->script->failover_us) member.busy().fail_over();
   member.begin_breath();

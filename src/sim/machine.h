@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "cluster/control/control.h"
+#include "cluster/member/contract/busy.h"
 #include "cluster/member/member.h"
 #include "persistence/data_directory.h"
 #include "server/admin/rows/rows.h"
@@ -69,6 +70,8 @@ class Machine final : private server::NodeEdge,
   void start();
   // kill -9. Harmless where no process runs.
   void kill();
+  // A fatal signal in the middle of a turn. REQUIRES: member().
+  void crash();
   // At once, from wherever it is called; harmless when it is off.
   void cut_power();
   // REQUIRES: off. The process starts by itself after the boot.
@@ -88,8 +91,9 @@ class Machine final : private server::NodeEdge,
   // A script that holds the node's loop, by the times of the world.
   struct LongScript {
     uint64_t ends_us = 0;
-    uint64_t threshold_us = 0;  // from then on it is past busy-reply-threshold
-    uint64_t failover_us = 0;   // and past busy-failover-delay
+    uint64_t threshold_us = 0;            // from then on it is past busy-reply-threshold
+    uint64_t failover_us = 0;             // and past busy-failover-delay
+    member::RunningRequest request = {};  // which counts as running meanwhile
   };
 
   // Until the script ends the node makes no turns, and its member only breathes. The script changes
@@ -291,6 +295,7 @@ class Machine final : private server::NodeEdge,
   [[nodiscard]] member::StartConfig start_config(const server::Settings& settings);
   void on_fatal(const std::string& why);
   void end_process();
+  void kill_within_turn();
   void end_soon(ProcessEvent event);
   // Returns false if no long script runs any more.
   [[nodiscard]] bool breathe_in_script();

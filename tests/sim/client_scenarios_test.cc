@@ -79,6 +79,14 @@ TEST_CASE("client scenarios: faults of requests to a busy node are reported", "[
       {.checker = "long-scripts"});
 }
 
+TEST_CASE("client scenarios: a request that harms a second node is reported", "[sim]") {
+  const SimOptions options =
+      options_of({"--shared", "--scenario", "harmful-requests", "--partitions", "4", "--clients",
+                  "1", "--faults", "none", "--time", "20s"});
+  check_fails_only_with({{"busy: an accused request runs again"}}, options,
+                        {.checker = "harmful-requests"});
+}
+
 TEST_CASE("client scenarios: a failover causes no error at the other nodes", "[sim]") {
   const SimOptions options =
       options_of({"--search", "--scenario", "failover", "--time", "20s", "--partitions", "4"});

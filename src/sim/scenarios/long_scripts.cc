@@ -234,7 +234,7 @@ void configure_long_scripts(SimRng& rng, SimOptions& options) {
 extern constexpr ScenarioRow kLongScriptsScenario = {
     .name = "long-scripts",
     .help = "scripts hold nodes for seconds: requests wait or get -BUSY, and none is uncertain",
-    .permille = 80,
+    .permille = 55,
     .is_exclusive = true,
     .configure = &configure_long_scripts,
     .make = &make_scenario<LongScripts>};

@@ -35,6 +35,7 @@ extern const ScenarioRow kLivenessRackScenario;
 extern const ScenarioRow kLivenessSlowScenario;
 extern const ScenarioRow kLocalReadsScenario;
 extern const ScenarioRow kLongScriptsScenario;
+extern const ScenarioRow kHarmfulRequestsScenario;
 extern const ScenarioRow kMinReplicasScenario;
 extern const ScenarioRow kMixedLevelsScenario;
 extern const ScenarioRow kNewRacksScenario;
@@ -125,6 +126,7 @@ constexpr std::array kScenarioRows = {
     &kLivenessSlowScenario,          //
     &kLocalReadsScenario,            //
     &kLongScriptsScenario,           //
+    &kHarmfulRequestsScenario,       //
     &kMinReplicasScenario,           //
     &kMixedLevelsScenario,           //
     &kNewRacksScenario,              //
