@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "base/fields.h"
 #include "cluster/bus/message_table.h"
@@ -46,10 +47,36 @@ struct KillScript {
       kFields{};
 };
 
+// Describes the script that blocks the sender (blocking_scripts.h). Needs Feature::client_limits.
+struct ScriptNotice {
+  BootNumber boot{0};
+  uint64_t script = 0;
+  std::string description;
+  std::string sought_caller;  // a client's address, or empty
+
+  static constexpr FieldList<&ScriptNotice::boot, &ScriptNotice::script, &ScriptNotice::description,
+                             &ScriptNotice::sought_caller>
+      kFields{};
+};
+
+// Answers a ScriptNotice.
+struct ScriptReply {
+  BootNumber boot{0};
+  uint64_t script = 0;
+  bool lacks_caller = false;
+  LogIndex served_map{0};  // in this map, all its partitions serve with a majority in sync
+
+  static constexpr FieldList<&ScriptReply::boot, &ScriptReply::script, &ScriptReply::lacks_caller,
+                             &ScriptReply::served_map>
+      kFields{};
+};
+
 using BusyMessages =
     bus::MessageTable<bus::Row<"BUSY", 70, bus::LinkKind::control, BusyNotice>,
                       bus::Row<"WITHDRAW", 71, bus::LinkKind::control, WithdrawRequest>,
                       bus::Row<"WITHDRAW-REPLY", 72, bus::LinkKind::control, WithdrawReply>,
-                      bus::Row<"KILL-SCRIPT", 73, bus::LinkKind::control, KillScript>>;
+                      bus::Row<"KILL-SCRIPT", 73, bus::LinkKind::control, KillScript>,
+                      bus::Row<"SCRIPT-NOTICE", 75, bus::LinkKind::control, ScriptNotice>,
+                      bus::Row<"SCRIPT-REPLY", 76, bus::LinkKind::control, ScriptReply>>;
 
 }  // namespace quoris::member

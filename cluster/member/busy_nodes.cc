@@ -71,10 +71,14 @@ void BusyNodes::note_script(const LongScript& script) {
 
 bool BusyNodes::fail_over() {
   QUORIS_ASSERT(script_.is_past_threshold);
-  if (is_failing_over_ || control_.map().replication_in_force < kFailoverReplicasMin) return false;
+  if (is_failing_over_ || !can_fail_over()) return false;
   is_failing_over_ = true;
   control_.status().set_flag(membership::Notes::kScriptFailover, true);
   return true;
+}
+
+bool BusyNodes::can_fail_over() const {
+  return control_.map().replication_in_force >= kFailoverReplicasMin;
 }
 
 bool BusyNodes::take_kill() {
@@ -148,6 +152,10 @@ Status BusyNodes::on_message(const bus::Sender& from, bus::Words words) {
     if (!notice->is_busy) return ok();
     busy_[node] = {.at_us = now_us(),
                    .running = {.node = node, .boot = notice->boot, .script = notice->script}};
+  } else if (const auto* script = std::get_if<ScriptNotice>(&*message)) {
+    blocking_scripts_.on_notice(node, *script);
+  } else if (const auto* answer = std::get_if<ScriptReply>(&*message)) {
+    blocking_scripts_.on_reply(node, *answer);
   } else if (const auto* request = std::get_if<WithdrawRequest>(&*message)) {
     const auto granted = grant_ ? grant_(node, request->withdrawal) : std::nullopt;
     if (granted) send_busy_message(links_, node, WithdrawReply{.withdrawal = *granted});

@@ -18,6 +18,7 @@
 
 #include "base/env.h"
 #include "base/result.h"
+#include "cluster/member/blocking_scripts.h"
 #include "cluster/member/contract/busy.h"
 
 namespace quoris::bus {
@@ -56,6 +57,7 @@ class BusyNodes final : public BusyPeers {
   // Lets other nodes take over this node's partitions until the script ends. Returns false if the
   // failover has already begun, or if the partitions have too few replicas for one.
   bool fail_over();
+  [[nodiscard]] bool can_fail_over() const;
   // Returns true if another node has killed the script, which must end now.
   [[nodiscard]] bool take_kill();
   void end_script();
@@ -65,6 +67,8 @@ class BusyNodes final : public BusyPeers {
   // Asks another node to kill a script. The message is sent once and may be lost.
   void kill(const RemoteScript& target, bool is_forced);
   [[nodiscard]] bool was_killed(const RemoteScript& target) const;
+
+  [[nodiscard]] BlockingScripts& blocking_scripts() { return blocking_scripts_; }
 
   void set_grant(Grant grant) { grant_ = std::move(grant); }
 
@@ -110,6 +114,7 @@ class BusyNodes final : public BusyPeers {
   uint64_t noticed_us_ = 0;
 
   LongScript script_;
+  BlockingScripts blocking_scripts_{clock_, links_, control_, script_};
   uint64_t scripts_ = 0;
   uint64_t to_kill_ = 0;
   bool is_kill_forced_ = false;

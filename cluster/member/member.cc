@@ -223,8 +223,10 @@ std::optional<std::vector<ReportedCondition>> Member::conditions_of(NodeNumber p
   if (report == reports.end()) return std::nullopt;
   std::vector<ReportedCondition> reported = report->second.conditions;
   // A blocked node keeps reporting, but can't update its conditions.
-  if (control_->health().of(peer).activity == Activity::blocked)
-    reported.push_back({.name = std::string(condition_row(Condition::script_busy).name)});
+  if (control_->health().of(peer).activity == Activity::blocked) {
+    reported.push_back({.name = std::string(condition_row(Condition::script_busy).name),
+                        .detail = busy_->blocking_scripts().detail_of(peer)});
+  }
   return reported;
 }
 

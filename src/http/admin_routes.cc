@@ -103,7 +103,7 @@ Outcome show_page(Call& /*call*/) {
   return response;
 }
 
-Outcome tell_live(Call& /*call*/) { return health({}); }
+Outcome tell_live(Call& call) { return health(call.not_live); }
 
 Outcome tell_ready(Call& call) { return health(call.unready); }
 

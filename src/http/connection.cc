@@ -143,6 +143,7 @@ void Connection::begin_body() {
 void Connection::run_request() {
   if (refusal_) return finish(std::move(*refusal_));
   Call call{.request = parser_.request(), .query = found_.query, .rest = found_.rest};
+  if (found_.route->begin == &tell_live) call.not_live = port_.probe_liveness();
   if (found_.route->begin == &tell_ready) call.unready = port_.probe_readiness();
   if (found_.route->begin == &tell_ok_to_stop) call.stop_obstacle = port_.probe_stop();
   follow(found_.route->begin(call));

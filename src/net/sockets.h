@@ -45,4 +45,7 @@ struct UnixListenOptions {
 // What a connection to another node has: no delay, a bound on unacknowledged bytes (0: none).
 [[nodiscard]] Status set_node_options(int socket, unsigned user_timeout_ms);
 
+// Returns true if the peer sends nothing more. Reads nothing, and doesn't wait.
+[[nodiscard]] bool has_hung_up(int socket);
+
 }  // namespace quoris::net

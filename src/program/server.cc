@@ -14,6 +14,7 @@
 #include "cluster/control/identity/set_aside.h"
 #include "net/crash_report.h"
 #include "net/files.h"
+#include "net/sockets.h"
 #include "persistence/manifest.h"
 #include "program/standalone_files.h"
 #include "server/admin/failover/failover.h"
@@ -119,6 +120,10 @@ void Server::on_serving() {
 }
 
 void Server::accept_now() { ports_->accept_ready(); }
+
+bool Server::has_hung_up(const Stream& stream) const {
+  return net::has_hung_up(stream.descriptor());
+}
 
 void Server::end_at_once() { std::_Exit(EXIT_SUCCESS); }
 

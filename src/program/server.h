@@ -70,6 +70,7 @@ class Server final : public server::NodeEdge {
   }
 
   void accept_now() override;
+  [[nodiscard]] bool has_hung_up(const Stream& stream) const override;
   void end_at_once() override;
   [[nodiscard]] Result<bool> begin_copy(const Stream& stream) override;
 

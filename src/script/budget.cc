@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "base/text.h"
+#include "script/outside_lua.h"
 
 namespace quoris::script {
 
@@ -20,10 +21,39 @@ int metered_callback(lua_State* lua) {
   return 1;
 }
 
+void require_within_limit(lua_State* lua, size_t bytes) {
+  const Context& context = context_of(lua);
+  if (bytes <= memory_left(context)) return;
+  if (bytes <= context.limit) {
+    lua_gc(lua, LUA_GCCOLLECT, 0);
+    poll_host(lua);
+  }
+  if (bytes > memory_left(context)) raise_out_of_memory(lua);
+}
+
 }  // namespace
 
 size_t memory_left(const Context& context) {
   return context.limit - std::min(context.limit, context.used);
+}
+
+bool has_spare_memory(const Context& context, size_t bytes) {
+  return bytes <= kMemoryStep || context.guard == nullptr || context.guard->has_room(bytes);
+}
+
+bool ask_guard(Context& context, const MemoryNeed& need) {
+  // Small scripts must work on a node without memory, because they may delete data.
+  constexpr size_t kSmallHeap = 1UL << 20;
+  if (context.is_refused) return false;
+  if (context.used + need.allocated + need.replied <= kSmallHeap) return true;
+  if (outside_lua([&] { return make_room(context.guard, need); })) return true;
+  end_without_memory(context);
+  return false;
+}
+
+void end_without_memory(Context& context) {
+  context.is_refused = context.is_killed = context.has_hit_limit = true;
+  lua_sethook(context.lua, lua_gethook(context.lua), LUA_MASKCOUNT, 1);
 }
 
 void raise_out_of_memory(lua_State* lua) {
@@ -41,13 +71,21 @@ void meter_callback(lua_State* lua, int index) {
 }
 
 void require_memory(lua_State* lua, size_t bytes) {
-  const Context& context = context_of(lua);
-  if (bytes <= memory_left(context)) return;
-  if (bytes <= context.limit) {
-    lua_gc(lua, LUA_GCCOLLECT, 0);
-    poll_host(lua);
-  }
-  if (bytes > memory_left(context)) raise_out_of_memory(lua);
+  require_within_limit(lua, bytes);
+  Context& context = context_of(lua);
+  if (has_spare_memory(context, bytes)) return;
+  lua_gc(lua, LUA_GCCOLLECT, 0);
+  if (!ask_guard(context, {.allocated = bytes})) raise_out_of_memory(lua);
+}
+
+void require_reply_memory(lua_State* lua, size_t size, size_t growth) {
+  constexpr size_t kBytesPerValue = 32;
+  require_within_limit(lua, size);
+  Context& context = context_of(lua);
+  context.allocated += growth + kBytesPerValue;
+  if (context.allocated <= context.granted) return;
+  if (!ask_guard(context, {.allocated = kMemoryStep, .replied = size})) raise_out_of_memory(lua);
+  context.granted = context.allocated + kMemoryStep;
 }
 
 ScriptBuffer::~ScriptBuffer() {

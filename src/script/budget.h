@@ -46,13 +46,29 @@ class WorkMeter {
 // callback in Lua needs none, because it triggers the instruction hook.
 void meter_callback(lua_State* lua, int index);
 
-// Returns the bytes that the script may still allocate.
+// The guard is asked about once for this many bytes.
+inline constexpr size_t kMemoryStep = 64UL << 10;
+
+// Returns the bytes that the script's own limit still allows.
 [[nodiscard]] size_t memory_left(const Context& context);
+
+// Returns true if the guard has `bytes` to spare, without ending anything for them.
+[[nodiscard]] bool has_spare_memory(const Context& context, size_t bytes);
+
+// Asks the guard, and ends the script if it refuses. Raises no error, so the allocator can call it.
+[[nodiscard]] bool ask_guard(Context& context, const MemoryNeed& need);
+
+// Ends the script at its next step, whether or not it catches errors.
+void end_without_memory(Context& context);
 
 void raise_out_of_memory(lua_State* lua);
 
-// Raises "not enough memory" unless `bytes` more fit into the script's limit. May collect garbage.
+// Raises "not enough memory" unless `bytes` more fit into the script's limit, and into the node.
+// May collect garbage.
 void require_memory(lua_State* lua, size_t bytes);
+
+// The same for a reply that grows to `size`.
+void require_reply_memory(lua_State* lua, size_t size, size_t growth);
 
 // A growing string that counts against the script's memory limit and meters what is appended.
 // Growth may collect garbage: appended Lua strings must be on the stack.

@@ -44,6 +44,13 @@ struct Context {
   bool is_limited = false;
   bool has_hit_limit = false;  // in this run; the script may have caught the error
 
+  // The guard knows the node's memory. Unlike `limit`, its refusal ends the script for good.
+  MemoryGuard* guard = nullptr;
+  bool is_refused = false;
+  size_t allocated = 0;      // the sum of all growth, which never falls
+  size_t granted = 0;        // the guard is asked again when `allocated` passes this
+  size_t largest_block = 0;  // of this run
+
   lua_State* lua = nullptr;  // the main thread, or the coroutine that runs
 
   // --- the script that runs ---------------------------------------------------------------------

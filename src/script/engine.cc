@@ -7,7 +7,6 @@
 #include "script/lua.h"
 #include "script/sha1.h"
 #include "script/shebang.h"
-#include "script/source.h"
 #include "script/values.h"
 
 namespace quoris::script {
@@ -15,6 +14,8 @@ namespace quoris::script {
 namespace {
 
 constexpr size_t kSha1Size = 40;
+// Beside its text, a script has an attachment, and entries in a list and in three indexes.
+constexpr size_t kScriptOverhead = 500;
 
 }  // namespace
 
@@ -23,7 +24,7 @@ void Engine::flush() {
   by_body_.clear();
   loaded_.clear();
   run_.clear();
-  text_memory_ = 0;
+  text_memory_ = loaded_memory_ = run_memory_ = 0;
   interpreter_.restart();
 }
 
@@ -41,14 +42,30 @@ const Script* Engine::find(std::string_view sha1) {
   return &*found->second;
 }
 
-Result<const Script*, std::string> Engine::load(std::string_view body, bool stays) {
+const Script* Engine::find_by_body(std::string_view body) {
+  const auto found = by_body_.find(body);
+  if (found == by_body_.end()) return nullptr;
+  touch(found->second);
+  return &*found->second;
+}
+
+Result<const Script*, std::string> Engine::load(std::string_view body, bool stays,
+                                                const LoadLimits& limits) {
   lua_State* const lua = interpreter_.lua();
   const auto known = by_body_.find(body);
+  const bool is_loaded = known != by_body_.end() && known->second->is_loaded;
+  // Both are upper bounds: the first includes the compiler's garbage, the second all scripts.
+  const size_t cache_bytes = std::min(loaded_memory_, text_memory_ + interpreter_memory());
+  if (stays && !is_loaded && cache_bytes + body.size() > limits.cache_bytes_max) {
+    return std::string(kScriptCacheFull);
+  }
   if (known != by_body_.end()) {
     const Scripts::iterator script = known->second;
-    if (stays && !script->is_loaded) {
+    if (stays && !is_loaded) {
       loaded_.splice(loaded_.end(), run_, script);
       script->is_loaded = true;
+      run_memory_ -= script->memory;
+      loaded_memory_ += script->memory;
     }
     touch(script);
     return &*script;
@@ -59,18 +76,15 @@ Result<const Script*, std::string> Engine::load(std::string_view body, bool stay
   constexpr std::string_view kFailed = "ERR Error compiling script (new function): ";
   // Without its first line, whose end stays, so that lines keep their numbers.
   const std::string_view code = body.substr(shebang->size);
-  if (!compile(lua, code, kName)) {
-    std::string error(kFailed);
-    error += lua_tostring(lua, -1);
-    lua_settop(lua, 0);
-    return error;
-  }
+  const auto compiled = interpreter_.load(code, kName, kFailed, limits.guard);
+  if (!compiled) return compiled.error();
   Scripts& list = stays ? loaded_ : run_;
   const auto source = std::make_shared<const Attachment>(
       Attachment{.name = sha1_hex(body), .bytes = std::string(body)});
   list.push_front({.source = source,
                    .sha1 = source->name,
                    .body = source->bytes,
+                   .memory = *compiled + shebang->size + kScriptOverhead,
                    .flags = shebang->flags,
                    .function = luaL_ref(lua, LUA_REGISTRYINDEX),
                    .is_loaded = stays});
@@ -78,16 +92,19 @@ Result<const Script*, std::string> Engine::load(std::string_view body, bool stay
   const Scripts::iterator script = list.begin();
   by_sha1_.emplace(script->sha1, script);
   by_body_.emplace(script->body, script);
-  text_memory_ += script->body.size() + sizeof(Script);
-  forget_old();
+  text_memory_ += script->body.size() + kScriptOverhead;
+  (stays ? loaded_memory_ : run_memory_) += script->memory;
+  forget_old(limits.cache_bytes_max / 2);
+  interpreter_.collect_garbage_if_due();
   return &*script;
 }
 
-void Engine::forget_old() {
-  while (run_.size() > kRunMax) {
+void Engine::forget_old(size_t bytes_max) {
+  while (run_.size() > kRunMax || (run_.size() > 1 && run_memory_ > bytes_max)) {
     const Script& oldest = run_.back();
     luaL_unref(interpreter_.lua(), LUA_REGISTRYINDEX, oldest.function);
-    text_memory_ -= oldest.body.size() + sizeof(Script);
+    text_memory_ -= oldest.body.size() + kScriptOverhead;
+    run_memory_ -= oldest.memory;
     by_sha1_.erase(oldest.sha1);
     by_body_.erase(oldest.body);
     run_.pop_back();
@@ -97,7 +114,7 @@ void Engine::forget_old() {
 
 void Engine::run(const Script& script, const Call& call, Host& host, resp::ReplyWriter& reply) {
   lua_State* const lua = interpreter_.lua();
-  interpreter_.begin(host, call.memory_max);
+  interpreter_.begin(host, call.memory_max, call.guard);
   lua_rawgeti(lua, LUA_REGISTRYINDEX, interpreter_.globals());
   push_strings(lua, call.keys);
   lua_setfield(lua, -2, "KEYS");

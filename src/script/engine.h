@@ -2,7 +2,7 @@
 //
 // It knows no commands, clients or sockets: what a script wants of the server goes to its Host.
 //
-// Limits: memory of the interpreter while a script runs; the number of scripts that were only run
+// Limits: memory of the interpreter while a script runs; the number and size of scripts that were only run
 // and never loaded, of which those that were not used for longest are forgotten.
 // Invariants: one script runs at a time, and none from within another. What it leaves behind is its
 // reply: globals and libraries are read-only.
@@ -40,11 +40,22 @@ struct Script {
   AttachmentPtr source;   // named by its SHA-1; requests to other nodes may outlive the script
   std::string_view sha1;  // the name of `source`: 40 lower-case digits
   std::string_view body;  // the bytes of `source`
+  size_t memory = 0;      // an upper bound
   uint32_t flags = 0;
   int function = 0;        // its place in the interpreter
   bool is_loaded = false;  // by SCRIPT LOAD: it stays until the next flush
 
   [[nodiscard]] bool has(uint32_t flag) const { return (flags & flag) != 0; }
+};
+
+inline constexpr std::string_view kScriptCacheFull =
+    "OOM the script cache is full. Pass values as arguments instead of generating scripts, and "
+    "empty the cache with SCRIPT FLUSH";
+
+struct LoadLimits {
+  MemoryGuard* guard = nullptr;
+  // For the scripts that stay. Those that were only run may take half as much.
+  size_t cache_bytes_max = SIZE_MAX;
 };
 
 class Engine {
@@ -56,7 +67,10 @@ class Engine {
 
   // Compiles a script, if it isn't there yet. The error is a reply's text. The script lives until
   // the next call of load() or flush(), with `stays` until flush().
-  [[nodiscard]] Result<const Script*, std::string> load(std::string_view body, bool stays);
+  [[nodiscard]] Result<const Script*, std::string> load(std::string_view body, bool stays,
+                                                        const LoadLimits& limits = {});
+
+  [[nodiscard]] const Script* find_by_body(std::string_view body);
 
   // The script of 40 digits in any case, or null.
   [[nodiscard]] const Script* find(std::string_view sha1);
@@ -65,6 +79,7 @@ class Engine {
     std::span<const std::string_view> keys;
     std::span<const std::string_view> arguments;
     size_t memory_max = SIZE_MAX;  // of the interpreter
+    MemoryGuard* guard = nullptr;
     Debugger* debugger = nullptr;  // null: nobody debugs the script
   };
 
@@ -96,7 +111,7 @@ class Engine {
   using Index = std::unordered_map<std::string_view, Scripts::iterator>;
 
   void touch(Scripts::iterator script);
-  void forget_old();
+  void forget_old(size_t bytes_max);
 
   Interpreter interpreter_;
   Scripts loaded_;
@@ -104,6 +119,8 @@ class Engine {
   Index by_sha1_;
   Index by_body_;
   size_t text_memory_ = 0;
+  size_t loaded_memory_ = 0;  // the sums of Script::memory
+  size_t run_memory_ = 0;
   uint64_t evicted_ = 0;
 };
 

@@ -10,9 +10,12 @@
 #include <string_view>
 
 #include "base/log.h"
+#include "base/memory_guard.h"
 #include "resp/reply_writer.h"
 
 namespace quoris::script {
+
+inline constexpr std::string_view kKilledError = "ERR Script killed by user with SCRIPT KILL...";
 
 class Host {
  public:
@@ -21,7 +24,7 @@ class Host {
   virtual ~Host() = default;
 
   // redis.call: runs a command that writes its reply. Returned text: it may not run, and why. The
-  // arguments live as long as the call.
+  // arguments live as long as the call. The text kNoMemoryForCommand ends the script.
   [[nodiscard]] virtual std::string call(Arguments arguments, resp::ReplyWriter& reply) = 0;
 
   // redis.acl_check_cmd: whether the user may run this. Nothing: there is no such command.
@@ -40,6 +43,11 @@ class Host {
   static constexpr int kStepsFirst = 100;
   static constexpr int kStepsMax = 2'000;
   [[nodiscard]] virtual int interrupt() = 0;
+
+  // These return the error of a script that interrupt() has ended, or that was refused memory.
+  [[nodiscard]] virtual std::string_view kill_error() const { return kKilledError; }
+
+  [[nodiscard]] virtual std::string_view memory_error() const { return kNoMemoryForCommand; }
 
   // Called when the script has ended with an error, before the reply is written. Returns a remark
   // to append to that error, if any.

@@ -7,10 +7,12 @@
 
 #include "base/assert.h"
 #include "base/memory_guard.h"
+#include "script/budget.h"
 #include "script/context.h"
 #include "script/debugger.h"
 #include "script/outside_lua.h"
 #include "script/sandbox.h"
+#include "script/source.h"
 #include "script/values.h"
 
 namespace quoris::script {
@@ -24,8 +26,6 @@ constexpr size_t kLittleGarbage = 16UL << 20;
 // One instruction may pass over the whole heap, as in comparing two strings. The instructions
 // between two polls may together pass over this many bytes: Host::kStepsMax holds up to 8 MiB.
 constexpr size_t kScannedPerPollMax = 16UL << 30;
-
-constexpr std::string_view kKilledError = "ERR Script killed by user with SCRIPT KILL...";
 
 void look_around(lua_State* lua, lua_Debug* where);
 
@@ -50,6 +50,29 @@ int convert_reply(lua_State* lua) {
   return 0;
 }
 
+// A block that grows may move. Native code may also copy a string without asking.
+[[gnu::noinline]] bool grant_block(Context& context, size_t size) {
+  context.largest_block = std::max(context.largest_block, size);
+  if (!ask_guard(context, {.allocated = size + context.largest_block + kMemoryStep})) return false;
+  context.granted = context.allocated + kMemoryStep;
+  return true;
+}
+
+// Returns the memory for replying with the error on top of the stack.
+MemoryNeed need_of_error(lua_State* lua) {
+  constexpr size_t kCopies = 3;
+  const auto length = [lua] { return lua_type(lua, -1) == LUA_TSTRING ? lua_objlen(lua, -1) : 0; };
+  size_t size = length();
+  if (lua_istable(lua, -1) != 0) {
+    for (const char* field : {"err", "source"}) {
+      lua_getfield(lua, -1, field);
+      size += length();
+      lua_pop(lua, 1);
+    }
+  }
+  return {.allocated = kCopies * size, .replied = size};
+}
+
 }  // namespace
 
 void poll_host(lua_State* lua) {
@@ -68,7 +91,8 @@ void poll_host(lua_State* lua) {
   // Whoever catches the error gets the next one on the next line.
   lua_sethook(lua, look_around, LUA_MASKLINE, 0);
   luaL_checkstack(lua, 3, "the script was killed");
-  push_error(lua, context.loading == nullptr ? kKilledError : "ERR FUNCTION LOAD timeout");
+  push_error(lua,
+             context.loading == nullptr ? context.host->kill_error() : "ERR FUNCTION LOAD timeout");
   lua_error(lua);
 }
 
@@ -79,9 +103,15 @@ void* allocate(void* context, void* block, size_t old_size, size_t new_size) {
     all.used -= old_size;
     return nullptr;
   }
-  if (all.is_limited && new_size > old_size && all.used + (new_size - old_size) > all.limit) {
-    all.has_hit_limit = true;
-    return nullptr;
+  if (new_size > old_size) {
+    const size_t growth = new_size - old_size;
+    if (all.used + growth > all.limit && all.is_limited) {
+      all.has_hit_limit = true;
+      return nullptr;
+    }
+    all.allocated += growth;
+    if (all.allocated > all.granted && all.is_limited && !grant_block(all, new_size))
+      return nullptr;
   }
   void* const given = block == nullptr ? std::malloc(new_size) : std::realloc(block, new_size);
   if (given != nullptr) all.used += new_size - old_size;
@@ -118,12 +148,36 @@ bool Interpreter::is_running() const { return context_->host != nullptr; }
 
 size_t Interpreter::memory() const { return context_->used; }
 
-void Interpreter::begin(Host& host, size_t memory_max) {
+void Interpreter::limit_memory(size_t memory_max, MemoryGuard* guard) {
+  context_->limit = memory_max;
+  context_->guard = guard;
+  context_->has_hit_limit = context_->is_refused = false;
+  context_->largest_block = 0;
+}
+
+Result<size_t, std::string> Interpreter::load(std::string_view source, const char* name,
+                                              std::string_view error_prefix, MemoryGuard* guard) {
+  QUORIS_ASSERT(!is_running());
+  limit_memory(SIZE_MAX, guard);
+  const size_t before = context_->allocated;
+  const bool is_compiled = compile(lua_, source, name);
+  // A syntax error may quote a token of any length.
+  const bool fits = ask_guard(
+      *context_, is_compiled ? MemoryNeed{.allocated = source.size()} : need_of_error(lua_));
+  end();
+  if (is_compiled && fits) return context_->allocated - before + source.size();
+  std::string error =
+      fits ? std::string(error_prefix) + lua_tostring(lua_, -1) : kNoMemoryForCommand;
+  lua_settop(lua_, 0);
+  collect_garbage_if_due();
+  return error;
+}
+
+void Interpreter::begin(Host& host, size_t memory_max, MemoryGuard* guard) {
   QUORIS_ASSERT(!is_running());
   context_->host = &host;
   context_->protocol = resp::Protocol::resp2;
-  context_->limit = memory_max;
-  context_->has_hit_limit = false;
+  limit_memory(memory_max, guard);
   context_->work = 0;
   context_->registered_bytes = 0;
   lua_pushcfunction(lua_, on_script_error);
@@ -137,11 +191,11 @@ void Interpreter::finish(int arguments, std::string_view name, resp::ReplyWriter
   const bool has_failed = lua_pcall(lua_, arguments, 1, 1) != 0;
   context_->is_limited = false;
   // A script that catches its kill and returns at once has been killed all the same.
-  if (!has_failed && context_->is_killed) push_error(lua_, kKilledError);
+  if (!has_failed && context_->is_killed) push_error(lua_, context_->host->kill_error());
   if (has_failed || context_->is_killed || !write_result(reply)) write_failure(name, reply);
   lua_settop(lua_, 0);
   end();
-  collect_garbage();
+  collect_garbage_if_due();
 }
 
 // Shared or cyclic tables can make a reply of any size, so the conversion can fail like the script
@@ -168,12 +222,14 @@ bool Interpreter::finish_silently() {
   context_->is_limited = true;
   const bool is_done = lua_pcall(lua_, 0, 0, 0) == 0;
   context_->is_limited = false;
+  const bool fits = ask_guard(*context_, is_done ? MemoryNeed() : need_of_error(lua_));
   end();
-  return is_done;
+  return is_done && fits;
 }
 
 void Interpreter::end() {
   context_->host = nullptr;
+  context_->guard = nullptr;
   context_->is_killed = false;
   context_->debugger = nullptr;
   context_->reply.clear();
@@ -188,6 +244,11 @@ void Interpreter::write_failure(std::string_view name, resp::ReplyWriter& reply)
     lua_pop(lua_, 1);
     return copy;
   };
+  if (!ask_guard(*context_, need_of_error(lua_))) {
+    Host& host = *context_->host;
+    const std::string_view remark = host.on_failure(true);
+    return reply.error(fmt::format("{} script: {}{}", host.memory_error(), name, remark));
+  }
   if (lua_istable(lua_, -1) == 0) {
     // No room for the table of an error, or for the call that would make it.
     const char* const text = lua_tostring(lua_, -1);
@@ -198,8 +259,7 @@ void Interpreter::write_failure(std::string_view name, resp::ReplyWriter& reply)
   std::string error = text_of("err");
   if (error.empty()) error = "ERR unknown error";
   const bool is_out_of_memory =
-      error.starts_with(kNoMemoryForCommand) ||
-      (context_->has_hit_limit && error.find("not enough memory") != std::string::npos);
+      context_->has_hit_limit && error.find("not enough memory") != std::string::npos;
   const std::string line = text_of("line");
   if (!line.empty()) {
     error += fmt::format(" script: {}, on {}:{}.", name, text_of("source"), line);
@@ -210,11 +270,25 @@ void Interpreter::write_failure(std::string_view name, resp::ReplyWriter& reply)
 }
 
 // Lua collects as it allocates: what a large script has left would stay until others have run.
-void Interpreter::collect_garbage() {
+void Interpreter::collect_garbage_if_due() {
   const bool has_grown = context_->used >= kLittleGarbage && context_->used >= 2 * collected_to_;
   // At the limit, the garbage would leave the next script no memory.
-  if (!has_grown && !context_->has_hit_limit) return;
-  lua_gc(lua_, LUA_GCCOLLECT, 0);
+  if (has_grown || context_->has_hit_limit) collect_garbage();
+}
+
+void Interpreter::collect_garbage() {
+  lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_);
+  for (const char* name : {"KEYS", "ARGV"}) {
+    lua_pushstring(lua_, name);
+    lua_pushnil(lua_);
+    lua_rawset(lua_, -3);
+  }
+  lua_pop(lua_, 1);
+  // One collection only halves Lua's string table, stack and buffer for concatenations.
+  for (size_t before = SIZE_MAX; context_->used < before - before / 8;) {
+    before = context_->used;
+    lua_gc(lua_, LUA_GCCOLLECT, 0);
+  }
   collected_to_ = context_->used;
 }
 

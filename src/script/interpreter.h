@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/result.h"
 #include "resp/reply_writer.h"
 #include "script/host.h"
 
@@ -40,15 +41,25 @@ class Interpreter {
   // Forgets everything but where chance stands. REQUIRES: nothing runs.
   void restart();
 
+  // Pushes the compiled function, and returns an upper bound of its memory and that of a copy of
+  // the source. The error is kNoMemoryForCommand, or `error_prefix` and the compiler's message.
+  [[nodiscard]] Result<size_t, std::string> load(std::string_view source, const char* name,
+                                                 std::string_view error_prefix, MemoryGuard* guard);
+
   // A call: begin(), the function and its arguments are pushed, and finish() runs it and answers
   // with what it returns, or why it failed. `name`: how errors call the script. `debugger`: follows
   // it; null: nobody does. REQUIRES: nothing runs.
-  void begin(Host& host, size_t memory_max);
+  void begin(Host& host, size_t memory_max, MemoryGuard* guard);
   void finish(int arguments, std::string_view name, resp::ReplyWriter& reply,
               Debugger* debugger = nullptr);
 
-  // The same for what answers nobody. Leaves an error on the stack and returns false if it fails.
+  // The same for what answers nobody. Returns false if it fails, with an error on the stack unless
+  // Context::is_refused is set.
   [[nodiscard]] bool finish_silently();
+
+  // The second one collects only if much may be garbage. REQUIRES for both: nothing runs.
+  void collect_garbage();
+  void collect_garbage_if_due();
 
   // Bytes.
   [[nodiscard]] size_t memory() const;
@@ -56,7 +67,7 @@ class Interpreter {
  private:
   void open();
   void end();
-  void collect_garbage();
+  void limit_memory(size_t memory_max, MemoryGuard* guard);
   // Answers with the value on top of the stack. False: an error is on top, and nothing is written.
   [[nodiscard]] bool write_result(resp::ReplyWriter& reply);
   void write_failure(std::string_view name, resp::ReplyWriter& reply);

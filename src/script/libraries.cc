@@ -9,7 +9,6 @@
 #include "script/context.h"
 #include "script/sandbox.h"
 #include "script/shebang.h"
-#include "script/source.h"
 #include "script/values.h"
 
 namespace quoris::script {
@@ -26,8 +25,7 @@ Result<LibraryHead, std::string> parse_head(std::string_view code) {
   constexpr std::string_view kName = "name=";
   if (!code.starts_with("#!")) return std::string("ERR Missing library metadata");
   const size_t size = code.find('\n');
-  const auto words =
-      size == std::string_view::npos ? std::nullopt : split_arguments(code.substr(0, size));
+  const auto words = size > kShebangBytesMax ? std::nullopt : split_arguments(code.substr(0, size));
   if (!words || words->empty()) return std::string("ERR Invalid library metadata");
   std::optional<std::string> name;
   for (size_t i = 1; i < words->size(); ++i) {
@@ -92,41 +90,45 @@ Libraries::Libraries(std::string_view redis_version)
     : interpreter_(redis_version),
       loading_globals_(open_loading_api(interpreter_.lua(), redis_version)) {}
 
-std::string Libraries::fill(Library& library, std::string_view text, Host& host,
-                            size_t memory_max) {
+std::string Libraries::fill(Library& library, std::string_view text, Host& host, size_t memory_max,
+                            MemoryGuard* guard) {
   constexpr const char* kName = "@user_function";
   lua_State* const lua = interpreter_.lua();
-  if (!compile(lua, text, kName)) {
-    std::string error = fmt::format("ERR Error compiling function: {}", lua_tostring(lua, -1));
-    lua_settop(lua, 0);
-    return error;
-  }
-  interpreter_.begin(host, memory_max);
+  const auto compiled = interpreter_.load(text, kName, "ERR Error compiling function: ", guard);
+  if (!compiled) return compiled.error();
+  interpreter_.begin(host, memory_max, guard);
   lua_pop(lua, 1);  // errors stay as they are
   show_globals(lua, loading_globals_);
   interpreter_.context().loading = &library;
   const bool is_done = interpreter_.finish_silently();
   interpreter_.context().loading = nullptr;
   show_globals(lua, interpreter_.globals());
-  if (!is_done) return "ERR Error registering functions: " + failure_text(lua);
+  const bool is_refused = interpreter_.context().is_refused;
+  if (!is_done && !is_refused) return "ERR Error registering functions: " + failure_text(lua);
   lua_settop(lua, 0);
+  if (is_refused) return kNoMemoryForCommand;
   return library.functions.empty() ? "ERR No functions registered" : std::string();
 }
 
 Result<std::shared_ptr<const Library>, std::string> Libraries::add(LibrarySet& set,
                                                                    std::string_view code,
                                                                    bool replaces, Host& host,
-                                                                   size_t memory_max) {
+                                                                   size_t memory_max,
+                                                                   MemoryGuard* guard) {
   const auto head = parse_head(code);
   if (!head) return head.error();
   const auto old = set.find(head->name);
   if (old != set.end() && !replaces) {
     return fmt::format("ERR Library '{}' already exists", head->name);
   }
-  const auto library = std::make_shared<Library>(interpreter_.lua());
+  auto library = std::make_shared<Library>(interpreter_.lua());
   library->name = head->name;
-  std::string error = fill(*library, code.substr(head->size), host, memory_max);
-  if (!error.empty()) return error;
+  std::string error = fill(*library, code.substr(head->size), host, memory_max, guard);
+  if (!error.empty()) {
+    library.reset();
+    interpreter_.collect_garbage_if_due();
+    return error;
+  }
   library->code = std::string(code);
   LibrarySet others = set;
   others.erase(head->name);
@@ -155,7 +157,12 @@ std::string Libraries::join(LibrarySet& set, const LibrarySet& more, bool replac
 
 void Libraries::adopt(LibrarySet set) {
   by_name_.clear();
+  const bool drops_library = std::ranges::any_of(all_, [&set](const auto& old) {
+    const auto kept = set.find(old.first);
+    return kept == set.end() || kept->second != old.second;
+  });
   all_ = std::move(set);
+  if (drops_library) interpreter_.collect_garbage();  // its variables may hold any amount
   for (const auto& [library_name, library] : all_) {
     for (const auto& [name, function] : library->functions) {
       by_name_.emplace(to_lower(name), &function);
@@ -171,7 +178,7 @@ const Function* Libraries::find(std::string_view name) const {
 void Libraries::run(const Function& function, const Engine::Call& call, Host& host,
                     resp::ReplyWriter& reply) {
   lua_State* const lua = interpreter_.lua();
-  interpreter_.begin(host, call.memory_max);
+  interpreter_.begin(host, call.memory_max, call.guard);
   lua_rawgeti(lua, LUA_REGISTRYINDEX, function.place);
   push_strings(lua, call.keys);
   push_strings(lua, call.arguments);

@@ -62,10 +62,9 @@ class Libraries {
 
   // Puts the library with this text into the set, or returns the error to reply with. REQUIRES: no
   // function runs.
-  [[nodiscard]] Result<std::shared_ptr<const Library>, std::string> add(LibrarySet& set,
-                                                                        std::string_view code,
-                                                                        bool replaces, Host& host,
-                                                                        size_t memory_max);
+  [[nodiscard]] Result<std::shared_ptr<const Library>, std::string> add(
+      LibrarySet& set, std::string_view code, bool replaces, Host& host, size_t memory_max,
+      MemoryGuard* guard = nullptr);
 
   // Puts all of `more` into the set. Returns the error to reply with, or nothing.
   [[nodiscard]] static std::string join(LibrarySet& set, const LibrarySet& more, bool replaces);
@@ -93,7 +92,7 @@ class Libraries {
  private:
   // Runs the text, which registers functions. Returns an error, or nothing.
   [[nodiscard]] std::string fill(Library& library, std::string_view text, Host& host,
-                                 size_t memory_max);
+                                 size_t memory_max, MemoryGuard* guard);
 
   Interpreter interpreter_;
   int loading_globals_ = 0;  // their place in the interpreter

@@ -107,7 +107,11 @@ std::string call_host(lua_State* lua, Context& context) {
     std::string refusal =
         outside_lua([&] { return context.host->call(context.arguments, writer); });
     lua_settop(lua, 0);  // the arguments may fill the stack
-    if (!cap.is_exceeded()) return refusal;
+    if (refusal == std::string_view(kNoMemoryForCommand)) [[unlikely]] {
+      end_without_memory(context);
+    } else if (!cap.is_exceeded()) {
+      return refusal;
+    }
   }
   context.reply.clear();
   raise_out_of_memory(lua);
@@ -158,6 +162,10 @@ int redis_log(lua_State* lua) {
     if (lua_isstring(lua, i) == 0) continue;
     if (i != 2) line.append(' ');
     line.append(text_of(lua, i));
+  }
+  constexpr size_t kCopiesOfLine = 8;  // the log escapes and formats it, in growing buffers
+  if (!ask_guard(context_of(lua), {.allocated = kCopiesOfLine * line.size()})) {
+    raise_out_of_memory(lua);
   }
   context_of(lua).host->log(static_cast<LogLevel>(level), line.view());
   return 0;

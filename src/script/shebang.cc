@@ -38,7 +38,7 @@ Result<Shebang, std::string> parse_shebang(std::string_view body) {
   Shebang shebang;
   if (!body.starts_with("#!")) return shebang;
   shebang.size = body.find('\n');
-  if (shebang.size == std::string_view::npos) return std::string("ERR Invalid script shebang");
+  if (shebang.size > kShebangBytesMax) return std::string("ERR Invalid script shebang");
   shebang.flags = has_flags;
   const std::vector<std::string_view> words = split(body.substr(0, shebang.size), ' ');
   if (words.front() != "#!lua") {

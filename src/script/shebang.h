@@ -12,6 +12,9 @@
 
 namespace quoris::script {
 
+// Splitting the first line into words takes many times its size.
+inline constexpr size_t kShebangBytesMax = 16UL << 10;
+
 struct Shebang {
   uint32_t flags = 0;  // ScriptFlag
   size_t size = 0;     // of the line, without its end

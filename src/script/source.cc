@@ -1,5 +1,7 @@
 #include "script/source.h"
 
+#include <utility>
+
 #include "script/budget.h"
 
 namespace quoris::script {
@@ -21,7 +23,10 @@ class SourceReader {
     lua_pushstring(lua_, name);  // the parser does not protect it from the collector
     lua_pushnil(lua_);
     piece_index_ = lua_gettop(lua_);
+    Context& context = context_of(lua_);
+    const bool was_limited = std::exchange(context.is_limited, true);
     const bool is_compiled = lua_load(lua_, read, this, name) == 0;
+    context.is_limited = was_limited;
     lua_replace(lua_, piece_index_ - 1);
     lua_settop(lua_, piece_index_ - 1);
     return is_compiled;

@@ -148,7 +148,7 @@ void charge_reply(lua_State* lua, resp::ReplyWriter& reply, size_t bytes) {
   meter.spend_on_value();
   meter.spend(bytes);
   const size_t size = reply.out().size() + bytes;
-  if (size > kSmallReplyMax) require_memory(lua, size);
+  if (size > kSmallReplyMax) require_reply_memory(lua, size, bytes);
 }
 
 // Puts the field of the table on top above it; false, and nothing is there, if it has another type.

@@ -4,6 +4,7 @@
 // never trigger the hook. The host is therefore polled at each switch.
 #include <utility>
 
+#include "script/budget.h"
 #include "script/context.h"
 #include "script/sandbox.h"
 
@@ -26,10 +27,25 @@ class RunningThread {
   lua_State* previous_;
 };
 
+// Lua grows the thread's stack outside a protected call, where a refused allocation ends the
+// process. So the stack grows here without a limit, which is checked afterwards.
+void reserve_arguments(lua_State* lua, lua_State* thread) {
+  Context& context = context_of(lua);
+  const size_t used = context.used;
+  const bool was_limited = std::exchange(context.is_limited, false);
+  lua_checkstack(thread, lua_gettop(lua));
+  context.is_limited = was_limited;
+  if (context.used <= used) return;
+  if (context.used > context.limit || !ask_guard(context, {.allocated = kMemoryStep})) {
+    raise_out_of_memory(lua);
+  }
+}
+
 // Calls `resume`, a function of Lua's that runs `thread`, in the current stack frame.
 int switch_to(lua_State* lua, lua_State* thread, lua_CFunction resume) {
   if (thread == nullptr) return resume(lua);  // which reports the bad argument
   poll_host(lua);
+  reserve_arguments(lua, thread);
   lua_sethook(thread, lua_gethook(lua), lua_gethookmask(lua), lua_gethookcount(lua));
   const RunningThread running(context_of(lua), thread);
   const int results = resume(lua);

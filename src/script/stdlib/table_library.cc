@@ -116,15 +116,17 @@ template <class Key>
 bool sort_natively(lua_State* lua) {
   WorkMeter meter(lua);
   std::vector<std::pair<Key, int>> order;  // each key with its index in the table
-  const size_t count_max = memory_left(context_of(lua)) / (3 * sizeof(order[0]));  // with growth
   const int length = checked_length(lua);
+  const size_t bytes = static_cast<size_t>(length) * 3 * sizeof(order[0]);  // with growth
+  const Context& context = context_of(lua);
+  if (bytes > memory_left(context) || !has_spare_memory(context, bytes)) return false;
   for (int i = 1; i <= length; ++i) {
     meter.spend_on_value();
     Key key = {};
     lua_rawgeti(lua, 1, i);
     const bool is_key = read_sort_key(lua, key);
     lua_pop(lua, 1);
-    if (!is_key || order.size() == count_max) return false;
+    if (!is_key) return false;
     order.emplace_back(key, i);
   }
   std::sort(order.begin(), order.end(), [&meter](const auto& a, const auto& b) {

@@ -60,13 +60,6 @@ uint64_t working_memory_share(Runtime& /*runtime*/, Storage& storage) {
   return std::max(storage.budget().available() / 3, 4 * kOrdinaryCommandBytes);
 }
 
-// The rest is for the copies that library functions, commands and the reply make of Lua's strings.
-uint64_t script_memory_max(Runtime& runtime, Storage& storage) {
-  const uint64_t limit = runtime.values().script_memory_limit;
-  const uint64_t share = working_memory_share(runtime, storage);
-  return share >= limit ? limit : std::min(limit, storage.owner().script_memory() + share);
-}
-
 bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   store::Outbox& outbox = storage.outbox();
   // An effect is rendered before its mutation is in the batch, so the complete batch asks again.

@@ -30,10 +30,6 @@ struct Transaction;
 // Returns the part of the free memory that one growing buffer may take, such as an undo log.
 [[nodiscard]] uint64_t working_memory_share(Runtime& runtime, Storage& storage);
 
-// Returns the limit of an interpreter that starts now: `script-memory-limit`, or less if the node
-// has no room for that.
-[[nodiscard]] uint64_t script_memory_max(Runtime& runtime, Storage& storage);
-
 // Returns true if the open batch's text for the journal may grow to so many bytes.
 [[nodiscard]] bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes);
 

@@ -27,6 +27,7 @@
 #include "server/exec/min_replicas.h"
 #include "server/exec/node_context.h"
 #include "server/exec/reply_behind_messages.h"
+#include "server/exec/scripts/script_memory.h"
 #include "server/exec/search/search_calls.h"
 #include "server/exec/unknown_command.h"
 #include "server/exec/watching.h"
@@ -148,8 +149,8 @@ void Dispatcher::run_at_primary(Caller& caller, const Work& work) {
       return work();
     UndoScope& undo = exec_.undo();
     const SettingValues& values = runtime_.values();
-    const UndoScope::Savepoint start =
-        undo.begin(std::max(values.script_undo_limit, values.transaction_size_limit));
+    const UndoScope::Savepoint start = undo.begin(affordable_undo_limit(
+        storage_.budget(), std::max(values.script_undo_limit, values.transaction_size_limit)));
     reporter_.hold_in(&redirectable_);
     work();
     reporter_.hold_in(nullptr);
@@ -295,7 +296,10 @@ void Dispatcher::execute_while_busy(const Planned& planned) {
   // Others look at keys, which other nodes may have.
   const bool is_possible =
       runtime_.replication() == nullptr || command == nullptr || !command::takes_keys(*command);
-  if (command == nullptr || !command->has(command::allow_busy) || !is_possible) {
+  const bool asks_why = command != nullptr && command->full_name == "info" && !session.in_multi() &&
+                        planned.arguments.size() == 2 &&
+                        equals_ignoring_case(planned.arguments[1], "conditions");
+  if (command == nullptr || !(command->has(command::allow_busy) || asks_why) || !is_possible) {
     reject(session, command, reply, exec_.scripts().busy_error());
   } else if (!command->arity_fits(planned.arguments.size())) {
     reject(session, command, reply, errors::wrong_arity(command->full_name));

@@ -310,6 +310,7 @@ void Node::tick() {
     map_watch_->declared.tick();
   }
   if (runtime_.cluster() != nullptr) {
+    exec_.scripts().answer_blocked_nodes();
     runtime_.cluster()->set_draining(runtime_.drain().is_active());
     runtime_.cluster()->set_evicts(evicts_any_key(runtime_.values().maxmemory_policy));
     runtime_.cluster()->set_keys(held_keys(modules_));

@@ -29,6 +29,7 @@ void SharedScripts::note_load(const AttachmentPtr& source) {
   if (loaded_.contains(source->name)) return;
   const int64_t time_us = next_time_us();
   loaded_[source->name] = {.time_us = time_us, .source = source};
+  if (source->bytes.size() > kBytesMax) return;
   note_change(entry_of(source->name, time_us, source->bytes));
 }
 
@@ -42,6 +43,7 @@ void SharedScripts::list(std::string_view begin, const Visit& visit) const {
   if (flushed_us_ > 0 && begin <= kFlushKey && !visit(entry_of(kFlushKey, flushed_us_, {}))) return;
   for (auto script = loaded_.lower_bound(begin); script != loaded_.end(); ++script) {
     const auto& [sha1, loaded] = *script;
+    if (loaded.source->bytes.size() > kBytesMax) continue;
     if (!visit(entry_of(sha1, loaded.time_us, loaded.source->bytes))) return;
   }
 }
@@ -54,8 +56,8 @@ void SharedScripts::apply(NodeNumber /*owner*/, const Entry& entry) {
   if (time_us <= flushed_us_ || time_us == INT64_MAX) return;
   newest_us_ = std::max(newest_us_, time_us);
   if (entry.key == kFlushKey) return apply_flush(time_us);
-  const auto script = local_.engine().load(body, true);
-  if (!script) return;
+  const auto script = local_.load(body, true);
+  if (!script) return;  // without memory for it, this node answers NOSCRIPT
   Loaded& loaded = loaded_[(*script)->source->name];
   loaded = {.time_us = std::max(loaded.time_us, time_us), .source = (*script)->source};
 }
@@ -65,7 +67,7 @@ void SharedScripts::apply_flush(int64_t time_us) {
   local_.flush();
   std::erase_if(loaded_, [time_us](const auto& each) { return each.second.time_us <= time_us; });
   for (const auto& [sha1, loaded] : loaded_) {
-    static_cast<void>(local_.engine().load(loaded.source->bytes, true));
+    static_cast<void>(local_.load(loaded.source->bytes, true));
   }
 }
 

@@ -207,7 +207,7 @@ class ExecPlan final : public Plan {
   // cached ahead of time. SCRIPT LOAD itself reports a script that does not compile.
   void preload(const std::vector<std::string_view>& bodies) {
     for (const std::string_view body : bodies) {
-      static_cast<void>(exec_.scripts().engine().load(body, true));
+      static_cast<void>(exec_.scripts().load(body, true));
     }
   }
 

@@ -385,8 +385,17 @@ constexpr SettingRow kRows[] = {
      .group = SettingGroup::commands,
      .flags = not_in_redis,
      .kind = Integer{.field = &V::busy_failover_delay_ms, .low = 0, .high = kInt64Max},
-     .help = "If a script that has written is still running this many milliseconds after "
-             "`busy-reply-threshold`, its node is failed over. 0: never."},
+     .help =
+         "In a cluster, a script is ended this many milliseconds after `busy-reply-threshold` if "
+         "it has written and keys have three replicas, or if it has not written and its caller has "
+         "disconnected. If its writes can't be undone, its node is failed over first. 0: never."},
+    {.name = "script-time-limit",
+     .group = SettingGroup::commands,
+     .flags = not_in_redis,
+     .kind = Integer{.field = &V::script_time_limit_ms, .low = 0, .high = kInt64Max},
+     .help = "Milliseconds after which a script or function is ended, and its writes are undone. "
+             "If they can't be undone, and `busy-failover-delay` won't fail the node over, the "
+             "script runs on and `/health/live` fails. 0: no limit."},
     {.name = "script-memory-limit",
      .group = SettingGroup::commands,
      .flags = not_in_redis,

@@ -74,6 +74,12 @@ Status describe_cluster(Client& server, bool has_verdict, StatusFindings& report
 
 Status gather_status(Client& server, StatusFindings& report) {
   const Result<resp::Value> info = server.query({"INFO"});
+  if (!info && info.error().message.starts_with("INFO: BUSY ")) {
+    // A node that a script blocks answers only this, and only from release 0.6.0 on.
+    const Result<resp::Value> reasons = server.query({"INFO", "conditions"});
+    if (reasons && take_verdict(*reasons, report)) return ok();
+    report.health = Health::unavailable;
+  }
   if (!info) return info.error();
   if (info_field(*info, "redis_mode") == "sentinel") {
     return Error{Errc::invalid_argument,

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
 #include "server/admin/cluster_wide/members.h"
 #include "server/admin/modules.h"
@@ -68,10 +69,18 @@ void write_merged_slowlogs(resp::ReplyWriter& reply, const SlowlogQuery& query,
   for (const auto& [entry, node_name] : entries) write_slowlog_entry(reply, *entry, node_name);
 }
 
+// Such a node can't answer, and that is when an operator wants to read the others' logs.
+std::vector<NodeNumber> nodes_held_by_scripts(Modules& node, const SlowlogQuery& query) {
+  std::vector<NodeNumber> held;
+  if (query.action == SlowlogAction::reset) return held;
+  for (const auto& running : node.runtime.cluster()->busy().scripts()) held.push_back(running.node);
+  return held;
+}
+
 void write_slowlog_answers(Modules& node, resp::ReplyWriter& reply, const SlowlogQuery& query,
                            const std::vector<std::string>& encoded) {
   std::vector<SlowlogAnswer> answers;
-  std::vector<NodeNumber> heard;
+  std::vector<NodeNumber> heard = nodes_held_by_scripts(node, query);
   for (const std::string& bytes : encoded) {
     auto answer = decode_fields<SlowlogAnswer>(bytes);
     if (!answer) continue;

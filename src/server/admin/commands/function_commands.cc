@@ -13,9 +13,9 @@
 #include "server/admin/cluster/remote_kill.h"
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
-#include "server/exec/command_memory.h"
 #include "server/exec/node_context.h"
 #include "server/exec/scripts/library_payload.h"
+#include "server/exec/scripts/script_memory.h"
 
 namespace quoris::server {
 
@@ -109,6 +109,18 @@ void change_libraries(NodeContext& context, LibrarySet next,
   context.reply().ok();
 }
 
+ScriptMemory memory_for_libraries(NodeContext& context) {
+  Modules& node = context.node();
+  const bool is_replayed = context.session().policy.is_replayed;
+  return ScriptMemory(
+      {.runtime = node.runtime,
+       .storage = node.storage,
+       .exec = node.exec,
+       .caller = &context.session(),
+       .command = context.command().full_name,
+       .priority = is_replayed ? MemoryPriority::protected_client : MemoryPriority::client});
+}
+
 }  // namespace
 
 void handle_fcall(command::DataContext& context) { context.run_script({.is_function = true}); }
@@ -131,7 +143,8 @@ void handle_function_load(NodeContext& context) {
   if (library && repeats_change(context, *library, context.argument(last))) replaces = true;
   Functions& functions = context.node().exec.functions();
   LibrarySet next = functions.libraries().all();
-  const auto added = functions.add(next, context.argument(last), replaces);
+  ScriptMemory memory = memory_for_libraries(context);
+  const auto added = functions.add(next, context.argument(last), replaces, &memory);
   if (!added) return context.reply().error(added.error());
   change_libraries(context, std::move(next),
                    [name = (*added)->name](resp::ReplyWriter& reply) { reply.bulk(name); });
@@ -187,15 +200,14 @@ void handle_function_restore(NodeContext& context) {
     return context.reply().error(errors::kBadRestorePolicy);
   }
   Modules& node = context.node();
-  CommandMemory memory({node.runtime, node.storage, node.exec, context.session(), context.command(),
-                        context.arguments(), context.reply()});
+  ScriptMemory memory = memory_for_libraries(context);
   if (!context.session().policy.is_preadmitted &&
       !has_memory_for_libraries(context.argument(2), memory)) {
     return context.reply().error(kNoMemoryForCommand);
   }
   Functions& functions = node.exec.functions();
   LibrarySet more;
-  std::string error = functions.read(context.argument(2), more);
+  std::string error = functions.read(context.argument(2), more, &memory);
   LibrarySet next;
   if (!flushes) next = functions.libraries().all();
   for (const auto& [name, library] : more) {

@@ -97,7 +97,8 @@ void handle_script_help(NodeContext& context) {
 void handle_script_kill(NodeContext& context) { kill_script(context, false); }
 
 void handle_script_load(NodeContext& context) {
-  const auto loaded = context.node().exec.scripts().engine().load(context.argument(2), true);
+  const auto loaded =
+      context.node().exec.scripts().load(context.argument(2), true, &context.session());
   if (!loaded) return context.reply().error(loaded.error());
   const AttachmentPtr source = (*loaded)->source;
   if (SharedData* const shared = context.node().shared_data) shared->scripts().note_load(source);

@@ -13,6 +13,7 @@
 #include "server/admin/map/map_changes.h"
 #include "server/admin/modules.h"
 #include "server/exec/node_context.h"
+#include "server/exec/scripts/script_memory.h"
 
 namespace quoris::server {
 
@@ -80,16 +81,22 @@ void MapFunctions::refresh() {
   heads_ = std::move(heads);
   const LibrarySet& present = node_.exec.functions().libraries().all();
   LibrarySet next;
+  ScriptMemory memory({.runtime = node_.runtime,
+                       .storage = node_.storage,
+                       .exec = node_.exec,
+                       .priority = MemoryPriority::protected_client});
   for (const std::string& text : topology::function_texts(map)) {
     const auto known = std::ranges::find_if(
         present, [&text](const auto& each) { return each.second->code == text; });
     if (known != present.end() && script::Libraries::join(next, {*known}, false).empty()) continue;
-    const auto added = node_.exec.functions().add(next, text, false);
+    const auto added = node_.exec.functions().add(next, text, false, &memory);
     if (added) continue;
+    if (added.error() == kNoMemoryForCommand) heads_ = "?";  // the next map tries again
     node_.runtime.log().write(
         LogLevel::warning,
         "cluster: cannot load a function library that another node added: {}. Its functions are "
-        "unavailable on this node; check that all nodes run the same release",
+        "unavailable on this node; check that all nodes run the same release, and have the same "
+        "memory",
         added.error());
   }
   // change() takes this node's own changes out again.

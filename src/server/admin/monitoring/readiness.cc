@@ -11,6 +11,7 @@
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
 #include "server/admin/verdict/node_conditions.h"
+#include "server/exec/scripts/script_run.h"
 
 namespace quoris::server {
 namespace {
@@ -23,6 +24,11 @@ bool is_silent_or_stopping(const member::Member& cluster, NodeNumber peer) {
 }
 
 }  // namespace
+
+std::string why_not_live(Modules& node) {
+  const ScriptRun* const script = node.exec.scripts().running();
+  return script != nullptr && script->is_stuck() ? "a script has passed script-time-limit" : "";
+}
 
 std::string why_not_ready(Modules& node) {
   const RaisedConditions found = node_conditions(node);

@@ -1,4 +1,4 @@
-// The answers to /health/ready and /health/ok-to-stop. Each is a reason, or empty for yes.
+// The answers to the health checks. Each is a reason, or empty for yes.
 #pragma once
 
 #include <string>
@@ -6,6 +6,9 @@
 namespace quoris::server {
 
 struct Modules;
+
+// Whether the node can serve again without a restart.
+[[nodiscard]] std::string why_not_live(Modules& node);
 
 // Whether load balancers should send clients to this node, and whether a rolling update may take
 // the next node away.

@@ -6,11 +6,13 @@
 #include "base/append_format.h"
 #include "base/log_line.h"
 #include "base/planted.h"
+#include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/following_report.h"
 #include "server/admin/verdict/cluster_conditions.h"
 #include "server/admin/verdict/node_conditions.h"
+#include "server/exec/scripts/script_run.h"
 
 namespace quoris::server {
 namespace {
@@ -26,6 +28,16 @@ void insert_condition(std::vector<ActiveCondition>& all, ActiveCondition added) 
   if (std::ranges::find(all, added) != all.end()) return;
   const auto place = std::ranges::upper_bound(all, display_rank(added), {}, &display_rank);
   all.insert(place, std::move(added));
+}
+
+bool are_keys_blocked_by_script(Modules& node) {
+  const ScriptRun* const script = node.exec.scripts().running();
+  if (script != nullptr && script->is_blocking()) return true;
+  member::Member* const cluster = node.runtime.cluster();
+  return cluster != nullptr && cluster->busy().is_any_busy() &&
+         std::ranges::any_of(cluster->map().partitions, [cluster](const auto& partition) {
+           return cluster->busy().activity_of(partition.primary.node) == member::Activity::blocked;
+         });
 }
 
 }  // namespace
@@ -71,13 +83,19 @@ std::string Verdict::describe() const {
 Verdict verdict_of(Modules& node) {
   Verdict verdict;
   if (QUORIS_PLANTED("verdict: it is always green")) return verdict;
-  const RaisedConditions own = node_conditions(node);
+  RaisedConditions own = node_conditions(node);
+  // Readiness needs no login, so node_conditions() must not name the caller.
+  if (own.has(Condition::script_busy)) {
+    own.raise(Condition::script_busy,
+              member::busy_script_detail(node.exec.scripts().running()->describe()));
+  }
   for (const auto& [condition, detail] : own.all()) verdict.add(condition, detail);
   node.runtime.edge().run_unmetered([&node, &verdict] {
     const member::Member* const cluster = node.runtime.cluster();
     if (cluster != nullptr && !node.runtime.is_newcomer()) add_cluster_conditions(node, verdict);
     add_follower_conditions(node, verdict);
   });
+  if (are_keys_blocked_by_script(node)) verdict.is_unavailable = true;
   return verdict;
 }
 

@@ -1,5 +1,6 @@
 #include "server/exec/scripts/functions.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/byte_arena.h"
@@ -66,9 +67,17 @@ script::Libraries& Functions::libraries() {
 
 Result<std::shared_ptr<const script::Library>, std::string> Functions::add(script::LibrarySet& set,
                                                                            std::string_view code,
-                                                                           bool replaces) {
+                                                                           bool replaces,
+                                                                           MemoryGuard* guard) {
+  // replace() dumps both the old and the new libraries, into growing strings.
+  constexpr uint64_t kCopiesOfTexts = 4;
+  uint64_t texts = 0;
+  for (const auto& [name, library] : set) texts += library->code.size();
+  texts = std::max<uint64_t>(texts, libraries().text_memory()) + code.size();
+  if (!make_room(guard, {.allocated = kCopiesOfTexts * texts}))
+    return std::string(kNoMemoryForCommand);
   LoadingHost host(runtime_);
-  return libraries().add(set, code, replaces, host, runtime_.values().script_memory_limit);
+  return libraries().add(set, code, replaces, host, runtime_.values().script_memory_limit, guard);
 }
 
 // --- on disk -------------------------------------------------------------------------------------
@@ -164,9 +173,9 @@ std::string Functions::read_texts(std::string_view payload,
   return {};
 }
 
-std::string Functions::read(std::string_view payload, script::LibrarySet& set) {
+std::string Functions::read(std::string_view payload, script::LibrarySet& set, MemoryGuard* guard) {
   return read_texts(payload, [&](std::string_view code) {
-    const auto added = add(set, code, false);
+    const auto added = add(set, code, false, guard);
     return added ? std::string() : added.error();
   });
 }

@@ -34,7 +34,7 @@ class Functions {
 
   // Puts a library into the set, or returns the error to reply with.
   [[nodiscard]] Result<std::shared_ptr<const script::Library>, std::string> add(
-      script::LibrarySet& set, std::string_view code, bool replaces);
+      script::LibrarySet& set, std::string_view code, bool replaces, MemoryGuard* guard = nullptr);
 
   // Keeps the set on disk and puts it in the place of the present one. REQUIRES: no cluster.
   [[nodiscard]] Status replace(script::LibrarySet next);
@@ -46,7 +46,8 @@ class Functions {
   [[nodiscard]] static std::string read_texts(
       std::string_view payload, const std::function<std::string(std::string_view code)>& take);
   // Puts all libraries of a payload into the set. Returns the error to reply with, or nothing.
-  [[nodiscard]] std::string read(std::string_view payload, script::LibrarySet& set);
+  [[nodiscard]] std::string read(std::string_view payload, script::LibrarySet& set,
+                                 MemoryGuard* guard = nullptr);
 
  private:
   [[nodiscard]] std::string path() const;

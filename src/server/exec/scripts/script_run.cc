@@ -1,10 +1,13 @@
 #include "server/exec/scripts/script_run.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "base/fault_point.h"
 #include "base/planted.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/member/member.h"
@@ -17,6 +20,7 @@
 #include "server/exec/flush_log.h"
 #include "server/exec/min_replicas.h"
 #include "server/exec/scripts/key_search.h"
+#include "server/exec/scripts/script_memory.h"
 #include "server/exec/search/search_commands.h"
 #include "server/exec/tracking/script_reads.h"
 #include "server/runtime/runtime.h"
@@ -42,6 +46,14 @@ constexpr uint64_t kUnreadyAfterMs = 1'000;
 // this time, or after as long again as it has run before.
 constexpr uint64_t kSpeculationNs = 20 * kNsPerMs;
 
+constexpr std::string_view kPastTimeLimit = "ERR Script killed after script-time-limit";
+constexpr std::string_view kPastFailoverDelay = "ERR Script killed after busy-failover-delay";
+constexpr std::string_view kCallerHasLeft = "ERR Script killed because its caller has disconnected";
+// The code is not OOM, because that tells a client that nothing has happened.
+constexpr std::string_view kNoMemoryAfterWrites =
+    "ERR the script needs more memory than this node has available";
+constexpr std::string_view kScriptWritesDiscarded = " (a failover has discarded its writes)";
+
 // Returns true for the subcommands of DEBUG that neither read nor change data.
 bool is_harmless_debug(std::string_view subcommand) {
   return command::is(subcommand, "SLEEP") || command::is(subcommand, "PROTOCOL") ||
@@ -51,13 +63,16 @@ bool is_harmless_debug(std::string_view subcommand) {
 }  // namespace
 
 ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& undo,
-                     Session& session, Caller& caller, Rules rules)
+                     Session& session, Caller& caller, ScriptMemory& memory, std::string_view name,
+                     Rules rules)
     : runtime_(runtime),
       storage_(storage),
       exec_(exec),
       undo_(undo),
       session_(session),
       caller_(caller),
+      memory_(memory),
+      name_(name),
       rules_(rules),
       began_ns_(exec.dispatcher().clock_ns()),
       breathed_ns_(began_ns_) {
@@ -65,7 +80,7 @@ ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& 
   if (undo.is_active()) {
     start_ = undo.savepoint();
   } else if (!rules.is_readonly && undo_limit > 0) {
-    start_ = undo.begin(undo_limit);
+    start_ = undo.begin(affordable_undo_limit(storage.budget(), undo_limit));
   }
   const store::KeyObserver* const observer = storage.store().observer();
   if (observer == nullptr || !observer->is_searching()) return;
@@ -75,8 +90,12 @@ ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& 
   }
 }
 
-void ScriptRun::kill() {
-  is_killed_ = true;
+void ScriptRun::kill(std::string_view error) {
+  if (!std::exchange(is_killed_, true)) {
+    kill_error_ = error;
+    runtime_.log().write(LogLevel::warning, "stopping {}: {}", describe(),
+                         error.substr(error.find(' ') + 1));
+  }
   if (exec_.sequenced() != nullptr) exec_.sequenced()->was_killed = true;
 }
 
@@ -114,6 +133,7 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   if (exec_.sequenced() == nullptr && has_keys_elsewhere(*command, arguments)) {
     return refuse(command, std::string(errors::kKeyElsewhereInScript));
   }
+  if (command->may_change_data() && !memory_.admit(*command, arguments)) return kNoMemoryForCommand;
   has_written_ = has_written_ || command->has(command::write);
   if (command->spec->handler == nullptr && command->has(command::admin)) {
     if (exec_.sequenced() == nullptr) {
@@ -129,15 +149,22 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   if (is_flush(*command)) {
     log_flush(runtime_, exec_.dispatcher().reporter(), caller_, *command, "called in a script");
   }
+  if (!execute(*command, arguments, reply)) return kNoMemoryForCommand;
+  return {};
+}
+
+inline bool ScriptRun::execute(const command::Command& command, Arguments arguments,
+                               resp::ReplyWriter& reply) {
   session_.protocol = reply.protocol();
+  const uint64_t refusals = exec_.transaction_memory().refusals;
   exec_.dispatcher().read_clock();  // the script's own time is not the command's
-  exec_.dispatcher().call(session_, *command, arguments, {}, reply);
-  if (caller_.script_reads != nullptr && command->has(command::readonly)) [[unlikely]]
-    report_read(*command, arguments);
+  exec_.dispatcher().call(session_, command, arguments, {}, reply);
+  if (caller_.script_reads != nullptr && command.has(command::readonly)) [[unlikely]]
+    report_read(command, arguments);
   if (search_ != nullptr) [[unlikely]]
     search_keys(arguments, reply);
   undo_.enforce_limit();
-  return {};
+  return reply.errors() == 0 || exec_.transaction_memory().refusals == refusals;
 }
 
 void ScriptRun::search_keys(Arguments arguments, resp::ReplyWriter& reply) {
@@ -178,9 +205,27 @@ void ScriptRun::report_read(const command::Command& command, Arguments arguments
 std::string_view ScriptRun::on_failure(bool is_out_of_memory) {
   // As in Redis, any other error keeps what the script has done, and so does a plain SCRIPT KILL.
   if (!is_out_of_memory && !(is_killed_ && has_written_)) return {};
+  if (is_deposed_) return kScriptWritesDiscarded;
   if (!undo_.is_active()) return has_written_ ? errors::kScriptWritesKept : "";
   undo_.roll_back(start_);
   return has_written_ ? errors::kScriptWritesUndone : "";
+}
+
+std::string_view ScriptRun::memory_error() const {
+  return has_written_ && !undo_.is_active() ? kNoMemoryAfterWrites : kNoMemoryForCommand;
+}
+
+std::string ScriptRun::describe() const {
+  constexpr size_t kShownMax = 64;
+  std::string text =
+      fmt::format("{} {} of client addr={}", status().is_function ? "function" : "script",
+                  name_.substr(0, kShownMax), caller_.address());
+  const auto add = [&text](std::string_view field, std::string_view value) {
+    if (!value.empty()) text.append(field).append(quote_for_display(value.substr(0, kShownMax)));
+  };
+  add(" name=", caller_.name());
+  add(" user=", storage_.owner().user_name(caller_));
+  return text;
 }
 
 member::LongScript ScriptRun::status() const {
@@ -299,22 +344,29 @@ bool ScriptRun::pause() {
 
 void ScriptRun::look_around(uint64_t now_ns) {
   if (rules_.is_alone) return;
-  const auto threshold_ms = static_cast<uint64_t>(runtime_.values().busy_reply_threshold_ms);
+  const SettingValues& values = runtime_.values();
   const uint64_t ran_ms = (now_ns - began_ns_) / kNsPerMs;
-  const bool is_overdue = threshold_ms != 0 && ran_ms >= threshold_ms;
-  if (runtime_.cluster() != nullptr) {
-    tell_cluster(is_overdue ? std::optional(ran_ms - threshold_ms) : std::nullopt);
+  const auto has_passed = [ran_ms](int64_t limit_ms, int64_t after_ms) {
+    return limit_ms != 0 &&
+           ran_ms >= static_cast<uint64_t>(limit_ms) + static_cast<uint64_t>(after_ms);
+  };
+  const bool is_overdue = has_passed(values.busy_reply_threshold_ms, 0);
+  const bool is_past_delay =
+      is_overdue && has_passed(values.busy_failover_delay_ms, values.busy_reply_threshold_ms);
+  const bool is_past_limit = has_passed(values.script_time_limit_ms, 0);
+  if (is_overdue && !std::exchange(is_blocking_, true)) {
+    runtime_.log().write(LogLevel::warning,
+                         "a script has been running for {} ms ({}): other clients get -BUSY. "
+                         "SCRIPT KILL stops it if "
+                         "it has written nothing, and SCRIPT KILL FORCE also undoes its writes",
+                         ran_ms, describe());
   }
+  if (runtime_.cluster() != nullptr) tell_cluster(is_past_delay);
   runtime_.breather().breathe();
   is_long_ = is_overdue || ran_ms >= kUnreadyAfterMs;
-  if ((!is_overdue && ran_ms < kMonitoringAfterMs) || now_ns < next_look_ns_) return;
-  if (is_overdue && !std::exchange(has_warned_, true)) {
-    runtime_.log().write(
-        LogLevel::warning,
-        "a script has been running for {} ms: other clients get -BUSY. SCRIPT KILL stops it if it "
-        "has written nothing, and SCRIPT KILL FORCE also undoes its writes",
-        ran_ms);
-  }
+  if ((!is_overdue && !is_past_limit && ran_ms < kMonitoringAfterMs) || now_ns < next_look_ns_)
+    return;
+  enforce_time_limits(is_past_delay, is_past_limit);
   if (is_overdue) {
     exec_.command_batches().serve_while_busy();
   } else {
@@ -323,28 +375,57 @@ void ScriptRun::look_around(uint64_t now_ns) {
   // Looking at many clients takes its time, too: the script gets nine tenths.
   const uint64_t took_ns = runtime_.env().clock.monotonic_ns() - now_ns;
   next_look_ns_ = now_ns + took_ns + std::max(kLookNs, 9 * took_ns);
-  if (is_killed_) runtime_.log().write(LogLevel::notice, "the script was stopped by SCRIPT KILL");
 }
 
-void ScriptRun::tell_cluster(std::optional<uint64_t> overdue_ms) {
+void ScriptRun::tell_cluster(bool is_past_delay) {
   member::BusyNodes& busy = runtime_.cluster()->busy();
   has_told_cluster_ = true;
   member::LongScript script = status();
-  script.is_past_threshold = overdue_ms.has_value();
+  script.is_past_threshold = is_blocking_;
   busy.note_script(script);
-  if (busy.take_kill()) {
-    kill();
-    next_look_ns_ = 1;  // look_around() logs it now
+  if (busy.take_kill()) kill();
+  if (!is_blocking_ || !busy.blocking_scripts().is_notice_due()) return;
+  busy.blocking_scripts().announce(describe(),
+                                   is_past_delay && !has_written_ ? caller_.address() : "");
+  exec_.scripts().answer_blocked_nodes();
+}
+
+void ScriptRun::enforce_time_limits(bool is_past_delay, bool is_past_limit) {
+  // The source of a replayed script has finished it, so ending it would make the data differ.
+  const bool may_end = !caller_.policy.is_replayed;
+  const bool ends_cleanly = may_end && (!has_written_ || undo_.is_active());
+  if (is_past_limit && ends_cleanly) return kill(kPastTimeLimit);
+  member::Member* const cluster = runtime_.cluster();
+  const bool can_fail_over = cluster != nullptr && cluster->busy().can_fail_over() &&
+                             runtime_.values().busy_reply_threshold_ms != 0 &&
+                             runtime_.values().busy_failover_delay_ms != 0;
+  if (is_past_limit && may_end && !can_fail_over && !std::exchange(is_stuck_, true)) {
+    runtime_.log().write(LogLevel::warning,
+                         "{} has passed script-time-limit, but can't be undone: /health/live fails "
+                         "until it ends. SHUTDOWN NOSAVE discards its writes",
+                         describe());
   }
-  // A script that has not written can be killed, which costs no failover.
-  const auto delay_ms = static_cast<uint64_t>(runtime_.values().busy_failover_delay_ms);
-  if (!has_written_ || is_killed_ || delay_ms == 0 || overdue_ms.value_or(0) < delay_ms) return;
-  if (!busy.fail_over()) return;
-  runtime_.log().write(
-      LogLevel::warning,
-      "a script that has modified data is still blocking this node after busy-failover-delay: "
-      "failing this node's partitions over to other nodes. SCRIPT KILL FORCE stops the script, and "
-      "SHUTDOWN NOSAVE stops the server. Both discard the script's writes");
+  if (!is_past_delay || cluster == nullptr || is_killed_) return;
+  if (!has_written_) {
+    if (may_end && is_abandoned()) kill(kCallerHasLeft);
+    return;
+  }
+  if (!can_fail_over) return;
+  if (ends_cleanly) return kill(kPastFailoverDelay);
+  if (cluster->busy().fail_over()) {
+    runtime_.log().write(
+        LogLevel::warning,
+        "{} can't be undone, and is still blocking this node after busy-failover-delay: failing "
+        "this node's partitions over to other nodes, which discards the script's writes",
+        describe());
+  }
+  is_deposed_ = may_end && cluster->busy().blocking_scripts().has_failed_over();
+  if (is_deposed_) kill(kPastFailoverDelay);
+}
+
+bool ScriptRun::is_abandoned() {
+  return runtime_.cluster()->busy().blocking_scripts().is_caller_absent_elsewhere() &&
+         !exec_.scripts().has_client(caller_.address());
 }
 
 }  // namespace quoris::server

@@ -18,6 +18,7 @@ namespace quoris::server {
 class Caller;
 class Exec;
 class Runtime;
+class ScriptMemory;
 class Session;
 class Storage;
 struct KeySearch;
@@ -34,18 +35,27 @@ class ScriptRun final : public script::Host {
   // `session`: for whom its commands run. `caller`: who runs the script, and whose rights hold.
   // Begins `undo` if the script may write, unless it is active. The caller commits it afterwards.
   ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& undo, Session& session,
-            Caller& caller, Rules rules);
+            Caller& caller, ScriptMemory& memory, std::string_view name, Rules rules);
   ~ScriptRun() override;
   ScriptRun(const ScriptRun&) = delete;
   ScriptRun& operator=(const ScriptRun&) = delete;
 
   // Ends the script and undoes its writes. REQUIRES: it has not written, or can be undone.
-  void kill();
+  void kill(std::string_view error = script::kKilledError);
 
   [[nodiscard]] member::LongScript status() const;
 
   // Returns true once the script has run for so long that the node is not ready.
   [[nodiscard]] bool is_long() const { return is_long_; }
+
+  // Returns true once other clients get -BUSY.
+  [[nodiscard]] bool is_blocking() const { return is_blocking_; }
+
+  // Returns true if the script has passed script-time-limit, and only a restart can end it.
+  [[nodiscard]] bool is_stuck() const { return is_stuck_; }
+
+  // Names the script and its caller, for operators.
+  [[nodiscard]] std::string describe() const;
 
   // Called every so often while the script stands still under a debugger. False: it is to end.
   [[nodiscard]] bool pause();
@@ -55,14 +65,23 @@ class ScriptRun final : public script::Host {
   void log(LogLevel level, std::string_view text) override;
   [[nodiscard]] double cpu_seconds() override;
   [[nodiscard]] int interrupt() override;
+
+  [[nodiscard]] std::string_view kill_error() const override { return kill_error_; }
+
+  [[nodiscard]] std::string_view memory_error() const override;
   [[nodiscard]] std::string_view on_failure(bool is_out_of_memory) override;
 
  private:
   // Lets other nodes run, and other clients once the script counts as busy.
   void look_around(uint64_t now_ns);
-  // Tells the other nodes about the script, and takes their SCRIPT KILL. `overdue_ms`: how long the
-  // script has run past busy-reply-threshold, if it has.
-  void tell_cluster(std::optional<uint64_t> overdue_ms);
+  // Tells the other nodes about the script, and takes their SCRIPT KILL.
+  void tell_cluster(bool is_past_delay);
+  // Ends the script or fails the node over, if that is due. docs/internals/load.md, "Busy nodes".
+  void enforce_time_limits(bool is_past_delay, bool is_past_limit);
+  [[nodiscard]] bool is_abandoned();
+  // Runs a command that has passed the gates. Returns false if it was refused memory.
+  [[nodiscard]] bool execute(const command::Command& command, Arguments arguments,
+                             resp::ReplyWriter& reply);
   // Why the command may not run as the node is; empty: it may.
   [[nodiscard]] std::string state_against(const command::Command& command,
                                           Arguments arguments) const;
@@ -84,6 +103,9 @@ class ScriptRun final : public script::Host {
   UndoScope::Savepoint start_;
   Session& session_;
   Caller& caller_;
+  ScriptMemory& memory_;
+  std::string_view name_;  // the SHA-1, or the function's name
+  std::string_view kill_error_ = script::kKilledError;
   Rules rules_;
   std::unique_ptr<KeySearch> search_;  // null unless the script keeps meeting unknown keys
   uint64_t began_ns_;
@@ -93,7 +115,9 @@ class ScriptRun final : public script::Host {
   uint64_t speculates_until_ns_ = 0;
   bool is_killed_ = false;
   bool is_long_ = false;
-  bool has_warned_ = false;
+  bool is_blocking_ = false;
+  bool is_stuck_ = false;
+  bool is_deposed_ = false;
   bool has_told_cluster_ = false;
   bool has_reported_read_ = false;
   bool has_written_ = false;  // what was begun is not stopped by memory or disk

@@ -6,14 +6,16 @@
 
 #include "base/stream.h"
 #include "base/text.h"
+#include "cluster/member/busy_nodes.h"
+#include "cluster/member/member.h"
 #include "command/errors.h"
 #include "script/shebang.h"
 #include "server/connection/connections.h"
 #include "server/connection/session.h"
-#include "server/exec/command_memory.h"
 #include "server/exec/demotion_fence.h"
 #include "server/exec/exec.h"
 #include "server/exec/min_replicas.h"
+#include "server/exec/scripts/script_memory.h"
 #include "server/exec/scripts/script_run.h"
 #include "server/exec/undo_scope.h"
 #include "server/runtime/runtime.h"
@@ -79,6 +81,20 @@ uint32_t declared_flags(std::string_view body) {
   return shebang ? shebang->flags : 0;
 }
 
+std::string_view command_name_of(const command::ScriptCall& call) {
+  using namespace std::string_view_literals;
+  if (call.is_function) return call.is_readonly ? "fcall_ro"sv : "fcall"sv;
+  if (call.by_sha1) return call.is_readonly ? "evalsha_ro"sv : "evalsha"sv;
+  return call.is_readonly ? "eval_ro"sv : "eval"sv;
+}
+
+// Lua copies the arguments outside a protected call, where no allocation may fail.
+bool has_memory_for_arguments(MemoryGuard* guard, std::span<const std::string_view> arguments) {
+  constexpr uint64_t kBytesPerString = 64;
+  const uint64_t bytes = total_length(arguments) + kBytesPerString * arguments.size();
+  return bytes < MemoryBudget::kSmallHolderBytes || make_room(guard, {.allocated = bytes});
+}
+
 }  // namespace
 
 const Attachment* find_attached_script(std::span<const AttachmentPtr> scripts,
@@ -110,7 +126,27 @@ void Scripts::flush() {
   was_flushed_ = true;
 }
 
-const script::Script* Scripts::find(command::DataContext& context,
+Result<const script::Script*, std::string> Scripts::load(std::string_view body, bool stays,
+                                                         const Caller* caller) {
+  if (const script::Script* const cached = stays ? nullptr : engine().find_by_body(body))
+    return cached;
+  ScriptMemory memory({.runtime = runtime_,
+                       .storage = storage_,
+                       .exec = exec_,
+                       .caller = caller,
+                       .command = stays ? "script|load" : "eval"});
+  script::LoadLimits limits;
+  if (caller == nullptr || !caller->policy.is_replayed) {
+    limits = {.guard = &memory, .cache_bytes_max = script_cache_limit(storage_)};
+  }
+  auto loaded = engine().load(body, stays, limits);
+  runtime_.stats().evicted_scripts += engine().take_evicted();
+  if (!loaded && loaded.error() == script::kScriptCacheFull)
+    memory.refuse("the script cache is full");
+  return loaded;
+}
+
+const script::Script* Scripts::find(const Caller& caller, command::DataContext& context,
                                     const command::ScriptCall& call) {
   std::string_view body = context.argument(1);
   if (call.by_sha1) {
@@ -122,8 +158,7 @@ const script::Script* Scripts::find(command::DataContext& context,
     }
     body = attached->bytes;
   }
-  const auto loaded = engine().load(body, false);
-  runtime_.stats().evicted_scripts += engine().take_evicted();
+  const auto loaded = load(body, false, &caller);
   if (loaded) return *loaded;
   context.reply().error(loaded.error());
   return nullptr;
@@ -146,10 +181,21 @@ std::string Scripts::refusal(uint32_t flags, bool is_readonly, DbIndex db) {
 }
 
 template <class Run>
-void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t flags, size_t keys,
-                       bool is_readonly, const Run& run) {
-  const std::string refused = refusal(flags, is_readonly, caller.db);
+void Scripts::run_with(Caller& caller, command::DataContext& context, std::string_view name,
+                       uint32_t flags, size_t keys, const command::ScriptCall& call,
+                       const Run& run) {
+  const std::string refused = refusal(flags, call.is_readonly, caller.db);
   if (!refused.empty()) return context.reply().error(refused);
+  ScriptMemory memory({.runtime = runtime_,
+                       .storage = storage_,
+                       .exec = exec_,
+                       .caller = &caller,
+                       .command = command_name_of(call),
+                       .command_memory = context.memory()});
+  MemoryGuard* const guard = caller.policy.is_replayed ? nullptr : &memory;
+  const auto arguments = context.arguments().subspan(kKeysAt);
+  if (!has_memory_for_arguments(guard, arguments))
+    return context.reply().error(kNoMemoryForCommand);
 
   if (!session_) {
     session_ =
@@ -166,18 +212,18 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
   // An outer scope is that of a request that may be redirected, or of the sequencer's run.
   const bool has_outer_scope = exec_.undo().is_active();
   caller.may_redirect = caller.may_redirect && has_outer_scope;
-  ScriptRun host(runtime_, storage_, exec_, exec_.undo(), *session_, caller,
-                 {.is_readonly = is_readonly || (flags & script::no_writes) != 0,
+  ScriptRun host(runtime_, storage_, exec_, exec_.undo(), *session_, caller, memory, name,
+                 {.is_readonly = call.is_readonly || (flags & script::no_writes) != 0,
                   .may_pass_memory_limit = (flags & script::allow_oom) != 0,
                   .is_read_only_replica =
                       runtime_.refuses_writes_of(caller) || is_behind_demotion(runtime_, caller),
                   .is_alone = debugging_.is_in_copy()});
-  const auto arguments = context.arguments().subspan(kKeysAt);
   running_ = &host;
   running_keys_ = arguments.first(keys);
   run({.keys = running_keys_,
        .arguments = arguments.subspan(keys),
-       .memory_max = script_memory_max(runtime_, storage_),
+       .memory_max = runtime_.values().script_memory_limit,
+       .guard = guard,
        .debugger = debugging_.debugger()},
       host);
   running_ = nullptr;
@@ -228,9 +274,9 @@ void Scripts::run_script(Caller& caller, command::DataContext& context,
       find_attached_script(attached_, context.argument(1)) == nullptr) {
     return context.reply().error(errors::kNoScript);
   }
-  const script::Script* const script = find(context, call);
+  const script::Script* const script = find(caller, context, call);
   if (script == nullptr) return;
-  run_with(caller, context, script->flags, *keys, call.is_readonly,
+  run_with(caller, context, script->sha1, script->flags, *keys, call,
            [&](const script::Engine::Call& given, script::Host& host) {
              engine().run(*script, given, host, context.reply());
            });
@@ -247,7 +293,7 @@ void Scripts::run_function(Caller& caller, command::DataContext& context,
   running_function_ = Running{.name = function->name,
                               .arguments = context.arguments(),
                               .began_ns = exec_.dispatcher().clock_ns()};
-  run_with(caller, context, function->flags, *keys, call.is_readonly,
+  run_with(caller, context, function->name, function->flags, *keys, call,
            [&](const script::Engine::Call& given, script::Host& host) {
              libraries->run(*function, given, host, context.reply());
            });
@@ -274,6 +320,18 @@ std::string_view Scripts::busy_error() const {
 }
 
 bool Scripts::runs_long() const { return running_ != nullptr && running_->is_long(); }
+
+bool Scripts::has_client(std::string_view address) {
+  return std::ranges::any_of(connections_.clients().all(), [&](Session* session) {
+    return session->address() == address && !session->drops_output() &&
+           !runtime_.edge().has_hung_up(session->stream());
+  });
+}
+
+void Scripts::answer_blocked_nodes() {
+  runtime_.cluster()->busy().blocking_scripts().answer(
+      [this](std::string_view address) { return has_client(address); });
+}
 
 bool Scripts::pause() { return running_ == nullptr || running_->pause(); }
 
@@ -306,8 +364,7 @@ void Scripts::attach(const command::Command& command, std::span<const std::strin
   if (command.spec->name.starts_with("FCALL")) return;  // every node has all functions
   if (!command.spec->name.starts_with("EVALSHA")) {
     // The client will name it by its SHA-1 next, perhaps with keys of another node.
-    static_cast<void>(engine().load(arguments[1], false));
-    runtime_.stats().evicted_scripts += engine().take_evicted();
+    static_cast<void>(load(arguments[1], false));
     return;
   }
   const script::Script* const script = engine().find(arguments[1]);

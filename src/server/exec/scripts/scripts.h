@@ -51,6 +51,10 @@ class Scripts {
 
   [[nodiscard]] script::Engine& engine();
 
+  // Engine::load() within the memory budget. A refusal is reported if there is a `caller`.
+  [[nodiscard]] Result<const script::Script*, std::string> load(std::string_view body, bool stays,
+                                                                const Caller* caller = nullptr);
+
   // SCRIPT FLUSH.
   void flush();
 
@@ -65,6 +69,15 @@ class Scripts {
 
   // Returns true if a script has run for so long that the node is not ready.
   [[nodiscard]] bool runs_long() const;
+
+  // Null if no script runs.
+  [[nodiscard]] const ScriptRun* running() const { return running_; }
+
+  // Returns true if a client with this address is connected here, and has not ended its input.
+  [[nodiscard]] bool has_client(std::string_view address);
+
+  // Tells the nodes that scripts block whether their callers are still connected here.
+  void answer_blocked_nodes();
 
   // That the running script was given. REQUIRES: is_running().
   [[nodiscard]] std::span<const std::string_view> running_keys() const { return running_keys_; }
@@ -131,16 +144,17 @@ class Scripts {
   [[nodiscard]] uint32_t flags_with_script(const command::CommandSpec& spec,
                                            std::string_view named) const;
   // Null: an error was written.
-  [[nodiscard]] const script::Script* find(command::DataContext& context,
+  [[nodiscard]] const script::Script* find(const Caller& caller, command::DataContext& context,
                                            const command::ScriptCall& call);
   // Why a script with these flags may not run; empty: it may.
   [[nodiscard]] std::string refusal(uint32_t flags, bool is_readonly, DbIndex db);
   void run_script(Caller& caller, command::DataContext& context, const command::ScriptCall& call);
   void run_function(Caller& caller, command::DataContext& context, const command::ScriptCall& call);
+  // `name` is the SHA-1 or the function's name.
   // Calls `run(call, host)` with all that a script with these flags needs.
   template <class Run>
-  void run_with(Caller& caller, command::DataContext& context, uint32_t flags, size_t keys,
-                bool is_readonly, const Run& run);
+  void run_with(Caller& caller, command::DataContext& context, std::string_view name,
+                uint32_t flags, size_t keys, const command::ScriptCall& call, const Run& run);
 
   Runtime& runtime_;
   Storage& storage_;

@@ -1,0 +1,104 @@
+#include "server/exec/scripts/script_memory.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "base/units.h"
+#include "command/table.h"
+#include "server/exec/exec.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+namespace {
+
+constexpr uint64_t kUncheckedScriptWrites = 64 << 10;
+
+uint64_t data_without_scripts(Storage& storage) {
+  return storage.data_memory() - storage.owner().script_memory();
+}
+
+}  // namespace
+
+uint64_t script_cache_limit(Storage& storage) {
+  const uint64_t limit = storage.budget().data_limit();
+  return std::max({net_growth(limit, data_without_scripts(storage)) / 2, limit / 16, 4 * kMiB});
+}
+
+uint64_t affordable_undo_limit(const MemoryBudget& budget, uint64_t limit) {
+  return std::min(limit, std::max(budget.available() / 2, kMiB));  // it moves when it grows
+}
+
+bool ScriptMemory::make_room(const MemoryNeed& need) {
+  const uint64_t held = parts_.storage.owner().script_memory();
+  const uint64_t bytes = need.allocated + need.replied;
+  if (parts_.storage.budget().take(bytes, {.priority = parts_.priority, .held = held})) {
+    return quoris::make_room(parts_.command_memory, {.replied = need.replied});
+  }
+  refuse(fmt::format("scripts take {} bytes, and need {} more", held, bytes));
+  return false;
+}
+
+bool ScriptMemory::has_room(uint64_t bytes) const {
+  return bytes <= parts_.storage.budget().available();
+}
+
+void ScriptMemory::refuse(std::string_view reason) {
+  if (parts_.caller == nullptr) return;
+  ++parts_.exec.transaction_memory().refusals;
+  parts_.storage.memory_incidents().report(MemoryAction::refused, *parts_.caller, parts_.command,
+                                           reason);
+}
+
+bool ScriptMemory::admit(const command::Command& command,
+                         std::span<const std::string_view> arguments) {
+  constexpr uint64_t kBytesPerArgument = 128;  // each may become a mutation and an undo record
+  const uint64_t bytes = total_length(arguments);
+  unchecked_bytes_ += bytes + kBytesPerArgument * arguments.size();
+  if (!command.has(command::write)) published_bytes_ += bytes;
+  // Scripts may pass the data limit, so beyond it even the smallest ones are checked.
+  const bool grows = command.has(command::denyoom);
+  const bool is_due = unchecked_bytes_ > kUncheckedScriptWrites ||
+                      (grows && parts_.exec.dispatcher().is_out_of_memory());
+  if (!is_due || parts_.command_memory == nullptr) [[likely]]
+    return true;
+  unchecked_bytes_ = 0;
+  return (!grows || has_room_for_data(bytes)) && has_room_for_copies(command, bytes);
+}
+
+// As in Redis, `maxmemory` doesn't stop a script that has written or has the flag allow-oom.
+bool ScriptMemory::has_room_for_data(uint64_t bytes) {
+  const uint64_t limit = parts_.storage.budget().data_limit_with_margin();
+  if (parts_.runtime.values().maxmemory != 0 ||
+      data_without_scripts(parts_.storage) + bytes <= limit) {
+    return true;
+  }
+  refuse(fmt::format("its script would take the data beyond {} bytes", limit));
+  return false;
+}
+
+bool ScriptMemory::has_room_for_copies(const command::Command& command, uint64_t bytes) {
+  Storage& storage = parts_.storage;
+  const uint64_t heap = storage.used_memory();
+  if (first_heap_bytes_ == 0) first_heap_bytes_ = heap;
+  const bool is_write = command.has(command::write);
+  // A write that adds data leaves room for the deletes that must follow.
+  const uint64_t next = bytes + (command.has(command::denyoom) ? kMiB : kUncheckedScriptWrites);
+  const uint64_t growth = net_growth(heap, first_heap_bytes_);
+  // The batch and the undo log move when they grow, which is over before the batch is copied.
+  // Deleted values count as part of the log, but they neither move nor add to the heap.
+  const uint64_t moved =
+      std::max<uint64_t>(storage.outbox().open_batch().size_bytes(),
+                         std::min<uint64_t>(parts_.exec.undo().memory(), growth));
+  // Messages without subscribers may be dropped at once, which the heap shows.
+  const uint64_t messages =
+      parts_.runtime.replication() == nullptr ? 0 : 2 * std::min(published_bytes_, growth + bytes);
+  MemoryGuard& memory = *parts_.command_memory;
+  return memory.make_room({.allocated = next + moved}) &&
+         memory.make_room({.allocated = next + messages,
+                           .logged = kUncheckedScriptWrites + (is_write ? bytes : 0)});
+}
+
+}  // namespace quoris::server
