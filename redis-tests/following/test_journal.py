@@ -81,18 +81,15 @@ class FullMemory(JournalTest):
         self.attach(node).close()
         self.assertEqual(call(node, "BITOP", "NOT", "bits", "bits"), 14 * MB + 1)
 
-    def test_a_full_cache_makes_room_for_a_large_write(self):
-        node, = self.site("--memory-limit", "160mb", "--maxmemory", "120mb",
+    def test_a_full_cache_evicts_nothing_for_the_text_of_a_large_write(self):
+        node, = self.site("--memory-limit", "160mb", "--maxmemory", "100mb",
                           "--maxmemory-policy", "allkeys-lru")
-        follower = self.attach(node)
-        write = ("SET", "large", bytes(6 * MB))
-        script = ("EVAL", "return redis.call('SET', KEYS[1], ARGV[1])", 1, *write[1:])
-        for turn, commands in enumerate(([write], [["MULTI"], write, ["EXEC"]], [script])):
-            with node.client() as client:
-                client.pipeline([("SETRANGE", f"{turn}:{n}", 100_000, "x") for n in range(1200)])
-                client.pipeline(commands)
-            while follower.command()[:2] != [b"SET", b"large"]:
-                pass
+        self.attach(node).close()
+        with node.client() as client:
+            client.pipeline([("SETRANGE", n, 100_000, "x") for n in range(1000)])
+            keys = client.call("DBSIZE")
+            client.call("SET", "large", bytes(10 * MB))
+            self.assertGreater(client.call("DBSIZE"), keys * 0.78)
 
 
 class NewHistories(JournalTest):

@@ -7,7 +7,6 @@
 #include "base/units.h"
 #include "cluster/member/member.h"
 #include "server/connection/session.h"
-#include "server/connection/transaction.h"
 #include "server/exec/exec.h"
 #include "server/exec/rights/rights.h"
 
@@ -39,12 +38,6 @@ uint64_t peak_of_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
          (is_in_backlog ? 2 * bytes : 0);
 }
 
-uint64_t written_bytes(const command::Command& command,
-                       std::span<const std::string_view> arguments) {
-  if (command.spec->handler == nullptr || !command.may_change_data()) return 0;
-  return total_length(arguments);
-}
-
 }  // namespace
 
 std::set<std::string_view> keys_named_by(const command::Command& command,
@@ -71,7 +64,9 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   store::Outbox& outbox = storage.outbox();
   // An effect is rendered before its mutation is in the batch, so the complete batch asks again.
   const uint64_t batch = std::max<uint64_t>(outbox.open_bytes(), bytes);
-  return peak_of_text(runtime, storage, bytes) + batch <=
+  // The standby of a full cache has as little room, and needs more copies. It would wait for ever.
+  const uint64_t margin = storage.memory_limit().eviction_rule() ? bytes * 2 : 0;
+  return peak_of_text(runtime, storage, bytes) + batch + margin <=
          storage.budget().available() + outbox.open_text().bytes();
 }
 
@@ -87,19 +82,8 @@ bool CommandMemory::make_room(const MemoryNeed& need) {
 }
 
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
-  const auto fits = [this](const MemoryNeed& one) {
-    return has_room(peak_of(one)) ||
-           evict_for(one, keys_named_by(parts_.command, parts_.arguments), Purpose::command);
-  };
-  if (const store::CommandText* const text = parts_.storage.outbox().text();
-      text != nullptr && need.logged > 0) {
-    // A text without room is dropped, so followers never cause a refusal.
-    MemoryNeed with_text = need;
-    with_text.allocated +=
-        peak_of_text(parts_.runtime, parts_.storage, text->bytes() + need.logged);
-    static_cast<void>(fits(with_text));
-  }
-  if (!fits(need) && !parts_.storage.budget().take(peak_of(need))) return false;
+  if (!has_room(peak_of(need)) && !evict_for(need) && !parts_.storage.budget().take(peak_of(need)))
+    return false;
   parts_.storage.budget().release_free_pages_for(need.allocated);
   return true;
 }
@@ -136,44 +120,6 @@ uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
   return bytes + (need.replied > 0 ? peak_of_reply(need.replied) : 0);
 }
 
-// --- the journal ---------------------------------------------------------------------------------
-
-// Handlers don't ask for the memory of their own arguments, and no key can go during rendering.
-void CommandMemory::make_room_for_text() {
-  const uint64_t bytes = written_bytes(parts_.command, parts_.arguments);
-  if (bytes <= kOrdinaryCommandBytes || parts_.caller.in_exec()) return;
-  const std::set<std::string_view> named = keys_named_by(parts_.command, parts_.arguments);
-  const bool is_string = parts_.command.spec->group == command::CommandGroup::string;
-  evict_for_text(bytes, is_string && named.size() == 1, named);
-}
-
-void CommandMemory::make_room_for_text(const Transaction& transaction) {
-  uint64_t bytes = 0;
-  transaction.for_each([&](const command::Command& command, auto arguments) {
-    bytes += written_bytes(command, arguments);
-  });
-  if (bytes <= kOrdinaryCommandBytes) return;
-  std::set<std::string_view> named;
-  transaction.for_each([&](const command::Command& command, auto arguments) {
-    named.merge(keys_named_by(command, arguments));
-  });
-  evict_for_text(bytes, false, named);
-}
-
-// Beside its text, a value is in the store and in the encoded batch. The outbox has a third copy,
-// unless the value `is_borrowed` from the request.
-void CommandMemory::evict_for_text(uint64_t bytes, bool is_borrowed,
-                                   const std::set<std::string_view>& named) {
-  const uint64_t peak =
-      bytes * (is_borrowed ? 2 : 3) + peak_of_text(parts_.runtime, parts_.storage, bytes);
-  // The smaller margin covers the allocator's size classes. The larger one also covers buffers that
-  // grow by doubling, and the further copies in a standby cluster.
-  for (const uint64_t margin : {bytes * (is_borrowed ? 3 : 4) / 2, bytes / 2}) {
-    if (evict_for({.allocated = peak + margin}, named, Purpose::text)) break;
-  }
-  parts_.storage.budget().release_free_pages_for(peak);
-}
-
 // --- replies -------------------------------------------------------------------------------------
 
 // A reply leaves room for one copy of what it holds so far. A reply to another node is copied more
@@ -208,21 +154,16 @@ void CommandMemory::replace_reply() {
 
 // --- eviction ------------------------------------------------------------------------------------
 
-bool CommandMemory::may_evict_now() const {
+// A key must not vanish in the middle of a transaction or script, or while SORT reads patterns.
+bool CommandMemory::may_evict(const MemoryNeed& need) const {
   // A client with NOLOOP would get no invalidations for the evictions of its own command.
   Session* const session = parts_.caller.session();
   if (session != nullptr && session->tracking() != nullptr && session->tracking()->is_no_loop) {
     return false;
   }
-  return parts_.runtime.values().maxmemory != 0 && !parts_.exec.undo().is_active() &&
-         parts_.runtime.gate().allows(GateAction::evict);
-}
-
-// A key must not vanish in the middle of a transaction or script, or while SORT reads patterns.
-bool CommandMemory::may_evict(const MemoryNeed& need) const {
-  return may_evict_now() && parts_.command.has(command::denyoom) &&
-         parts_.command.spec->handler != nullptr && !parts_.caller.in_exec() &&
-         (need.kept > 0 || !reads_unnamed_keys(parts_.command));
+  return !parts_.exec.undo().is_active() && parts_.runtime.gate().allows(GateAction::evict) &&
+         parts_.command.has(command::denyoom) && parts_.command.spec->handler != nullptr &&
+         !parts_.caller.in_exec() && (need.kept > 0 || !reads_unnamed_keys(parts_.command));
 }
 
 // Returns an upper bound, because the memory of keys with a TTL is not counted separately.
@@ -242,23 +183,16 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
   return bytes;
 }
 
-// Returns true if evicting from `db` also makes room at all replicas of the command's partition.
-bool CommandMemory::frees_replicas(DbIndex db, bool spans_partitions) const {
+// Only the deletes in the command's own partition are sure to reach its replicas first.
+bool CommandMemory::frees_replicas(DbIndex db) const {
   Runtime& runtime = parts_.runtime;
   if (runtime.replication() == nullptr) return true;
-  if (!parts_.storage.owns(db)) return false;
-  const PartitionIndex own = runtime.layout().partition_of(parts_.caller.db);
-  const PartitionIndex other = runtime.layout().partition_of(db);
-  if (other == own || !spans_partitions) return other == own;
-  const auto& partitions = runtime.cluster()->map().partitions;
-  return std::ranges::all_of(partitions[raw(own)].replicas, [&](NodeNumber node) {
-    return topology::contains(partitions[raw(other)].replicas, node);
-  });
+  return parts_.storage.owns(db) &&
+         runtime.layout().partition_of(db) == runtime.layout().partition_of(parts_.caller.db);
 }
 
-// Spares the `named` keys. If eviction is not allowed, it only frees deleted values.
-bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string_view>& named,
-                              Purpose purpose) {
+// Spares the command's own keys. If eviction is not allowed, it only frees deleted values.
+bool CommandMemory::evict_for(const MemoryNeed& need) {
   constexpr size_t kElementsPerStep = 1000;
   constexpr size_t kEvictionsPerBatch = 256;
   Runtime& runtime = parts_.runtime;
@@ -267,25 +201,19 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
   // Deleted values that wait to be freed cost no key.
   storage.budget().free_garbage_for(peak_of(need));
   auto rule = storage.memory_limit().eviction_rule();
-  const bool is_for_text = purpose == Purpose::text;
-  if (!rule || !(is_for_text ? may_evict_now() : may_evict(need))) return shortage() == 0;
+  if (!rule || !may_evict(need)) return shortage() == 0;
 
   store::Outbox& outbox = storage.outbox();
   const bool may_end_batch = outbox.open_batch().empty();
-  // Only the same partition's deletes are sure to reach the replicas first. That matters less for a
-  // text, because many of its copies are made later, by the merge.
-  const bool spans_partitions = is_for_text && may_end_batch && runtime.replication() != nullptr &&
-                                runtime.cluster()->map().partitions.size() > 1 &&
-                                runtime.layout().holds_keys(parts_.caller.db);
-  rule->may_evict = [&](DbIndex db) { return frees_replicas(db, spans_partitions); };
+  const std::set<std::string_view> named = keys_named_by(parts_.command, parts_.arguments);
+  rule->may_evict = [this](DbIndex db) { return frees_replicas(db); };
   rule->is_locked = [&storage, &named](DbIndex db, std::string_view key) {
     return named.contains(key) || storage.is_locked(db, key);
   };
-  // Neither a text nor a command that may still be refused must empty the cache.
-  const uint64_t spared = need.kept > 0 ? 0 : runtime.values().maxmemory / (is_for_text ? 4 : 2);
-  uint64_t evictable = evictable_bytes(*rule);
-  if (spans_partitions) evictable -= evictable / 4;  // this primary's hottest keys
-  if (shortage() > std::min(evictable, net_growth(stored_bytes(), spared))) return false;
+  // A command that may still be refused must not empty the cache.
+  const uint64_t spared = need.kept > 0 ? 0 : runtime.values().maxmemory / 2;
+  if (shortage() > std::min(evictable_bytes(*rule), net_growth(stored_bytes(), spared)))
+    return false;
 
   Breath breath(&runtime.breather());
   store::Evictor evictor;
@@ -301,12 +229,10 @@ bool CommandMemory::evict_for(const MemoryNeed& need, const std::set<std::string
     outbox.begin();
   }
   if (!may_end_batch || outbox.open_batch().empty()) return shortage() == 0;
-  // A standby needs the room before it receives the write, so they must not form one transaction.
+  // Replicas and standbys need the room before they receive the write.
   outbox.open_text().end_unit();
-  if (spans_partitions) {
-    outbox.end();
-    outbox.begin();
-  }
+  outbox.end();
+  outbox.begin();
   return shortage() == 0;
 }
 

@@ -22,7 +22,6 @@
 namespace quoris::server {
 
 class Exec;
-struct Transaction;
 
 [[nodiscard]] std::set<std::string_view> keys_named_by(const command::Command& command,
                                                        std::span<const std::string_view> arguments);
@@ -52,13 +51,7 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   explicit CommandMemory(const Parts& parts)
       : ChainCap(parts.reply.out(), parts.reply.out().size() + MemoryNeed::kUncheckedMax),
         parts_(parts),
-        changes_before_(parts.runtime.stats().keyspace.changes) {
-    if (parts.storage.outbox().text() != nullptr) [[unlikely]]
-      make_room_for_text();
-  }
-
-  // Evicts keys so that a large transaction fits into the journal. Called before its first command.
-  void make_room_for_text(const Transaction& transaction);
+        changes_before_(parts.runtime.stats().keyspace.changes) {}
 
   // Replaces a dropped reply by an error.
   ~CommandMemory() override {
@@ -71,8 +64,6 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] bool has_dropped_reply() const override;
 
  private:
-  enum class Purpose : uint8_t { command, text };  // of an eviction
-
   [[nodiscard]] bool allows_more(size_t count) const override;
   void replace_reply();
 
@@ -82,15 +73,10 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] uint64_t peak_of(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t peak_of_reply(uint64_t more_bytes) const;
 
-  void make_room_for_text();
-  void evict_for_text(uint64_t bytes, bool is_borrowed, const std::set<std::string_view>& named);
-
-  [[nodiscard]] bool may_evict_now() const;
   [[nodiscard]] bool may_evict(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t evictable_bytes(const store::EvictionRule& rule) const;
-  [[nodiscard]] bool frees_replicas(DbIndex db, bool spans_partitions) const;
-  [[nodiscard]] bool evict_for(const MemoryNeed& need, const std::set<std::string_view>& named,
-                               Purpose purpose);
+  [[nodiscard]] bool frees_replicas(DbIndex db) const;
+  [[nodiscard]] bool evict_for(const MemoryNeed& need);
 
   Parts parts_;
   uint64_t changes_before_;

@@ -51,17 +51,6 @@ TransactionGuard::TransactionGuard(const Parts& parts)
       first_db_(parts.caller.db) {
   // A source's transaction is admitted or retried as a whole, and its commands are not checked.
   if (parts.caller.policy.is_replayed) return;
-  if (parts.storage.outbox().text() != nullptr) [[unlikely]] {
-    constexpr std::string_view kExec = "EXEC";
-    CommandMemory({parts.runtime,
-                   parts.storage,
-                   parts.exec,
-                   parts.caller,
-                   *parts.runtime.commands().find(kExec),
-                   {&kExec, 1},
-                   parts.reply})
-        .make_room_for_text(parts.transaction);
-  }
   const Method method = plan();
   if (method == Method::undo) begin_undo();
   if (method != Method::dry_run) return;
