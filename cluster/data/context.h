@@ -16,6 +16,7 @@
 #include "base/vector_queue.h"
 #include "cluster/data/coordinator/answer_queue.h"
 #include "cluster/data/primary/read_rounds.h"
+#include "cluster/data/replica/incoming_memory.h"
 #include "cluster/data/replica/log_progress.h"
 #include "cluster/data/replica/recent_changes.h"
 #include "cluster/data/replica/replica_store.h"
@@ -273,6 +274,8 @@ class Context {
 
   [[nodiscard]] LogProgress& log_progress() { return log_progress_; }
 
+  [[nodiscard]] IncomingMemory& incoming_memory() { return incoming_memory_; }
+
   [[nodiscard]] Backlog& backlog() { return backlog_; }
 
   [[nodiscard]] const Backlog& backlog() const { return backlog_; }
@@ -322,6 +325,7 @@ class Context {
   RecentChanges recent_changes_;
   std::vector<NodeNumber> readers_;
   LogProgress log_progress_;
+  IncomingMemory incoming_memory_{parts_, replica_store_};
   Backlog backlog_;
   ResyncScheduler scheduler_;
   StagingArea staging_{parts_};

@@ -335,8 +335,13 @@ void Partition::on(NodeNumber from, Fetch& message) {
 }
 
 template <>
-void Partition::on(NodeNumber /*from*/, TailChange& message) {
-  replica_.on_tail(message);
+void Partition::on(NodeNumber from, TailChange& message) {
+  replica_.on_tail(message, from);
+}
+
+template <>
+void Partition::on(NodeNumber from, ResyncSize& message) {
+  replica_.on_size(message, from);
 }
 
 template <>

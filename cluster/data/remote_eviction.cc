@@ -61,6 +61,12 @@ void RemoteEviction::note_excess(uint64_t bytes, const store::ColdSampler& sampl
   if (awaited_.empty() && context_.now_us() >= next_round_us_) begin_round(bytes, sampler);
 }
 
+void RemoteEviction::note_unevictable_excess(uint64_t bytes) {
+  context_.staging().note_excess(bytes);
+  awaited_.clear();
+  has_evicted_ = false;
+}
+
 void RemoteEviction::begin_round(uint64_t excess, const store::ColdSampler& sampler) {
   const std::vector<topology::Partition>& partitions = context_.map().partitions;
   BytesByNode led;  // the bytes of this node's replicas, by their primary

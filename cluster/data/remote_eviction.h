@@ -1,7 +1,7 @@
 // RemoteEviction: a node above its memory limit asks primaries to evict from the partitions that it
 // replicates. This class sends such requests, and tracks those of other nodes.
 //
-// A replica refuses no change, so only its primary can shrink it. The full node samples its own
+// A replica skips no change, so only its primary can shrink it. The full node samples its own
 // replicas, and splits its excess among the primaries, itself included, by their shares of the
 // coldest keys. A reply follows the changes that evicted, so the next measurement includes them and
 // nothing is evicted twice. If several nodes are full, an evicted key counts for all that replicate
@@ -35,6 +35,7 @@ class RemoteEviction {
 
   // --- for the server: cluster/member/remote_eviction.h describes these --------------------------
   void note_excess(uint64_t bytes, const store::ColdSampler& sampler = {});
+  void note_unevictable_excess(uint64_t bytes);
   void note_own_stuck();
 
   [[nodiscard]] uint64_t own_share() const { return own_share_; }

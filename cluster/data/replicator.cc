@@ -46,6 +46,11 @@ Replicator::Replicator(const Parts& parts, uint16_t capacity)
               }},
       anti_entropy_interval_us_(parts.anti_entropy_interval_us) {
   add_partitions();
+  context_.peers().filter_large_changes(
+      [this](NodeNumber from, PartitionEpoch where, uint64_t bytes) {
+        return raw(where.partition) >= count() ||
+               at(where.partition).replica().admits_change(from, where.epoch, bytes);
+      });
   parts.outbox.add_listener(*this);
 }
 
@@ -77,6 +82,17 @@ void Replicator::set_memory_limits(const member::MemoryLimits& limits) {
   context_.set_buffer_limit(limits.peer_buffer);
   set_staging_limit(limits.staging);
   hint_delivery_.limit_tombstones(limits.tombstones);
+}
+
+double Replicator::share_replicated_at(NodeNumber node) {
+  uint64_t all = 1;
+  uint64_t shared = 1;
+  for (uint16_t i = 0; i < count(); ++i) {
+    const uint64_t bytes = context_.replica_store().memory(PartitionIndex{i});
+    all += bytes;
+    if (remote_eviction_.is_replicated_at(node, PartitionIndex{i})) shared += bytes;
+  }
+  return static_cast<double>(shared) / static_cast<double>(all);
 }
 
 void Replicator::log_replica_states() {

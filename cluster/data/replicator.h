@@ -159,6 +159,7 @@ class Replicator final : public store::BatchListener {
 
   void set_memory_limits(const member::MemoryLimits& limits);
   [[nodiscard]] member::MemoryUse memory_use() const;
+  [[nodiscard]] double share_replicated_at(NodeNumber node);
 
   void set_timeouts(member::Timeouts timeouts) { context_.set_timeouts(timeouts); }
 

@@ -90,7 +90,10 @@ struct ReplicatorParts {
   size_t staging_bytes_max = member::MemoryLimits().staging;
   Disk* disk = nullptr;  // null without a data directory; resyncs are then staged in memory
   std::string directory = {};
-  std::function<void()> before_fork = {};  // called just before the store is divided
+  std::function<void()> before_fork = {};   // called just before the store is divided
+  member::ReplicaBudget* budget = nullptr;  // null if memory has no limit
+  // Proposes, once, another primary for a partition that this node has no memory to take over.
+  std::function<void(PartitionEpoch, NodeNumber)> propose_primary = {};
 };
 
 }  // namespace quoris::data

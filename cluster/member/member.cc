@@ -6,6 +6,7 @@
 #include "base/conditions/table.h"
 #include "base/units.h"
 #include "cluster/control/control.h"
+#include "cluster/member/gossiped_load.h"
 #include "cluster/member/switchboard.h"
 #include "cluster/topology/split_changes.h"
 
@@ -234,10 +235,7 @@ bool Member::is_raft_disk_failing() const {
 
 void Member::set_keys(uint64_t keys) { control_->status().counts().keys = keys; }
 
-void Member::set_load(const NodeLoad& load) {
-  control_->set_load(
-      {.memory = load.memory, .maxmemory = load.maxmemory, .ops_per_s = load.ops_per_s});
-}
+void Member::set_load(const NodeLoad& load) { control_->set_load(gossiped_load::encode(load)); }
 
 void Member::set_draining(bool is_draining) {
   control_->status().set_flag(membership::Notes::kDraining, is_draining);

@@ -8,6 +8,10 @@ void RemoteEviction::note_excess(uint64_t bytes, const store::ColdSampler& sampl
   remote_eviction_.note_excess(bytes, sampler);
 }
 
+void RemoteEviction::note_unevictable_excess(uint64_t bytes) {
+  remote_eviction_.note_unevictable_excess(bytes);
+}
+
 void RemoteEviction::note_own_stuck() { remote_eviction_.note_own_stuck(); }
 
 uint64_t RemoteEviction::own_share() const { return remote_eviction_.own_share(); }

@@ -24,6 +24,8 @@ class RemoteEviction {
   // --- this node is full ------------------------------------------------------------------------
   // Records how many bytes this node is above its memory limit, or 0. It is cheap to call often.
   void note_excess(uint64_t bytes, const store::ColdSampler& sampler = {});
+  // The same for a limit that must cost no key, whatever the policies of the primaries are.
+  void note_unevictable_excess(uint64_t bytes);
   // Returns how many bytes to evict from the partitions that this node leads.
   [[nodiscard]] uint64_t own_share() const;
   // Records that this node leads no key that may be evicted.

@@ -46,6 +46,12 @@ constexpr data::ResyncSizes kTinySlices = {.keys_of_leaf = 2,
                                            .fan_out_bits = 1,
                                            .segment_height = 2};
 
+void propose_primary(Member& member, data::PartitionEpoch where, NodeNumber primary) {
+  topology::SetPrimaries change;
+  change.steps.push_back({.partition = where.partition, .epoch = where.epoch, .primary = primary});
+  member.propose(change, [](const auto& /*result*/) {});
+}
+
 // Proposes the successor of an outvoted primary, and returns true if it has. Such a primary drains
 // by itself, so PrimaryTransfers may not expect the report; it only retries a failed transfer.
 bool propose_if_outvoted(Member& member, const data::Replicator& replicator,
@@ -54,9 +60,7 @@ bool propose_if_outvoted(Member& member, const data::Replicator& replicator,
   if (!successor || !member.is_well(*successor) || member.leader() == topology::kNoNode) {
     return false;
   }
-  topology::SetPrimaries change;
-  change.steps.push_back({.partition = partition, .epoch = epoch, .primary = *successor});
-  member.propose(change, [](const auto& /*result*/) {});
+  propose_primary(member, {.partition = partition, .epoch = epoch}, *successor);
   return true;
 }
 
@@ -170,7 +174,9 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
           .staging_bytes_max = memory_limits_.staging,
           .disk = directory != nullptr ? &parts_.env.disk : nullptr,
           .directory = directory != nullptr ? directory->path() : std::string(),
-          .before_fork = parts_.before_fork},
+          .before_fork = parts_.before_fork,
+          .budget = parts_.budget,
+          .propose_primary = std::bind_front(&propose_primary, std::ref(parts_.member))},
       raw(layout_.capacity()));
 }
 

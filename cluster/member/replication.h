@@ -31,6 +31,7 @@
 #include "cluster/member/contract/conflicts.h"
 #include "cluster/member/contract/executor.h"
 #include "cluster/member/contract/journal.h"
+#include "cluster/member/contract/memory.h"
 #include "cluster/member/contract/message_audience.h"
 #include "cluster/member/data_path.h"
 #include "cluster/member/notification.h"
@@ -76,6 +77,7 @@ class Replication final : public DataPath, public store::BatchListener {
     std::function<bool()> let_go_of_clients = {};
     // Called just before the store is divided into partitions.
     std::function<void()> before_fork = {};
+    ReplicaBudget* budget = nullptr;  // null if memory has no limit
   };
 
   // Registers this object with the member. REQUIRES: the member has not been started.
@@ -155,6 +157,8 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns the bytes in the replication backlog, in send buffers, and in data received for local
   // replicas but not yet applied.
   [[nodiscard]] size_t memory() const;
+  // Returns the share of this node's keys, by their memory, that `node` replicates too.
+  [[nodiscard]] double share_replicated_at(NodeNumber node);
   void set_memory_limits(const MemoryLimits& limits);
 
   // Sets `transaction-size-limit`.

@@ -15,6 +15,10 @@ void Replication::set_memory_limits(const MemoryLimits& limits) {
   if (replicator_ != nullptr) replicator_->set_memory_limits(limits);
 }
 
+double Replication::share_replicated_at(NodeNumber node) {
+  return replicator_->share_replicated_at(node);
+}
+
 size_t Replication::queued_bytes(NodeNumber node) {
   const bool is_relayed = routes_ && routes_->has(node);  // then any link may carry it
   size_t bytes = 0;

@@ -3,6 +3,7 @@
 
 #include "base/units.h"
 #include "cluster/control/control.h"
+#include "cluster/member/gossiped_load.h"
 #include "cluster/member/member.h"
 #include "cluster/member/switchboard.h"
 #include "cluster/topology/cluster_views.h"
@@ -122,11 +123,7 @@ MemberDetails Member::details(NodeNumber member) const {
       control_->gossip() == nullptr ? nullptr : control_->gossip()->find(member);
   if (heard != nullptr) details.incarnation = raw(heard->standing.incarnation);
   details.is_loading = heard != nullptr && (heard->notes.flags & membership::Notes::kLoading) != 0;
-  if (heard != nullptr && heard->load) {
-    details.load = NodeLoad{.memory = heard->load->memory,
-                            .maxmemory = heard->load->maxmemory,
-                            .ops_per_s = heard->load->ops_per_s};
-  }
+  if (heard != nullptr && heard->load) details.load = gossiped_load::decode(*heard->load);
   if (member == number()) {
     details.lease_left_ms = control_->leases().left_us() / kUsPerMs;
     details.clock_offset_us = 0;

@@ -58,6 +58,12 @@ struct NodeLoad {
   uint64_t memory = 0;     // bytes that count against `maxmemory`
   uint64_t maxmemory = 0;  // 0: no limit
   uint64_t ops_per_s = 0;  // commands per second
+  // The next three are reported once all members support Feature::client_limits.
+  uint64_t default_limit = 0;  // the limit of the data if `maxmemory` is 0
+  uint64_t ceiling = 0;        // the limit of the heap; 0: none, or unknown
+  bool is_oversized = false;   // its data or its `maxmemory` has raised the ceiling
+
+  [[nodiscard]] uint64_t data_limit() const { return maxmemory != 0 ? maxmemory : default_limit; }
 };
 
 // The extra fields that NODES FULL shows for a member. An empty value is unknown on this node.

@@ -165,8 +165,8 @@ struct Piggyback {
 // How much its sender has to do, for people who look. Gossip carries it and does not look into it.
 struct Load {
   uint64_t memory = 0;     // bytes in use
-  uint64_t maxmemory = 0;  // 0: no limit
-  uint64_t ops_per_s = 0;  // commands
+  uint64_t maxmemory = 0;  // the limit of the data; 0: none
+  uint64_t ops_per_s = 0;  // commands, and more: see member/gossiped_load.h
 
   bool operator==(const Load&) const = default;
   static constexpr FieldList<&Load::memory, &Load::maxmemory, &Load::ops_per_s> kFields{};

@@ -39,6 +39,7 @@ MARKS = {
         "test_json.Failover.*",
         "test_metrics.*",
         "test_older_release.*",
+        "test_oversized_data.*",
         "test_observability.*",
         "test_outages.*",
         "test_script_libraries.ScriptTime.*",

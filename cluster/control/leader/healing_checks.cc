@@ -106,7 +106,7 @@ VacateCheck first_obstacle(const HealingFacts& facts, const std::vector<NodeNumb
           .is_only_spread = true};
 }
 
-// Returns true if a member already holds that many replicas within that `maxmemory`.
+// Returns true if a member already holds that many replicas within that data limit.
 bool fits_on_peer(const ClusterMap& map, const LeaderView& view,
                   const std::vector<topology::ReplicaCounts>& counts, size_t replicas,
                   uint64_t maxmemory) {
@@ -153,7 +153,7 @@ std::string lack_of_room(const ClusterMap& map, const LeaderView& view,
     if (needed <= seen.load->maxmemory / 100 * kHealedMemoryPercentMax) continue;
     // Otherwise a full cluster could not replace a machine with an equal one.
     if (fits_on_peer(map, view, counts, counts[i].planned, seen.load->maxmemory)) continue;
-    return fmt::format("{} would use more than {}% of its maxmemory", name,
+    return fmt::format("{} would use more than {}% of its memory for data", name,
                        kHealedMemoryPercentMax);
   }
   return {};

@@ -95,6 +95,7 @@ void Replica::persist_state(bool drops_parts) {
 void Replica::leave_stream(Epoch epoch) {
   leave_resync();
   mismatch_.reset();
+  awaits_room_ = false;
   epoch_ = epoch;
   is_in_sync_ = false;
   resync_sender_.begin_epoch(epoch);
@@ -115,6 +116,7 @@ void Replica::leave_resync() {
   tombstones_.reset();
   next_results_.reset();
   deferred_changes_.reset();
+  if (!is_installing()) context_.incoming_memory().end_resync(index_);
   if (installation_ == nullptr) return;
   is_late_ = installation_->is_promised();
   if (!is_late_) give_up_installation();
@@ -132,7 +134,8 @@ void Replica::report_position(NodeNumber primary) {
       raw(index_), raw(primary), state_.position.count);
   asked_us_ = context_.now_us();
   tries_ = std::min(tries_ + 1, kTriesMax);
-  const uint64_t flags = results_.is_lost() ? 0 : PositionReport::kHasResults;
+  const uint64_t flags = (results_.is_lost() ? 0 : PositionReport::kHasResults) |
+                         (awaits_room_ ? PositionReport::kWantsOnlySize : 0) | memory_flags();
   context_.peers().send(primary, PositionReport{.where = where(),
                                                 .request = request_ | flags,
                                                 .state = state_,
@@ -158,6 +161,7 @@ void Replica::tick(NodeNumber primary) {
 
 void Replica::drop() {
   if (installation_ != nullptr) give_up_installation();
+  end_memory_wait();
   ReplicaState none;
   // Keep the record of what was acknowledged in a later epoch: a restart replays old map entries.
   if (state_.claim.synced > epoch_) none.claim = state_.claim;
@@ -191,6 +195,7 @@ void Replica::begin_epoch(Epoch epoch) {
   // Cancel any unfinished resync, which would replace the data that this epoch begins with.
   leave_resync();
   QUORIS_ASSERT(installation_ == nullptr);
+  end_memory_wait();
   const bool was_partial = state_.completeness == Completeness::partial;
   if (was_partial) results_.lose();
   results_.begin_epoch(epoch);
@@ -205,7 +210,8 @@ void Replica::begin_epoch(Epoch epoch) {
 uint64_t Replica::begin_fetch() {
   leave_resync();
   asked_us_ = context_.now_us();
-  return ++request_;
+  awaits_room_ = false;
+  return ++request_ | memory_flags();
 }
 
 // --- changes ------------------------------------------------------------------------------------
@@ -230,13 +236,18 @@ void Replica::claim_unreplicated() {
 }
 
 // Applies the next change, which was made in epoch `of`. Returns false if that fails.
-bool Replica::take(Epoch of, uint64_t count, const std::string& batch, const SharedBytes& owner) {
+bool Replica::take(NodeNumber sender, Epoch of, uint64_t count, const std::string& batch,
+                   const SharedBytes& owner) {
   QUORIS_INVARIANT(count == state_.position.count + 1);
   const bool may_share = owner != nullptr && !context_.parts().outbox.is_open();
   ReplicaStore& replica_store = context_.replica_store();
+  const auto mutations = replica_store.read(index_, batch);
+  if (mutations && !context_.incoming_memory().take_for_batch(sender, *mutations)) [[unlikely]] {
+    stop_for_memory(sender);
+    return false;
+  }
   replica_store.begin();
   // Reject an empty batch: it would leave no log record, so recovery would miscount the changes.
-  const auto mutations = replica_store.read(index_, batch);
   const bool is_good = !batch.empty() && mutations && replica_store.apply_borrowed(*mutations);
   const bool is_new_epoch = of != state_.position.synced;
   if (is_good) {
@@ -291,7 +302,8 @@ void Replica::take_next(Change&& change, NodeNumber primary) {
   if (change.batch.size() > kLargeItemBytes)
     large = std::make_shared<const std::string>(std::exchange(change.batch, {}));
   if ((has_gap && !QUORIS_PLANTED("data: a gap is passed over")) ||
-      !take(change.where.epoch, change.count, large != nullptr ? *large : change.batch, large)) {
+      !take(primary, change.where.epoch, change.count, large != nullptr ? *large : change.batch,
+            large)) {
     return report_position(primary);
   }
   if (change.results) results_.add(std::move(*change.results), context_.result_limits());
@@ -370,10 +382,10 @@ void Replica::change_in_resync(const Change& change, NodeNumber primary) {
 // --- resync --------------------------------------------------------------------------------------
 
 bool Replica::awaits(Epoch epoch, uint64_t request) const {
-  return epoch == epoch_ && (request & ~PositionReport::kHasResults) == request_ && !is_in_sync_;
+  return epoch == epoch_ && (request & ~PositionReport::kFlags) == request_ && !is_in_sync_;
 }
 
-void Replica::on_tail(const TailChange& change) {
+void Replica::on_tail(const TailChange& change, NodeNumber sender) {
   if (!awaits(change.where.epoch, change.request) || is_held_up()) return;
   QUORIS_PEER_INVARIANT(state_.completeness != Completeness::partial);
   asked_us_ = context_.now_us();
@@ -381,7 +393,8 @@ void Replica::on_tail(const TailChange& change) {
   // Changes from the backlog carry no results for retries. The whole table arrives at the end.
   if (!QUORIS_PLANTED("data: a resync keeps the old result table")) results_.lose();
   context_.staging().note_logged(change.batch.size());
-  if (!take(change.of, change.count, change.batch)) ++request_;  // tick() requests a new resync
+  // After a failure, tick() requests a new resync.
+  if (!take(sender, change.of, change.count, change.batch)) ++request_;
 }
 
 void Replica::begin_resync(uint64_t count, unsigned bits) {

@@ -105,12 +105,15 @@ class Replica {
       claim_unreplicated();
   }
 
+  // Called before a large change is received. Returns false if the replica can't use it.
+  [[nodiscard]] bool admits_change(NodeNumber sender, Epoch epoch, uint64_t bytes);
   void on_change(Change&& change, NodeNumber primary);
   // Called when the primary has dropped queued changes for this replica, for lack of memory.
   void on_changes_dropped(NodeNumber primary);
 
   // --- resync ------------------------------------------------------------------------------------
-  void on_tail(const TailChange& change);
+  void on_tail(const TailChange& change, NodeNumber sender);
+  void on_size(const ResyncSize& size, NodeNumber sender);
   void on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary);
   void on_descent_start(const DescentStart& start, NodeNumber resync_sender);
   void on_tree_hashes(TreeHashes&& message, NodeNumber primary);
@@ -212,10 +215,15 @@ class Replica {
 
   [[nodiscard]] bool is_held_up();
 
+  [[nodiscard]] uint64_t memory_flags() const;
+  // Leaves the change stream until the data fits. A new primary passes the partition to `sender`.
+  void stop_for_memory(NodeNumber sender);
+  void end_memory_wait();
+
   [[nodiscard]] PartitionEpoch where() const { return {.partition = index_, .epoch = epoch_}; }
 
   // `owner` is null, or holds `batch` so that the log can share it.
-  [[nodiscard]] bool take(Epoch of, uint64_t count, const std::string& batch,
+  [[nodiscard]] bool take(NodeNumber sender, Epoch of, uint64_t count, const std::string& batch,
                           const SharedBytes& owner = nullptr);
   void take_next(Change&& change, NodeNumber primary);
   [[nodiscard]] DeferredChanges& deferred_changes();
@@ -270,6 +278,7 @@ class Replica {
   std::optional<ScrubMismatch> mismatch_;
   uint64_t request_ = 0;  // the number of the latest PositionReport or Fetch
   uint64_t asked_us_ = 0;
+  bool awaits_room_ = false;  // position reports ask only for the size of the primary's replica
   std::optional<TombstoneSet> tombstones_;      // the tombstones received with the resync
   std::optional<ResultSnapshot> next_results_;  // replaces results_ when the resync ends
 };

@@ -31,6 +31,9 @@ constexpr size_t kLookupsPerBatch = 8'000;
 bool Replica::receive_batch(StagedKind kind, std::span<const store::Mutation> batch,
                             NodeNumber primary) {
   if (batch.empty()) return true;
+  // Later leaves may remove keys. An installation can apply those removals first.
+  if (!resync_->keeps_old_data && !context_.incoming_memory().take_for_batch(primary, batch))
+    resync_->keeps_old_data = true;
   if (applies_changes() && context_.staging().has_log_room())
     return apply_resync_batch(batch, primary);
   if (const Status staged = resync_->staged->add(kind, batch); !staged) {
@@ -138,6 +141,7 @@ bool Replica::install(const InSync& message, const std::vector<std::string>& fir
 
 // Finishes a resync: loads the sender's result table and starts counting from the new position.
 void Replica::arrive() {
+  end_memory_wait();
   std::optional<ResultSnapshot> results = std::exchange(next_results_, std::nullopt);
   if (QUORIS_PLANTED("data: a resync keeps the old result table") && results_.snapshot()) {
     results.reset();
@@ -160,6 +164,9 @@ Replica::Worked Replica::continue_installation(NodeNumber primary) {
   if (installation_->is_queued()) return {};
   const Installation::State progress = installation_->step(state_, context_.now_ms());
   if (progress == Installation::State::waiting) return {};
+  // The resync's size was checked, but clients may have taken the memory since.
+  static_cast<void>(context_.incoming_memory().take(
+      {.sender = primary, .bytes = context_.resync_sizes().bytes_at_once}));
   if (tombstones_ && installation_->is_promised()) {
     // Drop the old data's tombstones. One from an unreplicated delete could reject a hint.
     context_.replica_store().begin();

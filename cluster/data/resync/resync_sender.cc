@@ -175,12 +175,14 @@ void ResyncSender::bring_in_sync(NodeNumber to, uint64_t request, const ReplicaS
   QUORIS_INVARIANT(to != context_.self());
   QUORIS_INVARIANT(state_.completeness != Completeness::partial);
   forget(to);
+  if ((request & PositionReport::kWantsOnlySize) != 0) return send_size(to, request);
   const bool is_sound = state.completeness != Completeness::partial ||
                         QUORIS_PLANTED("data: a copy that is no prefix gets a tail");
   const bool is_prefix = is_sound && state_.passed(state.position);
   Tail tail{.request = request, .count = state.position.count, .keys = keys};
-  const bool gets_tail =
-      is_prefix && find_changes(tail) && !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
+  const bool gets_tail = is_prefix && (request & PositionReport::kWantsNoTail) == 0 &&
+                         find_changes(tail) &&
+                         !QUORIS_FAULT_POINT("data: a resync replaces the backlog");
   context_.debug_log(LogTopic::repair,
                      "partition {}: resyncing the replica on node {} from offset {} to {}, {}",
                      raw(index_), raw(to), state.position.count, state_.position.count,
@@ -212,6 +214,7 @@ void ResyncSender::begin_requested_resync(NodeNumber to) {
 }
 
 void ResyncSender::begin_resync(NodeNumber to, const Asked& asked) {
+  send_size(to, asked.request);
   const uint64_t own_keys = context_.replica_store().size(index_);
   const uint64_t keys = std::max(own_keys, asked.keys);
   Resync& resync =
@@ -241,6 +244,12 @@ void ResyncSender::tick() {
   std::erase_if(resyncs_, [this](const auto& outgoing) {
     return context_.now_us() > outgoing.second.at_us + member::timing().resync_receiver_timeout_us;
   });
+}
+
+void ResyncSender::send_size(NodeNumber to, uint64_t request) {
+  if ((request & PositionReport::kWantsSize) == 0) return;
+  const uint64_t bytes = context_.replica_store().memory(index_);
+  context_.peers().send(to, ResyncSize{.where = where(), .request = request, .bytes = bytes});
 }
 
 void ResyncSender::send_end(NodeNumber to, uint64_t request, bool is_empty) {
@@ -297,6 +306,7 @@ size_t ResyncSender::work() {
 }
 
 void ResyncSender::end_resync(NodeNumber to, const Resync& resync) {
+  send_size(to, resync.request);
   context_.hint_delivery().send_tombstones(to, where(), resync.request);
   send_end(to, resync.request);
   // Track a large resync until it is installed. Skip a new primary, which won't report that.

@@ -173,6 +173,7 @@ class ResyncSender {
   [[nodiscard]] bool is_too_far_behind(const Resync& resync) const;
   size_t send_renamed(NodeNumber to, Resync& resync);
   void send_end(NodeNumber to, uint64_t request, bool is_empty = false);
+  void send_size(NodeNumber to, uint64_t request);
 
   Context& context_;
   PartitionIndex index_;

@@ -1,6 +1,7 @@
 #include "cluster/data/transport/item_assembler.h"
 
 #include <algorithm>
+#include <optional>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -20,6 +21,7 @@ size_t numbers_before_payload(uint64_t ordinal) {
   switch (ordinal) {
     case ordinal_of<Change>():
     case ordinal_of<ChangeWithResults>():
+    case ordinal_of<CommitChange>():
     case ordinal_of<Answer>():
       return 3;
     case ordinal_of<Hint>():
@@ -35,9 +37,21 @@ size_t numbers_before_payload(uint64_t ordinal) {
   }
 }
 
+// Returns nothing unless the item that begins with `head` is a change.
+std::optional<PartitionEpoch> destination_of_change(std::string_view head) {
+  FieldReader reader(head);
+  uint64_t ordinal = 0;
+  PartitionEpoch where;
+  const bool is_change =
+      reader.get(ordinal) &&
+      (ordinal == ordinal_of<Change>() || ordinal == ordinal_of<ChangeWithResults>() ||
+       ordinal == ordinal_of<CommitChange>() || ordinal == ordinal_of<TailChange>());
+  return is_change && reader.get(where) ? std::optional(where) : std::nullopt;
+}
+
 }  // namespace
 
-void ItemAssembler::begin(std::string_view& part) {
+void ItemAssembler::begin(std::string_view& part, const ChangeFilter& filter) {
   const char* at = part.data();
   const char* const end = at + part.size();
   uint64_t number = 0;
@@ -50,12 +64,15 @@ void ItemAssembler::begin(std::string_view& part) {
   if (!get_varint(at, end, number)) return;
   item_.assign(head).push_back('\0');
   missing_ = number;
-  payload_.reserve(std::min(missing_, kReservedPayloadMax));
+  const std::optional<PartitionEpoch> where = destination_of_change(head);
+  is_discarded_ = where && filter && !filter(*where, missing_);
+  if (!is_discarded_) payload_.reserve(std::min(missing_, kReservedPayloadMax));
   part = {at, end};
 }
 
-void ItemAssembler::add(std::string_view part, bool separates_payload) {
-  if (empty() && separates_payload) begin(part);
+void ItemAssembler::add(std::string_view part, bool separates_payload, const ChangeFilter& filter) {
+  if (empty() && separates_payload) begin(part, filter);
+  if (is_discarded_) return;
   const size_t count = std::min<uint64_t>(missing_, part.size());
   missing_ -= count;
   append_bytes(payload_, part.substr(0, count));
@@ -66,6 +83,7 @@ void ItemAssembler::clear() {
   std::string().swap(item_);
   std::string().swap(payload_);
   missing_ = 0;
+  is_discarded_ = false;
 }
 
 void ItemAssembler::move_payload_to(Item& message) {

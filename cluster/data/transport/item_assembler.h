@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -14,14 +15,19 @@ namespace quoris::data {
 
 class ItemAssembler {
  public:
+  // Returns false if a change of this size is to be discarded as it arrives.
+  using ChangeFilter = std::function<bool(PartitionEpoch where, uint64_t bytes)>;
+
   // Without `separates_payload` in the first call, item() keeps the payload.
-  void add(std::string_view part, bool separates_payload);
+  void add(std::string_view part, bool separates_payload, const ChangeFilter& filter);
   // Frees all memory.
   void clear();
 
   [[nodiscard]] bool empty() const { return item_.empty(); }
 
   [[nodiscard]] bool is_truncated() const { return missing_ > 0; }
+
+  [[nodiscard]] bool is_discarded() const { return is_discarded_; }
 
   // The encoded item, with an empty string in place of a separated payload.
   [[nodiscard]] std::string_view item() const { return item_; }
@@ -33,11 +39,12 @@ class ItemAssembler {
 
  private:
   // Takes the fields before the payload from the first part.
-  void begin(std::string_view& part);
+  void begin(std::string_view& part, const ChangeFilter& filter);
 
   std::string item_;
   std::string payload_;
   uint64_t missing_ = 0;  // bytes of the payload
+  bool is_discarded_ = false;
 };
 
 }  // namespace quoris::data

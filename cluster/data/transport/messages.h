@@ -121,6 +121,11 @@ struct PositionReport {
   // This bit of `request` says that the replica has a result table. A separate field would need a
   // new message type, but a replica reports before it knows which release a restarted primary runs.
   static constexpr uint64_t kHasResults = uint64_t{1} << 62;
+  // These bits, which a Fetch may have too, are ignored by releases before 0.6.0.
+  static constexpr uint64_t kWantsSize = uint64_t{1} << 61;  // before and after a resync
+  static constexpr uint64_t kWantsOnlySize = uint64_t{1} << 60;
+  static constexpr uint64_t kWantsNoTail = uint64_t{1} << 59;
+  static constexpr uint64_t kFlags = kHasResults | kWantsSize | kWantsOnlySize | kWantsNoTail;
 
   PartitionEpoch where;
   uint64_t request = 0;
@@ -144,6 +149,16 @@ struct Fetch {
 
   static constexpr FieldList<&Fetch::where, &Fetch::request, &Fetch::of, &Fetch::state,
                              &Fetch::keys>
+      kFields{};
+};
+
+// The memory of the sender's replica. It is sent only if `request` asks for it.
+struct ResyncSize {
+  PartitionEpoch where;
+  uint64_t request = 0;
+  uint64_t bytes = 0;
+
+  static constexpr FieldList<&ResyncSize::where, &ResyncSize::request, &ResyncSize::bytes>
       kFields{};
 };
 
@@ -671,15 +686,17 @@ struct TransferNotice {
   static constexpr FieldList<&TransferNotice::awaits_disk> kFields{};
 };
 
-using Item = std::variant<
-    Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync, LeafHashes,
-    DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest, MapCheckReply, Hint,
-    ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply, Digest, NewestVersion,
-    EvictionRequest, EvictionReply, ScrubHashes, InvalidationSubscription, ChangedKeys,
-    AccessClocks, Cancellation, ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor,
-    DescentStart, TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
-    ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
-    Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery, TransferNotice>;
+using Item =
+    std::variant<Change, Acknowledged, ChangesDropped, PositionReport, Fetch, TailChange, InSync,
+                 LeafHashes, DifferingLeaves, LeafValues, Request, Answer, MapCheckRequest,
+                 MapCheckReply, Hint, ResyncTombstones, Floor, ReplicaReadRequest, ReplicaReadReply,
+                 Digest, NewestVersion, EvictionRequest, EvictionReply, ScrubHashes,
+                 InvalidationSubscription, ChangedKeys, AccessClocks, Cancellation,
+                 ChangeWithResults, ResyncResults, RetryableRequest, RequestFloor, DescentStart,
+                 TreeQuery, TreeHashes, ReadCheck, ReadVote, RepairKeys, HashedReplicaReadReply,
+                 ReadDifference, AttachmentDefinition, RequestWithAttachments, NumberedTombstones,
+                 Acknowledgements, BatchedRead, CommitChange, BatchStep, OutcomeQuery,
+                 TransferNotice, ResyncSize>;
 
 // Returns the number that identifies a message type on the wire: its index in the Item variant.
 template <class Message, size_t kFrom = 0, class Variant = Item>

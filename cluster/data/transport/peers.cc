@@ -39,6 +39,10 @@ bool is_stalled_by_fault(Peers::Peer& peer) {
 Peers::Peer& Peers::create(NodeNumber node) {
   if (raw(node) >= by_number_.size()) by_number_.resize(raw(node) + size_t{1});
   by_number_[raw(node)] = &peers_.try_emplace(node, parts_.waiting_bytes_max).first->second;
+  by_number_[raw(node)]->pipe.filter_large_changes(
+      [this, node](PartitionEpoch where, uint64_t bytes) {
+        return !filter_ || filter_(node, where, bytes);
+      });
   return *by_number_[raw(node)];
 }
 

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cluster/data/replicator_parts.h"
@@ -97,6 +98,11 @@ class Peers {
   void receive(NodeNumber from, LogIndex map, const Receiver& receiver);
   void receive_all(LogIndex map, const Receiver& receiver);
 
+  using ChangeFilter = std::function<bool(NodeNumber from, PartitionEpoch where, uint64_t bytes)>;
+
+  // A large change is discarded as it arrives if the filter returns false.
+  void filter_large_changes(ChangeFilter filter) { filter_ = std::move(filter); }
+
   // While this is set, a peer's frames wait from the first part of its next large item on.
   void hold_large_items(bool holds) {
     if (holds_large_items_ && !holds) has_work_ = true;
@@ -138,6 +144,7 @@ class Peers {
   bool holds_large_items_ = false;
   bool has_work_ = false;
   bool has_ticked_ = false;  // tick() has run since the last flush()
+  ChangeFilter filter_;
 };
 
 }  // namespace quoris::data

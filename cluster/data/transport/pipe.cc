@@ -283,10 +283,10 @@ bool Pipe::receive_part(uint64_t number, uint64_t head, std::string_view bytes,
   }
   const bool is_last = (head & kLast) != 0;
   if (is_last && item_.empty()) return handle(bytes);
-  item_.add(bytes, separates_payloads_);
+  item_.add(bytes, separates_payloads_, filter_);
   has_progressed_ = true;
   if (!is_last) return true;
-  const bool is_good = !item_.is_truncated() && handle(item_.item());
+  const bool is_good = item_.is_discarded() || (!item_.is_truncated() && handle(item_.item()));
   item_.clear();
   return is_good;
 }

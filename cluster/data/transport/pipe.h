@@ -139,6 +139,8 @@ class Pipe {
   // From now on `handle` gets a large item without its payload, and calls move_payload_to().
   void separate_payloads() { separates_payloads_ = true; }
 
+  void filter_large_changes(ItemAssembler::ChangeFilter filter) { filter_ = std::move(filter); }
+
   void move_payload_to(Item& message) { item_.move_payload_to(message); }
 
   // Returns true while a large item has arrived only in part.
@@ -242,6 +244,7 @@ class Pipe {
   size_t largest_change_ = 0;         // since `large_changes_` was 0
   std::deque<uint64_t> large_parts_;  // the numbers of the unacknowledged parts of large items
   bool has_progressed_ = false;
+  ItemAssembler::ChangeFilter filter_;
 };
 
 }  // namespace quoris::data

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+
+#include "base/ids.h"
 
 namespace quoris::member {
 
@@ -20,6 +23,29 @@ struct MemoryUse {
   size_t results = 0;
   size_t results_limit = 0;
   size_t staging = 0;
+};
+
+// What replicated data is about to allocate.
+struct ReplicaNeed {
+  NodeNumber sender{0};
+  uint64_t bytes = 0;
+  uint64_t received = 0;    // the change itself, which is in memory already
+  bool is_gradual = false;  // the data arrives in small batches, and evictions apply between them
+};
+
+// The node's memory as its replicas see it. The server implements it.
+class ReplicaBudget {
+ public:
+  virtual ~ReplicaBudget() = default;
+
+  // Returns false if take() refuses nothing, as while a member runs a release before 0.6.0.
+  [[nodiscard]] virtual bool has_limit() const = 0;
+
+  // Returns false if the data doesn't fit, even without the node's clients and indexes.
+  [[nodiscard]] virtual bool take(const ReplicaNeed& need) = 0;
+
+  // Called when the number of replicas that have stopped for lack of memory changes.
+  virtual void note_stopped(size_t replicas) = 0;
 };
 
 }  // namespace quoris::member

@@ -63,6 +63,7 @@ enum class Condition : uint8_t {
   min_replicas_unmet,
   memory_full,
   standby_memory_full,
+  replica_memory_full,
   memory_high,
   split_advised,
   connections_high,

@@ -9,6 +9,7 @@
 #include "server/connection/session.h"
 #include "server/exec/exec.h"
 #include "server/exec/rights/rights.h"
+#include "server/storage/replica_memory.h"
 
 namespace quoris::server {
 namespace {
@@ -73,11 +74,12 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
 bool CommandMemory::make_room(const MemoryNeed& need) {
   TransactionMemory& transaction = parts_.exec.transaction_memory();
   const bool fits = (transaction.must_finish || can_keep(need.kept)) && can_allocate(need);
-  if (fits) return true;
+  if (fits && (transaction.must_finish || can_replicate(need))) return true;
   ++transaction.refusals;
   parts_.storage.memory_incidents().report(
       MemoryAction::refused, parts_.caller, parts_.command.full_name,
-      fmt::format("the command needs {} bytes", std::max(need.kept, peak_of(need))));
+      fmt::format("the command needs {} bytes{}", std::max(need.kept, peak_of(need)),
+                  fits ? ", and too few replicas have room" : ""));
   return false;
 }
 
@@ -86,6 +88,15 @@ bool CommandMemory::can_allocate(const MemoryNeed& need) {
     return false;
   parts_.storage.budget().release_free_pages_for(need.allocated);
   return true;
+}
+
+// A replica holds the whole batch while it makes the values. Deletes are always replicated.
+bool CommandMemory::can_replicate(const MemoryNeed& need) const {
+  const uint64_t values = std::max(need.kept, need.logged);
+  const uint64_t batch = parts_.storage.outbox().open_bytes() + need.logged;
+  const bool deletes = parts_.command.has(command::write) && !parts_.command.has(command::denyoom);
+  return values == 0 || deletes || std::max(values, batch) <= kOrdinaryCommandBytes ||
+         majority_has_memory(parts_.runtime, parts_.storage, parts_.caller.db, values + batch);
 }
 
 bool CommandMemory::has_room(uint64_t bytes) const {

@@ -70,6 +70,7 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] uint64_t stored_bytes() const;
   [[nodiscard]] bool can_keep(uint64_t bytes);
   [[nodiscard]] bool can_allocate(const MemoryNeed& need);
+  [[nodiscard]] bool can_replicate(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t peak_of(const MemoryNeed& need) const;
   [[nodiscard]] uint64_t peak_of_reply(uint64_t more_bytes) const;
 

@@ -26,6 +26,7 @@
 #include "server/routing/tracing/tracer.h"
 #include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
+#include "server/storage/replica_memory.h"
 
 namespace quoris::server {
 namespace {
@@ -311,11 +312,11 @@ void Node::tick() {
   }
   if (runtime_.cluster() != nullptr) {
     runtime_.cluster()->set_draining(runtime_.drain().is_active());
-    runtime_.cluster()->set_evicts(evicts_any_key(runtime_.values().maxmemory_policy));
+    const member::NodeLoad load = own_load(runtime_, storage_);
+    runtime_.cluster()->set_evicts(load.default_limit == 0 &&
+                                   evicts_any_key(runtime_.values().maxmemory_policy));
     runtime_.cluster()->set_keys(held_keys(modules_));
-    runtime_.cluster()->set_load({.memory = storage_.counted_memory(),
-                                  .maxmemory = runtime_.values().maxmemory,
-                                  .ops_per_s = stats.ops_rate.per_second()});
+    runtime_.cluster()->set_load(load);
     if (const persistence::AppendLog* const log = storage_.durability().log()) {
       const persistence::LogFigures figures = log->figures();
       runtime_.cluster()->note_syncs(figures.syncs, figures.last_sync_us,

@@ -30,7 +30,8 @@ SharedData::SharedData(Runtime& runtime, Storage& storage, Connections& connecti
                     .journal = *this,
                     .executor = executor_,
                     .let_go_of_clients = [this] { return connections_.clients().let_go(); },
-                    .before_fork = [this] { split_progress_.before_fork(); }}),
+                    .before_fork = [this] { split_progress_.before_fork(); },
+                    .budget = &replica_memory_}),
       router_(runtime, storage, connections, exec, *this, replication_),
       notifier_(runtime, storage, exec, *this, replication_),
       backpressure_(connections.replies(), replication_),
@@ -90,6 +91,7 @@ void SharedData::receive(ClusterObserver& observer) {
                          !storage_.durability().space().should_hand_over());
   exec_.waiting().serve();
   replication_.receive();
+  replica_memory_.note_applied();
   split_progress_.begin_turn();
   if (storage_.store().has_needed(store::DataFormat::databases)) cluster_.note_databases();
   if (storage_.store().has_needed(store::DataFormat::renames)) cluster_.note_renames();
@@ -146,7 +148,7 @@ uint64_t SharedData::room() const {
   // out one large batch, which exceeds the budget on a healthy disk too.
   if (storage_.durability().is_log_over_budget() &&
       persistence::AppendLog::Options().buffer_bytes_max > log->room() + storage_.limits().log &&
-      storage_.used_memory() + storage_.limits().headroom / 4 > runtime_.values().memory_limit) {
+      storage_.budget().available() == 0) {
     return 0;
   }
   const bool is_wanted = runtime_.values().appendonly && log != nullptr;

@@ -25,6 +25,7 @@
 #include "server/routing/shared_scripts.h"
 #include "server/routing/split_progress.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/replica_memory.h"
 
 namespace quoris::server {
 
@@ -130,6 +131,7 @@ class SharedData final : private member::Journal {
   member::Member& cluster_;
   Tracer& tracer_;
   Executor executor_;
+  ReplicaMemory replica_memory_{runtime_, storage_};
   member::Replication replication_;
   Router router_;
   Notifier notifier_;

@@ -116,6 +116,10 @@ MemoryLimit::Outcome MemoryLimit::free_some() {
   // What is gone already comes first: it frees memory and costs nobody a key.
   if (storage_.store().free_some(kFreeStep) > 0) return Outcome::running;
   member::RemoteEviction* const others = remote_eviction();
+  if (runtime_.values().maxmemory == 0) {
+    if (others != nullptr) others->note_unevictable_excess(storage_.memory_excess());
+    return Outcome::stuck;
+  }
   auto rule = eviction_rule();
   const auto sampler = [this, &rule](const std::function<bool(DbIndex)>& includes,
                                      uint64_t wanted) {

@@ -41,13 +41,14 @@ void warn_of_memory(const ClusterMap& map, const std::vector<topology::ReplicaCo
   const uint64_t replica_bytes = topology::bytes_per_replica(counts, memory);
   for (size_t i = 0; i < counts.size(); ++i) {
     const std::optional<member::NodeLoad>& load = details[i].load;
-    if (!load || load->maxmemory == 0 || counts[i].planned <= counts[i].now) continue;
+    if (!load || load->data_limit() == 0 || counts[i].planned <= counts[i].now) continue;
     const uint64_t needed = counts[i].planned * replica_bytes;
-    if (needed <= load->maxmemory) continue;
+    if (needed <= load->data_limit()) continue;
     warnings.push_back(
-        fmt::format("the data will not fit: node '{}' would need about {} bytes, and its maxmemory "
+        fmt::format("the data will not fit: node '{}' would need about {} bytes, and its {} "
                     "is {}; it would evict keys or refuse writes",
-                    map.members[i].name, needed, load->maxmemory));
+                    map.members[i].name, needed,
+                    load->maxmemory != 0 ? "maxmemory" : "limit for data", load->data_limit()));
   }
 }
 

@@ -12,6 +12,7 @@
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/settings/client_port.h"
 #include "server/settings/versions.h"
+#include "server/storage/replica_memory.h"
 
 namespace quoris::server {
 
@@ -79,9 +80,7 @@ std::vector<member::MemberDetails> details_of_members(Modules& node, const Clust
     if (view.shared != nullptr) details = node.runtime.cluster()->details(member.number);
     if (member.number != view.self) continue;
     details.keys = held_keys(node);
-    details.load = member::NodeLoad{.memory = node.storage.counted_memory(),
-                                    .maxmemory = node.runtime.values().maxmemory,
-                                    .ops_per_s = node.runtime.stats().ops_rate.per_second()};
+    details.load = own_load(node.runtime, node.storage);
   }
   return all;
 }

@@ -94,8 +94,10 @@ void find_limits(Modules& node, RaisedConditions& found) {
   const SettingValues& values = node.runtime.values();
   const MemoryLimit& memory = node.storage.memory_limit();
   if (memory.refuses_writes()) found.raise(memory_full_condition(node));
-  if (values.maxmemory > 0 && values.maxmemory_policy == EvictionPolicy::noeviction &&
-      node.storage.counted_memory() > values.maxmemory / 100 * kMemoryHighPercent) {
+  const bool has_maxmemory = values.maxmemory != 0;
+  const uint64_t used = has_maxmemory ? node.storage.counted_memory() : node.storage.data_memory();
+  if ((!has_maxmemory || values.maxmemory_policy == EvictionPolicy::noeviction) &&
+      used > node.storage.budget().data_limit() / 100 * kMemoryHighPercent) {
     found.raise(Condition::memory_high);
   }
   if (node.connections.clients().count_on_all_ports() * 100 >

@@ -1,0 +1,121 @@
+#include "cluster/data/replica/incoming_memory.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "base/memory_guard.h"
+
+namespace quoris::data {
+namespace {
+
+constexpr uint64_t kUncheckedBatchesBytesMax = uint64_t{64} << 10;
+// Keeps the sum of the sizes that peers report from overflowing.
+constexpr uint64_t kReplicaBytesMax = uint64_t{1} << 46;
+
+bool resizes_string(const store::Mutation& mutation) {
+  return mutation.kind == store::MutationKind::append ||
+         mutation.kind == store::MutationKind::set_range;
+}
+
+// Estimates the memory of the values that the mutation carries.
+uint64_t added_by_mutation(const store::Mutation& mutation) {
+  using enum store::MutationKind;
+  switch (mutation.kind) {
+    case put_string:
+      return mutation.key.size() + mutation.value.size();
+    case put_collection:
+    case set_elements:
+    case list_insert:
+    case list_set:
+      // A table or a tree adds about as much again.
+      return mutation.value.size() * (mutation.type == store::Type::list ? 1 : 2);
+    default:
+      return 0;
+  }
+}
+
+}  // namespace
+
+const store::Entry* IncomingMemory::entry_of(const store::Mutation& mutation) const {
+  const store::PartitionLayout& layout = replica_store_.layout();
+  return replica_store_.find(layout.partition_of(mutation.db), layout.number_of(mutation.db),
+                             mutation.key);
+}
+
+// Returns the string's new size if it has to be allocated again, and otherwise 0.
+uint64_t IncomingMemory::resized_size(const store::Mutation& mutation) const {
+  const store::Entry* const entry = entry_of(mutation);
+  const bool is_string = entry != nullptr && entry->type() == store::Type::string;
+  const bool appends = is_string && mutation.kind == store::MutationKind::append;
+  const uint64_t offset = appends ? entry->string().size() : mutation.offset;
+  const uint64_t size = std::min<uint64_t>(offset, store::kLengthMax) + mutation.value.size();
+  if (!is_string) return size;
+  const uint64_t needed =
+      store::Entry::layout(mutation.key.size(), std::min<uint64_t>(size, store::kLengthMax),
+                           entry->has_expiry())
+          .size;
+  return needed > entry->own_memory() ? size : 0;
+}
+
+// Follows the batch to its peak: a new value is allocated before the old one is freed.
+member::ReplicaNeed IncomingMemory::need_of(NodeNumber sender,
+                                            std::span<const store::Mutation> batch) const {
+  using enum store::MutationKind;
+  member::ReplicaNeed need{.sender = sender};
+  std::map<std::pair<DbIndex, std::string_view>, uint64_t> resized;
+  uint64_t added = 0;
+  uint64_t freed = 0;
+  for (const store::Mutation& mutation : batch) {
+    need.received += mutation.value.size();
+    // Deletes write records too, for the journal and for transactions.
+    if (replica_store_.layout().is_records(mutation.db)) continue;
+    added += added_by_mutation(mutation);
+    // Looking up each small value would slow a resync down.
+    bool frees_value =
+        mutation.kind == remove || mutation.kind == expire ||
+        (mutation.kind == put_string && mutation.value.size() > MemoryNeed::kUncheckedMax);
+    const uint64_t size = resizes_string(mutation) ? resized_size(mutation) : 0;
+    if (size > MemoryNeed::kUncheckedMax) {
+      uint64_t& largest = resized[{mutation.db, mutation.key}];
+      frees_value = largest == 0;
+      added += net_growth(size, largest);
+      largest = std::max(largest, size);
+    }
+    need.bytes = std::max(need.bytes, net_growth(added, freed));
+    if (!frees_value || &mutation == &batch.back()) continue;
+    if (const store::Entry* const entry = entry_of(mutation)) freed += entry->memory();
+  }
+  return need;
+}
+
+bool IncomingMemory::take_for_batch(NodeNumber sender, std::span<const store::Mutation> batch) {
+  for (const store::Mutation& mutation : batch) {
+    unchecked_bytes_ += mutation.key.size() + mutation.value.size();
+    if (resizes_string(mutation) && !replica_store_.layout().is_records(mutation.db)) [[unlikely]]
+      unchecked_bytes_ += resized_size(mutation);
+  }
+  if (unchecked_bytes_ < kUncheckedBatchesBytesMax) [[likely]]
+    return true;
+  unchecked_bytes_ = 0;
+  const member::ReplicaNeed need = need_of(sender, batch);
+  return need.bytes == 0 || take(need) || need.bytes <= MemoryNeed::kUncheckedMax;
+}
+
+bool IncomingMemory::take_for_resync(PartitionIndex partition, member::ReplicaNeed need) {
+  final_sizes_[partition] = std::min(need.bytes, kReplicaBytesMax);
+  if (need.bytes <= replica_store_.memory(partition)) return true;
+  need.bytes = 0;
+  for (const auto& [other, size] : final_sizes_) {
+    need.bytes += net_growth(size, replica_store_.memory(other));
+  }
+  return take(need);
+}
+
+void IncomingMemory::set_stopped(PartitionIndex partition, bool is_stopped) {
+  const bool has_changed =
+      is_stopped ? stopped_.insert(partition).second : stopped_.erase(partition) > 0;
+  if (has_changed) parts_.budget->note_stopped(stopped_.size());
+}
+
+}  // namespace quoris::data
