@@ -72,6 +72,34 @@ struct RequestReader::Work {
     return bulk < 0 ? 0 : parsed + static_cast<size_t>(bulk) + 2;
   }
 
+  [[nodiscard]] size_t missing() const { return bulk_end() > size ? bulk_end() - size : 0; }
+
+  [[nodiscard]] size_t memory() const {
+    return sizeof(Work) + capacity + arguments.capacity() * sizeof(std::string_view) +
+           commands.capacity() * sizeof(Command);
+  }
+
+  // Returns true if too little room for a read is left behind so many bytes.
+  [[nodiscard]] bool is_full_with(size_t bytes) const {
+    return capacity - bytes < std::clamp(missing(), kRoomMin, kReadSize);
+  }
+
+  // Moving what is in use is paid for by at least as many bytes that were dropped before it.
+  [[nodiscard]] bool may_compact() const { return start > 0 && start >= size - start; }
+
+  // A large bulk gets just what it needs. The spare room is in proportion to the bytes before it,
+  // which keeps the copying linear. It takes at most half of what the limit still allows.
+  [[nodiscard]] size_t next_capacity() const {
+    const size_t in_use = size - start;
+    const size_t needed = in_use + missing();
+    const size_t taken = memory() - capacity + needed;
+    const size_t allowed = memory_max - std::min(memory_max, taken);
+    // Without such a bulk, unparsed bytes count too: a stalled reader may hold any number of them.
+    const size_t before = missing() > 0 ? parsed - start : in_use;
+    const size_t spare = std::max(std::min(before, allowed) / 2, kRoomMin);
+    return std::max({std::min(2 * capacity, needed + spare), kReadSize, in_use + kRoomMin});
+  }
+
   // Takes dropped commands and their arguments out of the vectors.
   void forget_dropped() {
     if (first_command == 0) return;
@@ -405,31 +433,31 @@ void RequestReader::release() noexcept { give_back(std::exchange(work_, nullptr)
 std::span<char> RequestReader::prepare() {
   if (work_ == nullptr) work_ = take_work();
   Work& work = *work_;
-  size_t in_use = work.size - work.start;
-  const size_t bulk_end = work.bulk_end();
-  const size_t missing = bulk_end > work.size ? bulk_end - work.size : 0;
-
-  if (work.capacity > kKeptMax && !work.has_commands() && in_use + missing <= kReadSize / 2) {
+  if (work.capacity > kKeptMax && !work.has_commands() &&
+      buffered() + work.missing() <= kReadSize / 2) {
     work.resize(kReadSize);
   }
-  const size_t enough = missing > kRoomMin ? std::min(missing, kReadSize) : kRoomMin;
-  // Moving what is in use is paid for by at least as many bytes that were dropped before it.
-  if (work.capacity - work.size < enough && work.start > 0 && work.start >= in_use) {
-    work.compact();
-  }
-  if (work.capacity - work.size < enough) {
-    // A large bulk gets just what it needs. The spare room is in proportion to the bytes before it,
-    // which keeps the copying linear. It takes at most half of what the limit still allows.
-    const size_t needed = in_use + missing;
-    const size_t taken = memory() - work.capacity + needed;
-    const size_t allowed = work.memory_max - std::min(work.memory_max, taken);
-    // Without such a bulk, unparsed bytes count too: a stalled reader may hold any number of them.
-    const size_t before = missing > 0 ? work.parsed - work.start : in_use;
-    const size_t spare = std::max(std::min(before, allowed) / 2, kRoomMin);
-    const size_t wanted = std::min(2 * work.capacity, needed + spare);
-    work.resize(std::max({wanted, kReadSize, in_use + kRoomMin}));
+  if (work.is_full_with(work.size)) {
+    if (work.may_compact()) work.compact();
+    if (work.is_full_with(work.size)) work.resize(work.next_capacity());
   }
   return {work.data + work.size, work.capacity - work.size};
+}
+
+size_t RequestReader::growth(size_t count) const {
+  if (work_ == nullptr) return 0;
+  const Work& work = *work_;
+  size_t bytes = 0;
+  if (work.is_full_with(work.may_compact() ? buffered() : work.size)) {
+    // The old buffer is freed after the copy, before the rest of the new one is touched.
+    bytes = std::max(work.next_capacity(), work.capacity + buffered()) - work.capacity;
+  }
+  // An inline command may have only two bytes.
+  const size_t added = std::min(count, free_space() + bytes) / 2;
+  const auto doubling = [added](const auto& vector) {
+    return vector.size() + added > vector.capacity() ? vector.capacity() * sizeof(vector[0]) : 0;
+  };
+  return bytes + doubling(work.arguments) + doubling(work.commands);
 }
 
 ReadStatus RequestReader::commit(size_t count, const RequestLimits& limits) {
@@ -522,6 +550,11 @@ void RequestReader::drop(size_t count) {
   }
 }
 
+void RequestReader::clear() {
+  dropped_ += commands().size();
+  if (work_ != nullptr) release();
+}
+
 bool RequestReader::stalled() const { return work_ != nullptr && work_->stalled; }
 
 void RequestReader::shrink() {
@@ -535,11 +568,7 @@ void RequestReader::shrink() {
 
 size_t RequestReader::buffered() const { return work_ == nullptr ? 0 : work_->size - work_->start; }
 
-size_t RequestReader::memory() const {
-  if (work_ == nullptr) return 0;
-  return sizeof(Work) + work_->capacity + work_->arguments.capacity() * sizeof(std::string_view) +
-         work_->commands.capacity() * sizeof(Command);
-}
+size_t RequestReader::memory() const { return work_ == nullptr ? 0 : work_->memory(); }
 
 size_t RequestReader::free_space() const {
   return work_ == nullptr ? 0 : work_->capacity - work_->size;

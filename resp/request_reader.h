@@ -64,6 +64,9 @@ class RequestReader {
   // client merely promised). Invalidated by every other call that is not const.
   [[nodiscard]] std::span<char> prepare();
 
+  // Returns how much more memory the next prepare() and a commit() of up to `count` bytes may take.
+  [[nodiscard]] size_t growth(size_t count) const;
+
   // `count` bytes were read into prepare()'s span: parse as far as they go. After an error the
   // bytes are ignored and the same status comes again.
   // REQUIRES: count is 0, or at most the size of the span of a prepare() just before.
@@ -84,6 +87,9 @@ class RequestReader {
   // Drops the first `count` commands; gives memory back when nothing is left.
   // REQUIRES: count <= commands().size().
   void drop(size_t count);
+
+  // Drops all input, also a started command.
+  void clear();
 
   // Returns how many commands have been dropped in all.
   [[nodiscard]] uint64_t dropped() const { return dropped_; }

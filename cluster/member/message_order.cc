@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "base/large_bytes.h"
 
 namespace quoris::member {
 
@@ -59,24 +60,37 @@ std::optional<Notification> MessageOrder::clock_for(NodeNumber to, uint64_t now_
 
 // --- messages -----------------------------------------------------------------------------------
 
-MessageOrder::Published MessageOrder::publish(const Notification& message, uint64_t now_us) {
+bool MessageOrder::must_hold_own(const std::vector<Stamp>& after) const {
+  return !peers_.at(self_).held.empty() || !are_delivered(after);
+}
+
+size_t MessageOrder::memory_to_publish(const MessageView& message, uint64_t now_us) const {
+  const size_t parts = message.text.size() / kPartBytes + 1;
+  const size_t copies = has_subscribers_ && must_hold_own(clock(0, now_us)) ? 2 : 1;
+  return copies * (message.text.size() + parts * message.subject.size());
+}
+
+MessageOrder::Published MessageOrder::publish(const MessageView& message, uint64_t now_us) {
   Peer& own = peers_[self_];
   Header header{.stamp = {.node = self_, .number = ++own.arrived},
                 .after = clock(0, now_us),
                 .is_shard = message.kind == Notification::Kind::shard_message};
-  Published published{.parts = {}, .is_held = !own.held.empty() || !are_delivered(header.after)};
+  Published published{.parts = {}, .is_held = must_hold_own(header.after)};
   do {
-    const std::string_view part = std::string_view(message.text).substr(header.offset, kPartBytes);
+    const std::string_view part = message.text.substr(header.offset, kPartBytes);
     header.is_last = header.offset + part.size() == message.text.size();
     std::string text = encode_fields(header);
     append_fields(text, part);
     published.parts.push_back({.kind = Notification::Kind::ordered_message,
-                               .subject = message.subject,
+                               .subject = std::string(message.subject),
                                .text = std::move(text)});
     header.offset += part.size();
+    if (!header.is_last) breathe_in_copy();
   } while (!header.is_last);
-  if (published.is_held) {
-    hold(self_, {.message = message,
+  if (published.is_held && has_subscribers_) {
+    hold(self_, {.message = {.kind = message.kind,
+                             .subject = std::string(message.subject),
+                             .text = std::string(message.text)},
                  .number = header.stamp.number,
                  .after = std::move(header.after),
                  .since_us = now_us});
@@ -119,16 +133,33 @@ bool MessageOrder::take(const Notification& notification, uint64_t now_us) {
   return true;
 }
 
+bool MessageOrder::append_part(std::string& text, std::string_view part) const {
+  if (text.size() + part.size() > text.capacity()) {
+    // The string doubles, and its old buffer is freed before the new one fills.
+    if (take_memory_ && !take_memory_(text.capacity() + part.size())) return false;
+  }
+  text.append(part);
+  return true;
+}
+
 void MessageOrder::take_message(const Notification& part, uint64_t now_us) {
   FieldReader reader(part.text);
   Header header;
   std::string text;
   if (!reader.get(header) || !reader.get(text) || header.stamp.node == self_) return;
   Peer& publisher = peers_[header.stamp.node];
+  using Kind = Notification::Kind;
+  Kind kind = header.is_shard ? Kind::shard_message : Kind::message;
   std::string earlier = std::exchange(publisher.partial, {});
   if (header.offset > 0) {
     if (publisher.partial_number != header.stamp.number || earlier.size() != header.offset) return;
-    text = std::move(earlier.append(text));
+    if (append_part(earlier, text)) {
+      text = std::move(earlier);
+    } else {
+      kind = Kind::messages_lost;
+      text.clear();
+      header.is_last = true;
+    }
   }
   if (!header.is_last) {
     publisher.partial_number = header.stamp.number;
@@ -139,11 +170,8 @@ void MessageOrder::take_message(const Notification& part, uint64_t now_us) {
   learn(header.stamp, now_us);
   for (const Stamp& stamp : header.after) learn(stamp, now_us);
   publisher.arrived = std::max(publisher.arrived, header.stamp.number);
-  using Kind = Notification::Kind;
   hold(header.stamp.node,
-       {.message = {.kind = header.is_shard ? Kind::shard_message : Kind::message,
-                    .subject = part.subject,
-                    .text = std::move(text)},
+       {.message = {.kind = kind, .subject = part.subject, .text = std::move(text)},
         .number = header.stamp.number,
         .after = std::move(header.after),
         .since_us = now_us});

@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -34,20 +35,29 @@ class MessageOrder {
   static constexpr uint64_t kWaitUs = 500'000;
   // Above this size of held messages, they are delivered without waiting.
   static constexpr size_t kHeldBytesMax = size_t{16} << 20;
-  // A longer text is sent in parts, because a frame of the bus is limited.
-  static constexpr size_t kPartBytes = size_t{512} << 10;
+  // A longer text is sent in parts, because a frame of the bus is limited. With its header, a part
+  // fits an allocation of 512 KiB.
+  static constexpr size_t kPartBytes = size_t{508} << 10;
   // The first parts of a message are dropped if no further part arrives for this long.
   static constexpr uint64_t kPartWaitUs = 30'000'000;
 
   MessageOrder(NodeNumber self, BootNumber boot);
+
+  // `take_memory` is asked while a long message arrives. If it refuses, release() returns a
+  // `messages_lost` in place of the message.
+  void set_memory_check(std::function<bool(size_t bytes)> take_memory) {
+    take_memory_ = std::move(take_memory);
+  }
+
+  // Returns what publish() allocates at most.
+  [[nodiscard]] size_t memory_to_publish(const MessageView& message, uint64_t now_us) const;
 
   struct Published {
     std::vector<Notification> parts;  // to be sent to every other node that is not skipped
     bool is_held = false;             // this node's subscribers get the message from release()
   };
 
-  // `message` is of the kind `message` or `shard_message`.
-  [[nodiscard]] Published publish(const Notification& message, uint64_t now_us);
+  [[nodiscard]] Published publish(const MessageView& message, uint64_t now_us);
 
   // Records whether the latest published message was withheld from `to`.
   void set_skipped(NodeNumber to, bool is_skipped);
@@ -130,6 +140,8 @@ class MessageOrder {
   // Returns the recent entries of the clock that have changed after `version`.
   [[nodiscard]] std::vector<Stamp> clock(uint64_t version, uint64_t now_us) const;
   void take_message(const Notification& part, uint64_t now_us);
+  [[nodiscard]] bool append_part(std::string& text, std::string_view part) const;
+  [[nodiscard]] bool must_hold_own(const std::vector<Stamp>& after) const;
   void hold(NodeNumber publisher, Held held);
   [[nodiscard]] bool are_delivered(const std::vector<Stamp>& stamps) const;
   void deliver_first(Peer& publisher, std::vector<Notification>& out);
@@ -142,6 +154,7 @@ class MessageOrder {
   size_t held_bytes_ = 0;
   std::set<NodeNumber> skipped_;
   bool has_subscribers_ = true;
+  std::function<bool(size_t)> take_memory_;
 };
 
 }  // namespace quoris::member

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/fields.h"
 
@@ -45,7 +46,10 @@ struct Notification {
     // Asks the link's holder to store no more for a moment.
     link_hold = 48,
     messages_skipped = 40,  // see message_order.h
-    filter_lease = 41,      // see src/server/routing/message_filter.h
+    // Messages of the channel `subject` were dropped, or of any channel if `text` is not empty.
+    // Needs Feature::client_limits.
+    messages_lost = 42,
+    filter_lease = 41,  // see src/server/routing/message_filter.h
     // `text` lists the followers that the sender serves.
     followers = 46,
     // See src/server/routing/turns/protocol.h. These need Feature::wait_turns.
@@ -63,6 +67,13 @@ struct Notification {
 
   static constexpr FieldList<&Notification::kind, &Notification::subject, &Notification::text>
       kFields{};
+};
+
+// A Pub/Sub message whose bytes belong to the caller.
+struct MessageView {
+  Notification::Kind kind = Notification::Kind::message;  // or `shard_message`
+  std::string_view subject;
+  std::string_view text;
 };
 
 }  // namespace quoris::member

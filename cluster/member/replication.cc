@@ -451,9 +451,10 @@ bool Replication::send_notification(NodeNumber to, const Notification& notificat
 
 uint64_t Replication::clock_us() const { return parts_.env.clock.monotonic_ns() / kNsPerUs; }
 
-bool Replication::publish(const Notification& message) {
+bool Replication::publish(const MessageView& message) {
   const uint64_t now_us = clock_us();
-  const MessageOrder::Published published = message_order_->publish(message, now_us);
+  MessageOrder::Published published = message_order_->publish(message, now_us);
+  std::vector<MessageBacklog::Part> shared;
   const bool is_directed = audience_ != nullptr;
   if (is_directed) audience_->note_published(now_us);
   const MessageAudience::Channel channel{
@@ -462,8 +463,7 @@ bool Replication::publish(const Notification& message) {
     if (member.number == parts_.member.number()) continue;
     const bool is_skipped = is_directed && audience_->may_skip(member.number, channel, now_us);
     message_order_->set_skipped(member.number, is_skipped);
-    if (is_skipped) continue;
-    for (const Notification& part : published.parts) notify(member.number, part);
+    if (!is_skipped) send_message(member.number, published.parts, shared);
   }
   has_congested_notification_ = has_congested_link();
   has_events_ = has_events_ || published.is_held;
@@ -475,6 +475,7 @@ void Replication::set_has_subscribers(bool has_subscribers) {
 }
 
 void Replication::send_skip_notice(NodeNumber to) {
+  if (message_backlogs_.contains(to)) return;  // the notice must not overtake earlier messages
   const std::optional<Notification> notice = message_order_->take_skip_notice(to);
   if (notice && parts_.member.map().find(to) != nullptr) {
     notify(to, *notice);
@@ -508,6 +509,8 @@ std::vector<Notification> Replication::take_notifications() {
 // --- the node's turn ----------------------------------------------------------------------------
 
 void Replication::on_turn_end() {
+  if (!message_backlogs_.empty()) [[unlikely]]
+    drain_message_backlogs();
   send_skip_notices(false);
   if (std::exchange(has_sent_, false)) parts_.member.links().flush();
 }

@@ -33,6 +33,7 @@
 #include "cluster/member/contract/journal.h"
 #include "cluster/member/contract/message_audience.h"
 #include "cluster/member/data_path.h"
+#include "cluster/member/message_backlog.h"
 #include "cluster/member/notification.h"
 #include "cluster/member/readiness.h"
 #include "cluster/member/remote_eviction.h"
@@ -225,7 +226,25 @@ class Replication final : public DataPath, public store::BatchListener {
   // Sends a Pub/Sub message to the other members that may need it. Returns true if this node's
   // subscribers may get it now. Otherwise it follows an earlier message, and comes from
   // take_notifications().
-  [[nodiscard]] bool publish(const Notification& message);
+  [[nodiscard]] bool publish(const MessageView& message);
+
+  // Returns what publish() allocates at most.
+  [[nodiscard]] size_t memory_to_publish(const MessageView& message) const;
+
+  // Makes the other nodes disconnect the channel's subscribers, for a message that was dropped.
+  void announce_lost_message(std::string_view channel);
+
+  // Sets who is asked for the memory of a long message that arrives. REQUIRES: has_begun().
+  void set_message_memory_check(std::function<bool(size_t bytes)> take_memory);
+
+  [[nodiscard]] const std::map<NodeNumber, MessageBacklog>& message_backlogs() const {
+    return message_backlogs_;
+  }
+
+  void drop_message_backlog(NodeNumber node);
+
+  // Returns the memory of the requests, changes and replies that are on their way to or from peers.
+  [[nodiscard]] size_t buffered_bytes() const;
 
   // Without an audience, messages go to all members. It must outlive the node's turns.
   void set_audience(MessageAudience& audience) { audience_ = &audience; }
@@ -299,6 +318,13 @@ class Replication final : public DataPath, public store::BatchListener {
   [[nodiscard]] bool send(NodeNumber to, const data::Frame& frame);
   // Sends a notification over the direct link to `to`, never through a relay.
   [[nodiscard]] bool send_notification(NodeNumber to, const Notification& notification);
+  // Returns false if the part has to wait for room in the link, or for the link itself.
+  [[nodiscard]] bool send_message_part(NodeNumber to, const Notification& part);
+  // Moves `parts` into `shared` when the first node needs a backlog.
+  void send_message(NodeNumber to, std::vector<Notification>& parts,
+                    std::vector<MessageBacklog::Part>& shared);
+  void drain_message_backlogs();
+  [[nodiscard]] bool is_reachable(NodeNumber node) const;
   void send_skip_notice(NodeNumber to);
   void send_skip_notices(bool to_all);
   void queue_notification(Notification notification);
@@ -347,6 +373,7 @@ class Replication final : public DataPath, public store::BatchListener {
 
   MessageAudience* audience_ = nullptr;
   std::map<NodeNumber, uint64_t> congested_since_us_;
+  std::map<NodeNumber, MessageBacklog> message_backlogs_;  // none is empty
   bool has_congested_notification_ = false;
 
   // Whether anything has happened since the last receive().

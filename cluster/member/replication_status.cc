@@ -76,6 +76,7 @@ TransactionStats Replication::transaction_stats() const { return replicator_->tr
 
 void Replication::report_tables(TableSizes& tables) const {
   tables.add("held_message_bytes", message_order_->bytes());
+  tables.add("message_backlogs", message_backlogs_.size());
   tables.add("skip_notices", message_order_->skipped().size());
   replicator_->report_tables(tables);
   parts_.member.control().report_tables(tables);

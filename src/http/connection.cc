@@ -5,10 +5,31 @@
 
 #include "base/text.h"
 #include "http/guard.h"
+#include "http/json.h"
 #include "http/media_type.h"
 #include "http/port.h"
 
 namespace quoris::http {
+
+namespace {
+
+// A connection that holds less is not worth asking for, or closing for its memory.
+constexpr uint64_t kSmallConnectionBytes = 64UL * 1024;
+
+// The text is copied, parsed, split into words, and encoded as commands.
+uint64_t memory_to_parse(const ByteChain& json) {
+  std::vector<std::string_view> pieces;
+  json.pieces(pieces, SIZE_MAX);
+  size_t values = 1;
+  for (const std::string_view piece : pieces) {
+    values += static_cast<size_t>(
+        std::ranges::count_if(piece, [](char c) { return c == ',' || c == '['; }));
+  }
+  return 4 * json.size() +
+         std::min(values, Json::kValuesMax) * (sizeof(Json) + 2 * sizeof(std::string));
+}
+
+}  // namespace
 
 Connection::Connection(Port& port, uint64_t id, std::unique_ptr<Stream> stream)
     : port_(port),
@@ -47,14 +68,20 @@ void Connection::advance() {
   take(bytes);
   if (step_ == Step::closing) return;
   held_ = bytes;
-  if (is_input_over_ && step_ == Step::request && stream_->pending() <= kUnreadMax) return close();
+  if (is_input_over_ && step_ == Step::request && !has_unread_responses()) return close();
   if (held_.size() < kHeldMax && std::exchange(is_reading_stopped_, false)) {
     stream_->resume_reading();
   }
 }
 
+// Only a session's output is within the node's memory budget.
+bool Connection::has_unread_responses() const {
+  return stream_->pending() >
+         (line_ == nullptr || is_session_spent_ ? kSmallConnectionBytes : kUnreadMax);
+}
+
 void Connection::take(std::string_view& bytes) {
-  while (step_ == Step::request && stream_->pending() <= kUnreadMax) {
+  while (step_ == Step::request && !has_unread_responses()) {
     const RequestParser::Event event = parser_.next(bytes);
     if (event == RequestParser::Event::failed) {
       const RequestParser::Failure& failure = parser_.failure();
@@ -82,6 +109,7 @@ bool Connection::on_end() {
 }
 
 void Connection::on_drained() {
+  if (step_ == Step::request && is_session_spent_) drop_session();
   if (step_ == Step::request) advance();
   if (step_ == Step::sending) port_.note_news(id_);
 }
@@ -94,13 +122,30 @@ void Connection::set_body_bytes(uint64_t bytes) {
     since_ms_ = port_.now_ms();
   }
   const uint64_t before = std::exchange(body_bytes_, bytes);
-  if (before == bytes || port_.count_body(before, bytes)) return;
-  fail(error_response(503, "ERR", "too many request bodies are being received; try again later"));
+  if (before == bytes) return;
+  if (!port_.count_body(before, bytes)) {
+    return fail(
+        error_response(503, "ERR", "too many request bodies are being received; try again later"));
+  }
+  take_memory(bytes > before ? bytes - before : 0);
+}
+
+bool Connection::take_memory(uint64_t more_bytes) {
+  StreamHandler* const session = line_ == nullptr ? nullptr : line_->session();
+  if (session == nullptr || port_.take_memory(*session, body_bytes_, more_bytes)) return true;
+  fail(error_response(507, "OOM", "the request needs more memory than this node has available"));
+  return false;
+}
+
+// The node may have closed the session to get this memory back.
+void Connection::on_session_dropped() {
+  if (body_bytes_ + line_->memory() >= kSmallConnectionBytes) port_.remove(id_);
 }
 
 // --- requests -----------------------------------------------------------------------------------
 
 void Connection::begin_request() {
+  if (is_session_spent_) drop_session();
   const Request& request = parser_.request();
   std::variant<Found, Response> found = find_route(request);
   if (auto* const response = std::get_if<Response>(&found)) return refuse(std::move(*response));
@@ -142,6 +187,10 @@ void Connection::begin_body() {
 
 void Connection::run_request() {
   if (refusal_) return finish(std::move(*refusal_));
+  const Request& request = parser_.request();
+  if (!request.body.empty() && has_json_body(request) &&
+      !take_memory(memory_to_parse(request.body)))
+    return;
   Call call{.request = parser_.request(), .query = found_.query, .rest = found_.rest};
   if (found_.route->begin == &tell_ready) call.unready = port_.probe_readiness();
   if (found_.route->begin == &tell_ok_to_stop) call.stop_obstacle = port_.probe_stop();
@@ -166,7 +215,8 @@ void Connection::open_session(std::string_view authorization) {
     return refuse(
         error_response(401, "NOAUTH", "authenticate with Basic, or with Bearer name:password"));
   }
-  line_ = std::make_unique<SessionLine>(*stream_, [this] { port_.note_news(id_); });
+  line_ = std::make_unique<SessionLine>(
+      *stream_, [this] { port_.note_news(id_); }, [this] { on_session_dropped(); });
   port_.count_session(1);
   login_ = authorization;
   if (!line_->open(port_.clients())) {
@@ -192,6 +242,7 @@ void Connection::open_session(std::string_view authorization) {
 }
 
 void Connection::drop_session() {
+  is_session_spent_ = false;
   if (line_ == nullptr) return;
   line_.reset();
   port_.count_session(-1);
@@ -223,6 +274,7 @@ void Connection::hear() {
   if (line_ == nullptr) return;
   if (line_->has_unsent()) port_.note_pump(id_);
   if (is_waiting() && reader_.has_backlog()) return port_.note_news(id_);
+  if (is_session_spent_ && step_ == Step::request) return;  // only its output is left
   if (!line_->has_ended() || step_ == Step::closing || step_ == Step::sending) return;
   if (step_ == Step::request && parser_.is_idle()) return close();
   if (step_ == Step::answer) {
@@ -320,7 +372,7 @@ void Connection::send_slice() {
 }
 
 void Connection::end_response() {
-  if (std::exchange(is_session_spent_, false)) drop_session();
+  if (is_session_spent_ && !has_unread_responses()) drop_session();
   since_ms_ = port_.now_ms();
   step_ = sends_events_ && framing_.has_body ? Step::events : Step::request;
   if (step_ == Step::request && !framing_.keeps_alive) close();

@@ -107,6 +107,10 @@ class Connection final : public StreamHandler {
   void discard(std::string_view& bytes);
   void close();
   void set_body_bytes(uint64_t bytes);
+  // Returns false if the node has no memory for the request, which has then been answered.
+  bool take_memory(uint64_t more_bytes);
+  void on_session_dropped();
+  [[nodiscard]] bool has_unread_responses() const;
 
   [[nodiscard]] bool is_waiting() const { return step_ == Step::login || step_ == Step::answer; }
 

@@ -55,7 +55,11 @@ void Port::run_turn() {
 }
 
 void Port::serve_while_busy() {
-  for (auto next = connections_.begin(); next != connections_.end();) (next++)->second->read_now();
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    const uint64_t id = next->first;
+    next->second->read_now();  // may remove any connection
+    next = connections_.upper_bound(id);
+  }
   hear_sessions();
   std::erase_if(connections_, [](const auto& entry) { return entry.second->is_finished(); });
 }

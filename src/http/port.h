@@ -48,6 +48,10 @@ class Port final : public StreamAcceptor, public TurnHandler {
     // Each returns why its health check fails, or an empty string.
     std::function<std::string()> probe_readiness = [] { return std::string(); };
     std::function<std::string()> probe_stop = [] { return std::string(); };
+    // Tells the size of the body that waits for a session of `clients`, and asks for more memory.
+    // Returns false if it is refused. It may close other connections.
+    std::function<bool(StreamHandler& session, uint64_t body_bytes, uint64_t more_bytes)>
+        take_memory = [](StreamHandler&, uint64_t, uint64_t) { return true; };
   };
 
   explicit Port(Parts parts);
@@ -79,6 +83,11 @@ class Port final : public StreamAcceptor, public TurnHandler {
   [[nodiscard]] std::string probe_readiness() const { return parts_.probe_readiness(); }
 
   [[nodiscard]] std::string probe_stop() const { return parts_.probe_stop(); }
+
+  [[nodiscard]] bool take_memory(StreamHandler& session, uint64_t body_bytes,
+                                 uint64_t more_bytes) const {
+    return parts_.take_memory(session, body_bytes, more_bytes);
+  }
 
   [[nodiscard]] uint64_t now_ms() const;
 

@@ -24,8 +24,9 @@ class SessionLine::End final : public Stream {
   ~End() override {
     if (line_ == nullptr) return;
     line_->end_ = nullptr;
-    line_->session_ = nullptr;
+    const bool was_open = std::exchange(line_->session_, nullptr) != nullptr;
     line_->on_news_();
+    if (was_open) std::exchange(line_->on_dropped_, nullptr)();
   }
 
   void forget_line() { line_ = nullptr; }
@@ -98,8 +99,9 @@ class SessionLine::End final : public Stream {
   bool is_encrypted_;
 };
 
-SessionLine::SessionLine(const Stream& outside, std::function<void()> on_news)
-    : outside_(outside), on_news_(std::move(on_news)) {}
+SessionLine::SessionLine(const Stream& outside, std::function<void()> on_news,
+                         std::function<void()> on_dropped)
+    : outside_(outside), on_news_(std::move(on_news)), on_dropped_(std::move(on_dropped)) {}
 
 SessionLine::~SessionLine() {
   if (end_ == nullptr) return;

@@ -21,8 +21,10 @@ namespace quoris::http {
 class SessionLine {
  public:
   // `outside` outlives this. `on_news`: there are replies, the session reads again, or it is gone;
-  // called from anywhere, also from within open().
-  SessionLine(const Stream& outside, std::function<void()> on_news);
+  // called from anywhere, also from within open(). `on_dropped`: the node has closed the session;
+  // it may destroy the line.
+  SessionLine(const Stream& outside, std::function<void()> on_news,
+              std::function<void()> on_dropped);
   ~SessionLine();
   SessionLine(const SessionLine&) = delete;
   SessionLine& operator=(const SessionLine&) = delete;
@@ -45,6 +47,14 @@ class SessionLine {
 
   [[nodiscard]] size_t held_bytes() const { return held_bytes_; }
 
+  // Returns the memory of commands and replies that wait here or for the client.
+  [[nodiscard]] size_t memory() const {
+    return unsent_.memory() + replies_.memory() + held_bytes_ + outside_.pending();
+  }
+
+  // Null if there is none.
+  [[nodiscard]] StreamHandler* session() const { return session_; }
+
   // Gives the session what it takes now.
   void pump();
 
@@ -66,6 +76,7 @@ class SessionLine {
 
   const Stream& outside_;
   std::function<void()> on_news_;
+  std::function<void()> on_dropped_;
   End* end_ = nullptr;                // the session's stream; null: there is no session
   StreamHandler* session_ = nullptr;  // null: there is none, or it was told of the end
   ByteChain unsent_;

@@ -72,7 +72,7 @@ struct UvStream::WriteQueue {
   uv_write_t request{};
   ByteChain chain;
   size_t in_flight = 0;        // bytes at the chain's front that libuv has
-  UvStream* stream = nullptr;  // null: it is gone, only the bytes had to stay
+  UvStream* stream = nullptr;  // null: it is gone, or has failed
 };
 
 UvStream::UvStream(EventLoop& loop, bool is_unix)
@@ -104,7 +104,9 @@ Result<std::unique_ptr<UvStream>> UvStream::open_unix(EventLoop& loop, FileDescr
 
 UvStream::~UvStream() {
   if (queue_ != nullptr) {
-    // Closing the handle cancels the write, and its callback frees the queue.
+    // Closing the handle cancels the write, and its callback frees the queue. libuv reads no
+    // more of the bytes, so a node that is short of memory gets them back at once.
+    queue_->chain.clear();
     queue_->stream = nullptr;
   } else if (!input_ended_) {
     discard_unread();

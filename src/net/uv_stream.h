@@ -9,7 +9,7 @@
 // only shut its sending side gets what is pending then, and what a handler that says so in on_end()
 // sends later. The handler is not called after on_closed(). on_drained() is called from the loop,
 // and only after output had to wait.
-// A pending write owns its bytes by itself: it outlives a stream that is destroyed.
+// A pending write outlives a stream that is destroyed, but its bytes are freed with the stream.
 // Limits: below. Errors: of a read or a write, they end in on_closed().
 #pragma once
 

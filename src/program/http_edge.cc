@@ -22,7 +22,14 @@ HttpEdge::HttpEdge(net::EventLoop& loop, Clock& clock, Timers& timers, Encryptio
                    node.runtime().drain().note_probe();
                    return server::why_not_ready(node.modules());
                  },
-             .probe_stop = [&node] { return server::why_not_ok_to_stop(node.modules()); }}),
+             .probe_stop = [&node] { return server::why_not_ok_to_stop(node.modules()); },
+             .take_memory =
+                 [&node](StreamHandler& handler, uint64_t body_bytes, uint64_t more_bytes) {
+                   auto& session = static_cast<server::Session&>(handler);
+                   session.http_body_bytes = body_bytes;
+                   return more_bytes == 0 || node.connections().client_memory().take_or_refuse(
+                                                 session, more_bytes, {});
+                 }}),
       tls_(encryption.around(timers), encryption.context(), encryption.http_terms(), http_),
       tcp_({.loop = loop,
             .acceptor = tls_,

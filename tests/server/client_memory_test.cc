@@ -78,5 +78,22 @@ TEST_CASE("client memory: the total of many clients is kept, and not summed on d
   CHECK(total_after_a_second() >= idle + kMiB);
 }
 
+TEST_CASE("client memory: a heap that others have filled costs only a client beyond the allowance",
+          "[server]") {
+  TestNode node;
+  node.give_flag("memory-limit", "256mb");
+  node.node().storage().settings_changed();
+  TestClient reader = node.connect();
+  reader.ask({"SET", "k", std::string(kMiB / 2, 'x')});
+  node.host().heap_bytes = 240 * kMiB;
+  reader.stream().takes_nothing = true;
+  reader.ask({"GET", "k"});
+  CHECK(reader.stream().stuck > kMiB / 2);
+  CHECK_FALSE(reader.stream().destroyed);
+  for (int i = 0; i < 10 && !reader.stream().destroyed; ++i) reader.ask({"GET", "k"});
+  CHECK(reader.stream().destroyed);
+  CHECK(node.connect().ask({"DEL", "k"}) == ":1\r\n");
+}
+
 }  // namespace
 }  // namespace quoris::server::client_memory_test

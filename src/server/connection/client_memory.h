@@ -1,25 +1,85 @@
-// ClientMemory: keeps what all clients hold together below `maxmemory-clients`.
+// ClientMemory: keeps what connections hold within the memory budget and `maxmemory-clients`.
 //
-// The sum is made of what each session held when it was last looked at: after it sent something,
-// when its replies leave, and once a second. Above the limit the largest are closed, as many as it
-// takes, but for those that asked for CLIENT NO-EVICT. Costs one comparison per look while the
-// setting is 0. Source: redis.io, "Client eviction"; redis-server 7.0.15.
+// Input and output ask before they grow. Each session is a holder of the budget, with the memory
+// that no running command uses. Its MULTI queue is a holder of its own. Growth that is too small to
+// ask for is caught by shed_excess().
+//
+// All sessions together have an *allowance*, below which none is refused or shed. So a heap that
+// something else has filled for a moment, such as the queues of replication, costs no connection.
+//
+// `maxmemory-clients` limits the sum of what each session held when it was last counted: after it
+// sent something, when its replies leave, and once a second. It spares CLIENT NO-EVICT.
+// Source: redis.io, "Client eviction"; redis-server 7.0.15.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "base/byte_chain.h"
+#include "server/storage/memory_budget.h"
+
+namespace quoris::command {
+struct Command;
+}
 
 namespace quoris::server {
 
 class Connections;
 class Runtime;
 class Session;
+class Storage;
 
-class ClientMemory {
+class ClientMemory final : private MemoryHolders {
  public:
-  ClientMemory(Runtime& runtime, Connections& connections)
-      : runtime_(runtime), connections_(connections) {}
+  // A message or an invalidation is sent while the tables of subscribers are walked.
+  enum class Use : uint8_t { input, reply, message };
 
+  ClientMemory(Runtime& runtime, Storage& storage, Connections& connections);
+  ~ClientMemory() override;
+  ClientMemory(const ClientMemory&) = delete;
+  ClientMemory& operator=(const ClientMemory&) = delete;
+
+  // --- the budget -------------------------------------------------------------------------------
+  // Returns true if the session may allocate `bytes`. May disconnect others. `session` is null for
+  // the client of another node.
+  [[nodiscard]] bool take(Session* session, uint64_t bytes);
+
+  // Like take(), but a refusal disconnects the session.
+  [[nodiscard]] bool take_or_disconnect(Session& session, uint64_t bytes, Use use);
+
+  // Like take(), but a refusal is reported. The caller answers it with an error.
+  [[nodiscard]] bool take_or_refuse(Session& session, uint64_t bytes, std::string_view command);
+
+  // Returns true if a request in a query buffer needs admit_request().
+  [[nodiscard]] static bool is_large(std::span<const std::string_view> arguments) {
+    const auto first = reinterpret_cast<uintptr_t>(arguments.front().data());
+    const auto last = reinterpret_cast<uintptr_t>(arguments.back().data());
+    return last + arguments.back().size() - first > ByteChain::kChunkSize;
+  }
+
+  // Like take_or_refuse(), for what a large request leaves in its session: a reply that repeats
+  // its arguments, subscriptions, watched keys, a name, or a blocked command.
+  [[nodiscard]] bool admit_request(Session& session, const command::Command& command,
+                                   std::span<const std::string_view> arguments);
+
+  // Commands about the node write their replies without asking. Called after a long one.
+  void check_written_reply(Session& session, ByteChain& out);
+
+  // Disconnects a session whose unread replies are larger than the reply that it was refused.
+  void note_refused_reply(Session& session, uint64_t bytes);
+
+  [[nodiscard]] bool has_room_for_connection();
+
+  // Sheds holders while the heap is above the ceiling.
+  void shed_excess() {
+    if (budget_.shortage() > 0) [[unlikely]]
+      shed_all_kinds();
+  }
+
+  // --- maxmemory-clients ------------------------------------------------------------------------
   // The session may hold more or less than before. May close it, or others.
   void note(Session& session) {
     if (limit_ != 0) count(session);
@@ -37,12 +97,31 @@ class ClientMemory {
   void settings_changed();
 
  private:
-  void evict();
+  void list_holders(std::vector<MemoryHolder>& holders) override;
+  [[nodiscard]] bool take_from_others(Session* session, uint64_t bytes);
+  void shed_all_kinds();
+  void shed_stalled();
+
+  // Returns the sessions that may be disconnected.
+  [[nodiscard]] std::vector<Session*> candidates() const;
+  [[nodiscard]] bool is_within_allowance(uint64_t more_bytes) const;
+  // Returns the memory of the log's and replication's queues, which drain by themselves.
+  [[nodiscard]] uint64_t draining_bytes() const;
+  [[nodiscard]] uint64_t sheddable_subscription_bytes(const Session& session) const;
+
+  void evict(Session& session);
+  void disconnect(Session& session, std::string_view reason);
+  void shed(Session& session);
 
   Runtime& runtime_;
+  Storage& storage_;
+  MemoryBudget& budget_;
   Connections& connections_;
   uint64_t limit_ = 0;  // 0: none
   uint64_t total_ = 0;
+  uint64_t small_grants_ = 0;  // bytes granted above the ceiling since the last shed_stalled()
+  const Session* asker_ = nullptr;
+  bool is_delivering_ = false;
 };
 
 }  // namespace quoris::server

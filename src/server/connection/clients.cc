@@ -11,6 +11,7 @@
 #include "server/connection/backpressure.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
 namespace {
@@ -22,6 +23,8 @@ constexpr int64_t kShrinkAfterMs = 2'000;
 constexpr uint64_t kRefuseNs = kNsPerSecond;
 
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
+constexpr std::string_view kNoMemoryForClient =
+    "-OOM this node has no memory for another connection\r\n";
 constexpr std::string_view kProtected =
     "-DENIED Redis is running in protected mode because protected mode is enabled and no "
     "password is set for the default user. In this mode connections are only accepted from the "
@@ -63,6 +66,13 @@ bool Clients::admit(Stream& stream) {
     return refuse(kTooManyClients);
   if (values.protected_mode && connections_.owner().needs_no_password() && !stream.is_local()) {
     return refuse(kProtected);
+  }
+  if (!connections_.client_memory().has_room_for_connection()) {
+    const std::string address = stream.peer_address();
+    connections_.storage().memory_incidents().report(MemoryAction::refused,
+                                                     ForwardedCaller(address, {}), {},
+                                                     "no memory is left for a new connection");
+    return refuse(kNoMemoryForClient);
   }
   return true;
 }
@@ -257,7 +267,12 @@ void Clients::remove_monitor(Session& session) {
 
 void Clients::feed_monitors(const MonitorLine& line) {
   if (remote_monitors_) remote_monitors_(line);
-  if (monitors_.empty()) return;
+  // The line is held while it is copied to a monitor.
+  const auto has_room = [this, &line](Session* session) {
+    return !session->closing() && connections_.client_memory().take_or_disconnect(
+                                      *session, 2 * line.size_max(), ClientMemory::Use::message);
+  };
+  if (std::ranges::none_of(monitors_, has_room)) return;
   const std::string encoded = line.encoded();
   for (Session* session : monitors_) feed_monitor(*session, encoded);
 }
@@ -274,8 +289,8 @@ void Clients::feed_cluster_monitors(std::string_view line) {
 
 void Clients::feed_monitor(Session& session, std::string_view line) {
   if (session.closing() || session.muted()) return;
+  if (!connections_.replies().admit_message(session, line.size())) return;
   session.out().append(line);
-  connections_.replies().mark(session);
   if (session.monitors_cluster) connections_.replies().check_limit(session);
 }
 

@@ -29,6 +29,9 @@ class SessionOwner {
 
   virtual void on_open(Session& session) = 0;
 
+  // Ends all subscriptions of the session. REQUIRES: no message is being delivered.
+  virtual void unsubscribe(Session& session) = 0;
+
   // The session is about to be destroyed.
   virtual void on_close(Session& session) = 0;
 };
@@ -39,7 +42,7 @@ class Connections {
       : runtime_(runtime),
         storage_(storage),
         owner_(owner),
-        client_memory_(runtime, *this),
+        client_memory_(runtime, storage, *this),
         replies_(runtime, storage, *this),
         clients_(runtime, *this),
         client_pause_(runtime, *this) {}

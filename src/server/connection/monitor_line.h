@@ -18,6 +18,9 @@ struct MonitorLine {
 
   // Returns the line as a RESP simple string.
   [[nodiscard]] std::string encoded() const;
+
+  // Returns an upper bound of the size of encoded().
+  [[nodiscard]] size_t size_max() const;
 };
 
 }  // namespace quoris::server

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/memory_guard.h"
 #include "base/planted.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
@@ -48,7 +49,9 @@ SlotId Replies::open_slot(Session& session) {
                    std::exchange(output.awaiting, {}));
     output.bytes.clear();
   }
-  const SlotId slot{.session = session.id(), .number = queue.add_slot(session.muted())};
+  const SlotId slot{.session = session.id(),
+                    .number = queue.add_slot(session.muted()),
+                    .command = session.last_command};
   mark(session);
   note_room(session);
   return slot;
@@ -113,9 +116,29 @@ void Replies::put_output(Session& session, SlotId slot, uint32_t commands) {
 }
 
 void Replies::fill(SlotId slot, std::string_view bytes) {
-  const bool ends = runtime_.values().close_on_uncertain && bytes.starts_with(kUncertainHead);
-  if (ends && cut(slot)) return;
+  if (bytes.size() > MemoryNeed::kUncheckedMax) {
+    Session* const session = connections_.clients().find(slot.session);
+    if (session == nullptr) return;
+    // An error in place of the reply would hide what the command has done.
+    ClientMemory& memory = connections_.client_memory();
+    if (!memory.take_or_disconnect(*session, bytes.size(), ClientMemory::Use::reply)) bytes = {};
+  }
+  if (bytes.starts_with('-')) [[unlikely]] {
+    if (runtime_.values().close_on_uncertain && bytes.starts_with(kUncertainHead) && cut(slot))
+      return;
+    report_refusal(slot, bytes);
+  }
   fill_with(slot, bytes);
+}
+
+// The node that has refused a forwarded command doesn't know all users.
+void Replies::report_refusal(SlotId slot, std::string_view error) {
+  error = error.substr(0, error.find('\r'));
+  if (slot.command == nullptr || error.find("more memory than") == std::string_view::npos) return;
+  if (const Session* const session = connections_.clients().find(slot.session)) {
+    storage_.memory_incidents().report(MemoryAction::refused, *session, slot.command->full_name,
+                                       "the node that ran the command lacks the memory");
+  }
 }
 
 bool Replies::cut(SlotId slot) {
@@ -164,6 +187,16 @@ void Replies::resume(Session& session) {
 
 // --- messages -----------------------------------------------------------------------------------
 
+bool Replies::admit_message(Session& session, size_t bytes) {
+  const size_t size = session.inbox().size() + bytes;
+  mark(session);
+  if (size <= MemoryNeed::kUncheckedMax) [[likely]]
+    return true;
+  if (size >= kCheckBytes) check_limit(session, bytes);
+  return connections_.client_memory().take_or_disconnect(session, bytes,
+                                                         ClientMemory::Use::message);
+}
+
 void Replies::begin_reply(Session& session) { session.subscriptions()->hold_reply(session.out()); }
 
 void Replies::end_reply(Session& session) {
@@ -205,11 +238,15 @@ void Replies::flush() {
 }
 
 void Replies::flush_early() {
+  // Small replies don't ask for their memory. Those of so many batches take at most 4 MiB.
+  constexpr uint32_t kUncheckedBatches = 16;
+  if (++batches_ % kUncheckedBatches == 0) connections_.client_memory().shed_excess();
   size_t waiting = 0;
   for (Session* session : marked_) waiting += session->out().size();
   if (waiting < kEarlyFlush) return;
   storage_.outbox().end_turn();
-  for (Session* session : marked_) flush(*session);
+  // Flushing a session may close others, which marks them.
+  for (Session* session : std::vector(marked_)) flush(*session);
 }
 
 void Replies::flush(Session& session) {
@@ -296,9 +333,9 @@ void Replies::release() {
   });
 }
 
-void Replies::check_limit(Session& session) {
+void Replies::check_limit(Session& session, size_t more_bytes) {
   if (session.closes_now()) return;
-  const size_t pending = session.output_memory();
+  const size_t pending = session.output_memory() + more_bytes;
   if (pending == 0) return;
   // The journal is sent only as fast as a follower reads it.
   if (session.is_follower) return;

@@ -7,7 +7,7 @@
 //
 // Limits: ReplyQueue says how many slots a session may have open, and what may wait behind them. At
 // the limit it neither executes nor reads until some are filled. What slow readers leave unread is
-// bounded by client-output-buffer-limit.
+// bounded by client-output-buffer-limit and the memory budget.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +20,10 @@
 #include "persistence/log_position.h"
 #include "server/connection/reply_queue.h"
 
+namespace quoris::command {
+struct Command;
+}
+
 namespace quoris::server {
 
 class Connections;
@@ -31,6 +35,7 @@ class Storage;
 struct SlotId {
   SessionId session{0};
   uint64_t number = 0;
+  const command::Command* command = nullptr;  // for the report of a refusal
 };
 
 class Replies {
@@ -115,7 +120,7 @@ class Replies {
   // The same for one session, which may be within a turn if what it says tells of no data.
   void flush(Session& session);
 
-  // Sends before the turn's end if much has gathered.
+  // Sends before the turn's end if much has gathered. Called after each batch of commands.
   void flush_early();
 
   // The log has acknowledged more: replies that waited for it leave with the next turn.
@@ -125,7 +130,11 @@ class Replies {
   void forget(Session& session);
 
   // Closes the session if more waits for it than client-output-buffer-limit allows.
-  void check_limit(Session& session);
+  void check_limit(Session& session, size_t more_bytes = 0);
+
+  // Returns true if a message of this size may be added to the session's inbox(). Otherwise the
+  // session has been closed.
+  [[nodiscard]] bool admit_message(Session& session, size_t bytes);
 
   // --- messages to a session whose own command runs ---------------------------------------------
   // They come before the command's reply, never within it, and before the slots that it opens.
@@ -144,6 +153,7 @@ class Replies {
   // Ends the connection where the reply would stand. False: there is none that could notice.
   [[nodiscard]] bool cut(SlotId slot);
   void send(Session& session, ByteChain&& bytes);
+  void report_refusal(SlotId slot, std::string_view error);
   void send_ready(Session& session);
   [[nodiscard]] ReplyQueue& queue_of(Session& session);
   void note_room(Session& session);
@@ -155,6 +165,7 @@ class Replies {
   SessionId growing_session_{0};
   std::vector<Session*> marked_;
   std::vector<SessionId> held_;  // those whose next reply waits for the log
+  uint32_t batches_ = 0;         // counts the calls of flush_early()
   uint64_t next_part_ = 1;       // above the numbers of all queues that are gone
 };
 

@@ -217,6 +217,15 @@ size_t ReplyQueue::take_uncertain(Position acknowledged, std::string_view error,
   return replies;
 }
 
+void ReplyQueue::discard_replies() {
+  for (Part& part : parts_) {
+    memory_ -= part.memory();
+    std::string().swap(part.bytes);
+    part.chain.reset();
+    memory_ += part.memory();
+  }
+}
+
 // Parts that have left are removed when they are at least half of all: each is moved once at most
 // for each that leaves.
 void ReplyQueue::forget_left() {

@@ -99,6 +99,9 @@ class ReplyQueue {
   // that does. Returns how many these are.
   size_t take_uncertain(Position acknowledged, std::string_view error, ByteChain& out);
 
+  // Frees the bytes of all parts, for a session that will send nothing more. The slots stay.
+  void discard_replies();
+
   [[nodiscard]] bool empty() const { return head_ == parts_.size(); }
 
   // The first part is filled: it waits for nothing but the log, if at all.

@@ -8,6 +8,7 @@
 #include "cluster/member/replication.h"
 #include "command/table.h"
 #include "server/connection/connections.h"
+#include "server/connection/null_stream.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
 
@@ -52,8 +53,14 @@ bool Session::fills_its_share(size_t bytes) const {
          (bytes * connections_.clients().count() >= of_all && !reader_.commands().empty());
 }
 
+bool Session::may_grow_input() {
+  const size_t bytes = reader_.growth(kReadPerTurnMax);
+  return bytes == 0 ||
+         connections_.client_memory().take_or_disconnect(*this, bytes, ClientMemory::Use::input);
+}
+
 std::span<char> Session::read_buffer() {
-  if (closing_ || has_backlog() || fills_its_share(read_this_turn_)) {
+  if (closing_ || has_backlog() || fills_its_share(read_this_turn_) || !may_grow_input()) {
     reading_stopped_ = true;
     connections_.replies().mark(*this);
     return {};
@@ -98,6 +105,9 @@ void Session::parse(size_t count) {
   }
   if (!reader_.commands().empty() || !reader_.error().empty()) {
     connections_.clients().mark_ready(*this);
+  } else if (reader_.buffered() == count) {
+    // An unfinished request keeps the first buffer, which was not asked for.
+    static_cast<void>(connections_.client_memory().take(this, 0));
   }
   connections_.client_memory().note(*this);
 }
@@ -258,17 +268,60 @@ std::string Session::flags_text(bool watched_changed) const {
 }
 
 size_t Session::memory() const {
-  size_t bytes = sizeof(Session) + reader_.memory() + output_memory();
+  size_t bytes = sizeof(Session) + held_memory();
+  if (transaction_) bytes += sizeof(Transaction) + transaction_->bytes;
+  return bytes;
+}
+
+size_t Session::names_and_watch_memory() const {
+  size_t bytes = watched_ ? watched_->memory() : 0;
   if (names_) {
     bytes += sizeof(Names) + names_->name.capacity() + names_->library_name.capacity() +
              names_->library_version.capacity();
   }
-  if (transaction_) bytes += sizeof(Transaction) + transaction_->bytes;
-  if (watched_) bytes += watched_->memory();
+  return bytes;
+}
+
+size_t Session::held_memory() const {
+  size_t bytes = input_memory() + output_memory() + names_and_watch_memory();
   if (blocked_) bytes += sizeof(Blocked) + blocked_->bytes;
   if (subscriptions_) bytes += subscriptions_->memory();
   if (tracking_) bytes += tracking_->memory();
   return bytes;
+}
+
+size_t Session::stalled_memory() const {
+  const bool is_served = !reader_.commands().empty() && !is_blocked() && !postponed_;
+  const size_t usual_input =
+      is_served ? std::min(reader_.memory(), 2 * resp::RequestReader::kReadSize) : 0;
+  return held_memory() - usual_input - (output_.bytes.memory() - output_.bytes.size());
+}
+
+size_t Session::unused_memory() const {
+  if (is_running()) return stream_->pending();
+  // A blocked command may be running again, and writes its reply to the output.
+  return input_memory() + (is_blocked() ? stream_->pending() : output_memory()) +
+         (is_idle() ? names_and_watch_memory() : 0);
+}
+
+void Session::drop_stream() {
+  QUORIS_ASSERT(closes_now());
+  if (debugged_by != nullptr && is_running()) return;  // the debugger uses the socket
+  stream_ = std::make_unique<NullStream>(stream_->peer_address(), stream_->is_local());
+  http_body_bytes = 0;
+}
+
+void Session::free_unused() {
+  QUORIS_ASSERT(closes_now());
+  if (is_running()) return;
+  reader_.clear();
+  if (is_blocked()) return;
+  if (is_idle()) {
+    names_.reset();
+    watched_.reset();
+  }
+  output_.bytes.clear();
+  if (output_.queue) output_.queue->discard_replies();
 }
 
 }  // namespace quoris::server

@@ -151,6 +151,7 @@ class Session final : public StreamHandler, public Caller {
   int64_t left_at_ms = 0;               // when its input ended; 0 if it has not
   int64_t last_active_ms = 0;           // node's cached clock, for `idle` and `timeout`
   size_t counted_memory = 0;            // kept by ClientMemory
+  size_t http_body_bytes = 0;           // of a request that has not become a command yet
   int64_t over_soft_limit_since_s = 0;  // output buffer above the soft limit; 0: it is not
   const command::Command* last_command = nullptr;
   uint64_t commands_executed = 0;
@@ -364,6 +365,30 @@ class Session final : public StreamHandler, public Caller {
   // Memory of the session itself with its buffers, for CLIENT LIST tot-mem and MEMORY STATS.
   [[nodiscard]] size_t memory() const;
 
+  // --- memory (for ClientMemory) ----------------------------------------------------------------
+  [[nodiscard]] size_t input_memory() const { return reader_.memory() + http_body_bytes; }
+
+  // Like memory(), without the session itself and its MULTI queue.
+  [[nodiscard]] size_t held_memory() const;
+
+  // The same without the usual buffers of commands that are about to be answered.
+  [[nodiscard]] size_t stalled_memory() const;
+
+  // Returns true if none of its commands runs or is under way.
+  [[nodiscard]] bool is_idle() const {
+    return !is_running() && !is_blocked() && !awaits_exec && open_slots() == 0;
+  }
+
+  // Returns what drop_stream() and free_unused() would free now.
+  [[nodiscard]] size_t unused_memory() const;
+
+  // Closes the socket, and frees its unsent output. REQUIRES: closes_now(); not within a call from
+  // the stream.
+  void drop_stream();
+
+  // Frees what no command uses, even if one is running. REQUIRES: closes_now().
+  void free_unused();
+
  private:
   struct Names {
     std::string name;
@@ -374,6 +399,12 @@ class Session final : public StreamHandler, public Caller {
   mutable std::unique_ptr<const std::string> address_;
 
   [[nodiscard]] Runtime& runtime() const;
+
+  // Returns true if commands of this turn may refer to its input and output.
+  [[nodiscard]] bool is_running() const { return progress.planned > 0; }
+
+  [[nodiscard]] size_t names_and_watch_memory() const;
+  [[nodiscard]] bool may_grow_input();
   // Parses what `count` more bytes have brought.
   void parse(size_t count);
 

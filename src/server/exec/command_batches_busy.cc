@@ -70,6 +70,7 @@ void CommandBatches::answer_while_busy(Session& session, bool is_in_turn) {
   Dispatcher& dispatcher = exec_.dispatcher();
   resp::RequestReader& reader = session.reader();
   size_t executed = 0;
+  session.progress.planned = static_cast<uint32_t>(reader.commands().size());
   for (const resp::RequestReader::Command& command : reader.commands()) {
     if (session.closing()) break;
     Planned planned{.session = &session, .arguments = reader.arguments(command)};

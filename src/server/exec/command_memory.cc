@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "server/connection/client_memory.h"
 #include "server/connection/session.h"
 #include "server/connection/transaction.h"
 #include "server/exec/exec.h"
@@ -14,8 +15,7 @@
 namespace quoris::server {
 namespace {
 
-// As in Redis, a write of up to this size may take the node beyond `maxmemory`. A client's output
-// of up to this size is never refused, so that a node beyond all limits still answers.
+// As in Redis, a write of up to this size may take the node beyond `maxmemory`.
 constexpr uint64_t kOrdinaryCommandBytes = kMiB;
 
 // Beside the outbox, the log and the peers' queues share one copy of a batch, and the backlog has
@@ -133,7 +133,10 @@ uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
     const uint64_t batch = outbox.open_bytes() + need.logged;
     bytes += need.logged + batch * (is_sequenced ? kBatchCopiesAtSequencer : kBatchCopies);
   }
-  return bytes + (need.replied > 0 ? peak_of_reply(need.replied) : 0);
+  // A node without memory can still be emptied by small pops.
+  const bool has_small_reply = need.replied == 0 || parts_.reply.out().size() + need.replied <
+                                                        MemoryBudget::kSmallHolderBytes;
+  return bytes + (has_small_reply ? 0 : peak_of_reply(need.replied));
 }
 
 // --- the journal ---------------------------------------------------------------------------------
@@ -182,7 +185,6 @@ uint64_t CommandMemory::peak_of_reply(uint64_t more_bytes) const {
   constexpr uint64_t kForwardedCopies = 3;
   const uint64_t written = parts_.reply.out().size();
   const uint64_t total = written + more_bytes;
-  if (total <= kOrdinaryCommandBytes) return 0;
   const bool is_large = total > parts_.runtime.values().memory_limit / 16;
   const bool is_forwarded = parts_.caller.session() == nullptr;
   return is_forwarded && is_large ? more_bytes + kForwardedCopies * total
@@ -191,8 +193,24 @@ uint64_t CommandMemory::peak_of_reply(uint64_t more_bytes) const {
 
 // The interpreter limits a script's reply. The output may also be sent while a script runs.
 bool CommandMemory::allows_more(size_t count) const {
-  return parts_.command.spec->group == command::CommandGroup::scripting ||
-         parts_.caller.policy.ignores_replies || has_room(peak_of_reply(count));
+  if (parts_.command.spec->group == command::CommandGroup::scripting ||
+      parts_.caller.policy.ignores_replies) {
+    return true;
+  }
+  parts_.storage.budget().release_free_pages_for(count);
+  ClientMemory& clients = parts_.exec.client_memory();
+  Session* const session = parts_.caller.client_session();
+  const uint64_t total = parts_.reply.out().size() + count;
+  const uint64_t peak = peak_of_reply(count);
+  // The copies of a forwarded reply may use the space above the ceiling, but larger holders go first.
+  if (has_room(session == nullptr ? std::max(peak, 3 * total) : peak)) return true;
+  if (session == nullptr && clients.take(nullptr, std::max(peak, 3 * total))) return true;
+  // A reply outside a session's output is in no holder, so its earlier parts count here.
+  const bool is_held = session != nullptr && &session->out() == &parts_.reply.out();
+  const uint64_t bytes = is_held || has_room(peak) ? peak : std::max(peak, total);
+  if (clients.take(session, bytes)) return true;
+  refused_reply_bytes_ = bytes;
+  return false;
 }
 
 // In a script, the interpreter's cap may drop the reply first.
@@ -204,6 +222,12 @@ void CommandMemory::replace_reply() {
                            parts_.runtime.stats().keyspace.changes != changes_before_;
   if (!has_written) ++parts_.exec.transaction_memory().refusals;
   parts_.reply.error(has_written ? kReplyOfWriteDropped : kNoMemoryForCommand);
+  parts_.storage.memory_incidents().report(
+      MemoryAction::refused, parts_.caller, parts_.command.full_name,
+      fmt::format("its reply needs {} bytes or more", refused_reply_bytes_));
+  if (Session* const session = parts_.caller.client_session()) {
+    parts_.exec.client_memory().note_refused_reply(*session, refused_reply_bytes_);
+  }
 }
 
 // --- eviction ------------------------------------------------------------------------------------

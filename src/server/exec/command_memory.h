@@ -94,6 +94,7 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
 
   Parts parts_;
   uint64_t changes_before_;
+  mutable uint64_t refused_reply_bytes_ = 0;
   uint64_t keepable_bytes_ = 0;  // cached, because finding it visits every database
 };
 

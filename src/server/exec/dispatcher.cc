@@ -394,6 +394,11 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
     reject(session, command, reply, errors::wrong_arity(command->full_name));
     return true;
   }
+  if (ClientMemory::is_large(arguments) &&
+      !exec_.client_memory().admit_request(session, *command, arguments)) [[unlikely]] {
+    reject(session, command, reply, kNoMemoryForCommand);
+    return true;
+  }
   const bool is_counted = planned.is_counted || std::exchange(session.has_counted_next, false);
   if (session.is_limited && !is_counted) [[unlikely]] {
     const std::string refusal = exec_.rights().rates().refusal(session, *command);
@@ -643,6 +648,8 @@ void Dispatcher::call(Caller& caller, const command::Command& command,
     NodeContext context(exec_.modules(), *session, command, arguments, reply, redacted_);
     spec.node_handler(context);
     reply.set_protocol(session->protocol);
+    if (reply.out().size() >= Replies::kCheckBytes) [[unlikely]]
+      exec_.client_memory().check_written_reply(*session, reply.out());
   }
   if (exec_.tracking().is_on()) [[unlikely]]
     exec_.tracking().note_call(command, arguments);

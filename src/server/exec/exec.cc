@@ -1,5 +1,6 @@
 #include "server/exec/exec.h"
 
+#include "server/connection/connections.h"
 #include "server/exec/search/search_calls.h"
 
 namespace quoris::server {
@@ -8,6 +9,7 @@ Exec::Exec(Runtime& runtime, Storage& storage, Connections& connections, Modules
     : storage_(storage),
       modules_(modules),
       dispatcher_(runtime, storage, connections, *this),
+      client_memory_(connections.client_memory()),
       pubsub_(runtime, connections),
       notifications_(pubsub_),
       undo_(runtime, storage, *this),

@@ -21,6 +21,7 @@
 
 namespace quoris::server {
 
+class ClientMemory;
 class Connections;
 class Runtime;
 class SearchCalls;
@@ -40,6 +41,8 @@ class Exec {
   [[nodiscard]] Dispatcher& dispatcher() { return dispatcher_; }
 
   [[nodiscard]] CommandBatches& command_batches() { return command_batches_; }
+
+  [[nodiscard]] ClientMemory& client_memory() { return client_memory_; }
 
   [[nodiscard]] PubSub& pubsub() { return pubsub_; }
 
@@ -103,6 +106,7 @@ class Exec {
   store::KeyWaiters* remote_waiters_ = nullptr;
   SequencedRun* sequenced_ = nullptr;
   Dispatcher dispatcher_;
+  ClientMemory& client_memory_;
   PubSub pubsub_;
   Notifications notifications_;
   UndoScope undo_;

@@ -4,13 +4,31 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/memory_guard.h"
 #include "base/text.h"
+#include "base/units.h"
 #include "cluster/member/replication.h"
 #include "resp/reply_writer.h"
 #include "server/connection/connections.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/storage.h"
 
 namespace quoris::server {
+
+namespace {
+
+bool is_large_message(std::string_view channel, std::string_view message) {
+  return channel.size() + message.size() >= MemoryBudget::kSmallHolderBytes;
+}
+
+}  // namespace
+
+PubSub::PubSub(Runtime& runtime, Connections& connections)
+    : runtime_(runtime), connections_(connections) {
+  connections_.storage().budget().add_holders(*this);
+}
+
+PubSub::~PubSub() { connections_.storage().budget().remove_holders(*this); }
 
 Subscriptions::Names& PubSub::names(Subscriptions& subscriptions, Kind kind) {
   switch (kind) {
@@ -63,6 +81,21 @@ void PubSub::forget(Session& session) {
   }
 }
 
+template <class Visit>
+void PubSub::for_each_receiver(Kind kind, std::string_view channel, const Visit& visit) const {
+  const auto visit_all = [&visit](const Subscribers& subscribers) {
+    for (const auto& [id, session] : subscribers) {
+      if (!session->closes_now()) visit(*session);
+    }
+  };
+  const auto found = channels(kind).find(channel);
+  if (found != channels(kind).end()) visit_all(found->second);
+  if (kind == Kind::shard_channel) return;
+  for (const auto& [pattern, subscribers] : channels(Kind::pattern)) {
+    if (glob_match(pattern, channel)) visit_all(subscribers);
+  }
+}
+
 size_t PubSub::subscribers(Kind kind, std::string_view name) const {
   const auto found = channels(kind).find(name);
   return found == channels(kind).end() ? 0 : found->second.size();
@@ -101,21 +134,83 @@ size_t PubSub::route(std::optional<DbIndex> db, Kind kind, std::string_view chan
                      std::string_view message) {
   if (is_holding_ && !is_muted_) enqueue(kind, channel, message);
   if (is_holding_ || is_muted_) return receivers(kind, channel);
-  const bool is_shard = kind == Kind::shard_channel;
-  if (member::Replication* const replication = runtime_.replication()) {
-    Message copy{.kind = kind, .channel = std::string(channel), .text = std::string(message)};
-    if (db && gate_ != nullptr && gate_->hold(*db, request_.caller, copy)) {
-      request_.is_gated = request_.caller != nullptr;
-      return receivers(kind, channel);
-    }
-    using Sent = member::Notification::Kind;
-    const bool is_due =
-        replication->publish({.kind = is_shard ? Sent::shard_message : Sent::message,
-                              .subject = std::move(copy.channel),
-                              .text = std::move(copy.text)});
-    if (!is_due) return receivers(kind, channel);
+  if (runtime_.replication() != nullptr && !send_to_cluster(db, kind, channel, message)) {
+    return receivers(kind, channel);
   }
-  return is_shard ? deliver_to_shard(channel, message) : deliver(channel, message);
+  return kind == Kind::shard_channel ? deliver_to_shard(channel, message)
+                                     : deliver(channel, message);
+}
+
+bool PubSub::send_to_cluster(std::optional<DbIndex> db, Kind kind, std::string_view channel,
+                             std::string_view message) {
+  using Sent = member::Notification::Kind;
+  member::Replication& replication = *runtime_.replication();
+  const member::MessageView view{
+      .kind = kind == Kind::shard_channel ? Sent::shard_message : Sent::message,
+      .subject = channel,
+      .text = message};
+  // It is too late to refuse the message of a transaction or script. The space above the ceiling
+  // has room for the copy of a shorter one.
+  if (channel.size() + message.size() > kMiB &&
+      !connections_.client_memory().take(nullptr, replication.memory_to_publish(view))) {
+    note_lost(channel);
+    return false;
+  }
+  if (db && gate_ != nullptr) {
+    Message copy{.kind = kind, .channel = std::string(channel), .text = std::string(message)};
+    if (gate_->hold(*db, request_.caller, copy)) {
+      request_.is_gated = request_.caller != nullptr;
+      return false;
+    }
+  }
+  return replication.publish(view);
+}
+
+bool PubSub::admit(Session& session, Kind kind, std::string_view channel,
+                   std::string_view message) {
+  if (!is_large_message(channel, message) || session.in_exec()) return true;
+  ClientMemory& clients = connections_.client_memory();
+  // Slow subscribers make room for their own copies, by being disconnected.
+  uint64_t bytes = 0;
+  for_each_receiver(kind, channel, [&](const Session& receiver) {
+    bytes += net_growth(channel.size() + message.size(), receiver.output_memory());
+  });
+  if (const member::Replication* const replication = runtime_.replication()) {
+    bytes += replication->memory_to_publish({.subject = channel, .text = message});
+  }
+  return clients.take_or_refuse(session, bytes,
+                                kind == Kind::shard_channel ? "spublish" : "publish");
+}
+
+void PubSub::note_lost(std::string_view channel) {
+  runtime_.replication()->announce_lost_message(channel);
+  disconnect_subscribers(channel);
+}
+
+void PubSub::disconnect_subscribers(std::optional<std::string_view> channel) {
+  const auto disconnect = [this](Session& session) {
+    if (session.closing() || !session.is_subscribed()) return;
+    connections_.storage().memory_incidents().report(
+        MemoryAction::disconnected, session, "subscribe",
+        "a node had no room for a message to this subscriber");
+    session.close_now();
+  };
+  if (channel) {
+    for_each_receiver(Kind::channel, *channel, disconnect);
+    for_each_receiver(Kind::shard_channel, *channel, disconnect);
+    return;
+  }
+  for (Session* session : connections_.clients().all()) disconnect(*session);
+}
+
+void PubSub::list_holders(std::vector<MemoryHolder>& holders) {
+  member::Replication* const replication = runtime_.replication();
+  if (replication == nullptr) return;
+  for (const auto& [node, backlog] : replication->message_backlogs()) {
+    holders.push_back({.bytes = backlog.bytes(), .shed = [replication, to = node] {
+                         replication->drop_message_backlog(to);
+                       }});
+  }
 }
 
 void PubSub::enqueue(Kind kind, std::string_view channel, std::string_view message) {
@@ -128,17 +223,7 @@ void PubSub::enqueue(Kind kind, std::string_view channel, std::string_view messa
 
 size_t PubSub::receivers(Kind kind, std::string_view channel) const {
   size_t total = 0;
-  const auto count = [&total](const Subscribers& subscribers) {
-    for (const auto& [id, session] : subscribers) {
-      if (!session->closes_now()) ++total;
-    }
-  };
-  const auto found = channels(kind).find(channel);
-  if (found != channels(kind).end()) count(found->second);
-  if (kind == Kind::shard_channel) return total;
-  for (const auto& [pattern, subscribers] : channels(Kind::pattern)) {
-    if (glob_match(pattern, channel)) count(subscribers);
-  }
+  for_each_receiver(kind, channel, [&total](const Session& /*session*/) { ++total; });
   return total;
 }
 
@@ -198,21 +283,24 @@ size_t PubSub::deliver_to_shard(std::string_view channel, std::string_view messa
 }
 
 size_t PubSub::send(const Subscribers& subscribers, std::initializer_list<std::string_view> parts) {
-  ByteChain body;  // the same in both protocols
-  resp::ReplyWriter writer(body, resp::Protocol::resp3);
-  for (const std::string_view part : parts) writer.bulk(part);
+  const size_t bytes = total_length(parts);
+  const auto write_parts = [parts](ByteChain& out) {
+    resp::ReplyWriter writer(out, resp::Protocol::resp3);  // the same in both protocols
+    for (const std::string_view part : parts) writer.bulk(part);
+  };
+  ByteChain body;  // a large message is not worth this further copy
+  if (bytes < ByteChain::kChunkSize) write_parts(body);
   std::vector<std::string_view> pieces;
   body.pieces(pieces, SIZE_MAX);
   size_t sent = 0;
   for (const auto& [id, session] : subscribers) {
     if (session->closes_now()) continue;
     ++sent;
-    if (session->closing()) continue;
+    if (session->closing() || !connections_.replies().admit_message(*session, bytes)) continue;
     ByteChain& out = session->subscriptions()->inbox(session->out());
     resp::ReplyWriter(out, session->protocol).push(parts.size());
     for (const std::string_view piece : pieces) out.append(piece);
-    connections_.replies().mark(*session);
-    if (out.size() >= Replies::kCheckBytes) connections_.replies().check_limit(*session);
+    if (body.empty()) write_parts(out);
   }
   return sent;
 }

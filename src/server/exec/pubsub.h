@@ -2,7 +2,8 @@
 //
 // A message is put into the output of its subscribers at once and leaves with the turn; its bytes
 // are made once, whatever the number of subscribers. A slow subscriber delays nobody and is
-// closed at client-output-buffer-limit's `pubsub`.
+// closed at client-output-buffer-limit's `pubsub`, or by the memory budget. So is a subscriber whose
+// message had to be dropped.
 // Everything that a reply shows is in the order of the names.
 #pragma once
 
@@ -18,13 +19,14 @@
 
 #include "base/ids.h"
 #include "server/connection/session.h"
+#include "server/storage/memory_budget.h"
 
 namespace quoris::server {
 
 class Connections;
 class Runtime;
 
-class PubSub {
+class PubSub final : private MemoryHolders {
  public:
   enum class Kind : uint8_t { channel, pattern, shard_channel };
   static constexpr std::array kKinds = {Kind::channel, Kind::pattern, Kind::shard_channel};
@@ -32,8 +34,10 @@ class PubSub {
   using Subscribers = std::map<SessionId, Session*>;
   using Channels = std::map<std::string, Subscribers, std::less<>>;
 
-  PubSub(Runtime& runtime, Connections& connections)
-      : runtime_(runtime), connections_(connections) {}
+  PubSub(Runtime& runtime, Connections& connections);
+  ~PubSub() override;
+  PubSub(const PubSub&) = delete;
+  PubSub& operator=(const PubSub&) = delete;
 
   // The listener is called whenever the number of subscribers of a name has changed.
   void set_listener(std::function<void(Kind, std::string_view name)> listener) {
@@ -50,6 +54,16 @@ class PubSub {
   // Sends to subscribers of all nodes. Returns how many messages were sent to those of this one; a
   // session whose patterns match as well gets several.
   size_t publish(Kind kind, std::string_view channel, std::string_view message);
+
+  // Returns false if the copies of the session's message don't fit into memory.
+  [[nodiscard]] bool admit(Session& session, Kind kind, std::string_view channel,
+                           std::string_view message);
+
+  // Disconnects the channel's subscribers on all nodes, because a message was dropped.
+  void note_lost(std::string_view channel);
+
+  // Disconnects this node's subscribers of the channel, or of all channels.
+  void disconnect_subscribers(std::optional<std::string_view> channel);
 
   // Returns the kind of channel to which PUBLISH or SPUBLISH sends, or nothing for other commands.
   [[nodiscard]] static std::optional<Kind> published_by(const command::Command& command);
@@ -145,10 +159,18 @@ class PubSub {
     bool is_gated = false;
   };
 
+  // The holders are the messages that wait for the links to other nodes.
+  void list_holders(std::vector<MemoryHolder>& holders) override;
+
   // `db` is the keyspace that the message tells of, if it has one.
   size_t route(std::optional<DbIndex> db, Kind kind, std::string_view channel,
                std::string_view message);
   [[nodiscard]] std::optional<DbIndex> request_db() const;
+  // Returns true if this node's subscribers get the message now.
+  [[nodiscard]] bool send_to_cluster(std::optional<DbIndex> db, Kind kind, std::string_view channel,
+                                     std::string_view message);
+  template <class Visit>
+  void for_each_receiver(Kind kind, std::string_view channel, const Visit& visit) const;
   void enqueue(Kind kind, std::string_view channel, std::string_view message);
   size_t send(const Subscribers& subscribers, std::initializer_list<std::string_view> parts);
 

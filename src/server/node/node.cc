@@ -139,7 +139,7 @@ void Node::release_replies() {
 }
 
 std::string_view Node::user_name(const Caller& caller) {
-  const Session* const session = caller.session();
+  const Session* const session = caller.client_session();
   const access::User* const user = session != nullptr ? session->user : caller.bound_by;
   return user == nullptr ? std::string_view() : user->name();
 }
@@ -213,6 +213,7 @@ void Node::run_turn() {
   // CLIENT KILL is answered only when the connections that it closes are closed.
   clients.reap();
   connections_.replies().flush();
+  connections_.client_memory().shed_excess();
   clients.reap();
   storage_.indexing().end_turn();
   note_turn();

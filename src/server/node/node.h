@@ -96,6 +96,8 @@ class Node final : public TurnHandler,
 
   void on_open(Session& session) override { exec_.rights().admit(session); }
 
+  void unsubscribe(Session& session) override { exec_.pubsub().forget(session); }
+
   void on_close(Session& session) override;
 
   void look_for_cluster();

@@ -20,8 +20,8 @@ namespace {
 // The new primary is asked about this many groups of a partition at a time.
 constexpr size_t kAskedGroupsMax = 256;
 
-// A congested link gets this much more before the gate waits for it. The link would drop messages
-// at 64 MiB. The gate waits no sooner, because replies then overtake their messages.
+// A congested link gets this much more before the gate waits for it. The gate waits no sooner,
+// because replies then overtake their messages.
 constexpr size_t kGateBurstBytesMax = size_t{40} << 20;
 // A message counts as at least this much, because a link also limits the number of messages.
 constexpr size_t kGateBurstShareMin = 1024;
@@ -41,7 +41,10 @@ bool MessageGate::hold(DbIndex db, const Caller* caller, PubSub::Message& messag
       QUORIS_PLANTED("server: a message does not wait for its write")) {
     return false;
   }
-  if (is_stalled_) return true;
+  if (is_stalled_) {
+    pubsub_.note_lost(message.channel);
+    return true;
+  }
   // A write at ONE is answered without a quorum, and its message must not fall behind the reply.
   const bool needs_quorum = caller == nullptr || caller->consistency.write != Level::one;
   const State state = needs_quorum ? State::waiting : State::committed;

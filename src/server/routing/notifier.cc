@@ -29,6 +29,18 @@ void on_disk_notification(Storage& storage, ClusterObserver& observer,
   storage.durability().space().receive(notification);
 }
 
+void on_pubsub_notification(PubSub& pubsub, const Notification& notification) {
+  const std::string_view channel = notification.subject;
+  if (notification.kind == Notification::Kind::message) {
+    pubsub.deliver(channel, notification.text);
+  } else if (notification.kind == Notification::Kind::shard_message) {
+    pubsub.deliver_to_shard(channel, notification.text);
+  } else {
+    pubsub.disconnect_subscribers(notification.text.empty() ? std::optional(channel)
+                                                            : std::nullopt);
+  }
+}
+
 }  // namespace
 
 void Notifier::notify_key_ready(NodeNumber node, DbIndex database, std::string_view key) {
@@ -41,10 +53,9 @@ void Notifier::receive(ClusterObserver& observer) {
   for (const Notification& notification : replication_.take_notifications()) {
     switch (notification.kind) {
       case Notification::Kind::message:
-        exec_.pubsub().deliver(notification.subject, notification.text);
-        break;
       case Notification::Kind::shard_message:
-        exec_.pubsub().deliver_to_shard(notification.subject, notification.text);
+      case Notification::Kind::messages_lost:
+        on_pubsub_notification(exec_.pubsub(), notification);
         break;
       case Notification::Kind::filled:
         shared_.router().waits().wake(filled_database(notification), notification.subject);

@@ -68,6 +68,8 @@ void SharedData::share_tables() {
   });
   replication_.set_has_subscribers(exec_.pubsub().size() > 0);
   exec_.pubsub().set_gate(message_gate_);
+  replication_.set_message_memory_check(
+      [this](size_t bytes) { return connections_.client_memory().take(nullptr, bytes); });
   exec_.waiting().delegate_to([this](const WaitKey& key) { router_.waits().serve_key(key); });
   replication_.set_audience(message_filter_);
   subscribers_.set_tick_listener([this] { message_filter_.tick(); });

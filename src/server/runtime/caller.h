@@ -43,6 +43,9 @@ class Caller {
   // Null: the request was forwarded.
   [[nodiscard]] Session* session() const { return session_; }
 
+  // Like session(), but a LocalCaller returns the session of its client.
+  [[nodiscard]] virtual Session* client_session() const { return session_; }
+
   [[nodiscard]] bool is_on_slots_port() const { return port != ClientPort::usual; }
 
   DbIndex db{0};
@@ -128,6 +131,8 @@ class LocalCaller final : public Caller {
     bound_by = client.bound_by;
     debugged_by = client.debugged_by;
   }
+
+  [[nodiscard]] Session* client_session() const override { return client_.session(); }
 
   [[nodiscard]] std::string_view address() const override { return client_.address(); }
 

@@ -9,9 +9,9 @@ namespace {
 struct Node {
   explicit Node(uint16_t own) : number{own}, order(number, BootNumber{1}) {}
 
-  std::vector<Notification> publish(std::string text) {
-    MessageOrder::Published published = order.publish(
-        {.kind = Notification::Kind::message, .subject = "news", .text = std::move(text)}, 1);
+  std::vector<Notification> publish(std::string_view text) {
+    MessageOrder::Published published =
+        order.publish({.kind = Notification::Kind::message, .subject = "news", .text = text}, 1);
     is_held = published.is_held;
     return std::move(published.parts);
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/memory_guard.h"
 #include "base/text.h"
 #include "cluster/member/member.h"
 #include "cluster/topology/client_master.h"
@@ -112,9 +113,9 @@ void unsubscribe(NodeContext& context, PubSub::Kind kind) {
   }
   if (context.count() > 1) return;
   Subscriptions& subscriptions = session.make_subscriptions();
-  const Subscriptions::Names all = PubSub::names(subscriptions, kind);
-  for (const std::string& name : all) unsubscribe_one(context, kind, name);
-  if (all.empty()) answer(context, kind, words(kind).unsubscribe, nullptr);
+  const Subscriptions::Names& left = PubSub::names(subscriptions, kind);
+  if (left.empty()) answer(context, kind, words(kind).unsubscribe, nullptr);
+  while (!left.empty()) unsubscribe_one(context, kind, std::string(*left.begin()));
 }
 
 // Returns the subscribers of the other nodes if this client's counts include them, or else null.
@@ -243,7 +244,11 @@ bool refuse_if_isolated(NodeContext& context) {
 void publish_message(NodeContext& context, PubSub::Kind kind) {
   if (refuse_if_isolated(context)) return;
   const std::string_view channel = context.argument(1);
-  uint64_t receivers = context.node().exec.pubsub().publish(kind, channel, context.argument(2));
+  PubSub& pubsub = context.node().exec.pubsub();
+  if (!pubsub.admit(context.session(), kind, channel, context.argument(2))) {
+    return context.reply().error(kNoMemoryForCommand);
+  }
+  uint64_t receivers = pubsub.publish(kind, channel, context.argument(2));
   if (const RemoteSubscribers* const remote = counted_remote_subscribers(context)) {
     receivers += remote->receivers(kind, channel);
   }

@@ -9,6 +9,7 @@
 #include "command/errors.h"
 #include "script/shebang.h"
 #include "server/connection/connections.h"
+#include "server/connection/null_stream.h"
 #include "server/connection/session.h"
 #include "server/exec/command_memory.h"
 #include "server/exec/demotion_fence.h"
@@ -27,32 +28,6 @@ namespace errors = command::errors;
 namespace {
 
 constexpr size_t kSha1Size = 40;
-
-// The connection of scripts, as MONITOR shows it.
-class NobodysStream final : public Stream {
- public:
-  void write(ByteChain&& bytes) override { bytes.clear(); }
-
-  [[nodiscard]] size_t pending() const override { return 0; }
-
-  [[nodiscard]] size_t unsent() const override { return 0; }
-
-  void pause_reading() override {}
-
-  void resume_reading() override {}
-
-  void close_after_write() override {}
-
-  [[nodiscard]] std::string peer_address() const override { return "lua"; }
-
-  [[nodiscard]] std::string local_address() const override { return "lua"; }
-
-  [[nodiscard]] int descriptor() const override { return -1; }
-
-  [[nodiscard]] bool is_local() const override { return true; }
-
-  [[nodiscard]] bool is_unix() const override { return false; }
-};
 
 // EVAL script numkeys [key ...] [arg ...]
 constexpr size_t kNumkeysAt = 2;
@@ -152,8 +127,8 @@ void Scripts::run_with(Caller& caller, command::DataContext& context, uint32_t f
   if (!refused.empty()) return context.reply().error(refused);
 
   if (!session_) {
-    session_ =
-        std::make_unique<Session>(connections_, SessionId{0}, std::make_unique<NobodysStream>());
+    session_ = std::make_unique<Session>(connections_, SessionId{0},
+                                         std::make_unique<NullStream>("lua", true));
     session_->trust();
     session_->set_in_exec(true);  // time stands still, and nothing waits
   }

@@ -292,8 +292,8 @@ void Tracking::send_keys(Session& session, std::optional<std::string_view> keys)
   const bool takes_push = target->protocol == resp::Protocol::resp3;
   // Another one can't tell a message from a reply.
   if (!takes_push && !(is_redirected && target->is_subscribed())) return;
-  ByteChain& out = target->inbox();
-  resp::ReplyWriter reply(out, target->protocol);
+  if (!connections_.replies().admit_message(*target, keys ? keys->size() : 0)) return;
+  resp::ReplyWriter reply(target->inbox(), target->protocol);
   if (takes_push) {
     reply.push(2);
     reply.bulk("invalidate");
@@ -309,8 +309,6 @@ void Tracking::send_keys(Session& session, std::optional<std::string_view> keys)
     reply.set_protocol(std::min(session.protocol, target->protocol));
     reply.null();
   }
-  connections_.replies().mark(*target);
-  if (out.size() >= Replies::kCheckBytes) connections_.replies().check_limit(*target);
 }
 
 void Tracking::tell_broken(Session& session) {

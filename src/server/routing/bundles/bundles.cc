@@ -263,7 +263,14 @@ void Bundles::end_command(Sent& bundle, size_t index, member::Outcome outcome,
   Response response{.outcome = outcome, .reply = std::move(reply)};
   parts_.driver.end_one(bundle.first_slot.session, asked_at(bundle.journal.levels(), is_write),
                         bundle.began_ns, response);
-  if (index > 0) return replies_.fill(bundle.slot(index), std::string_view(response.reply));
+  SlotId slot = bundle.slot(index);
+  if (response.reply.starts_with('-')) [[unlikely]] {
+    const member::Command failed = bundle.journal.command_at(index);
+    std::vector<std::string_view> words;
+    RemoteRequestReader(failed.content).words(words);
+    if (!words.empty()) slot.command = parts_.runtime.commands().find_original_request(words);
+  }
+  if (index > 0) return replies_.fill(slot, std::string_view(response.reply));
   parts_.driver.reply_groups().fill(bundle.group, bundle.first_slot, std::move(response.reply));
 }
 

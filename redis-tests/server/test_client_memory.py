@@ -1,0 +1,159 @@
+"""No connection's input, output or state takes a node beyond its memory, and others are served."""
+
+import contextlib
+import http.client
+import unittest
+
+from support.cluster import ClusterTest
+from support.harness import quoris_is_oracle, start_quoris, wait_until
+from support.ports import free_port
+from support.process_memory import peak_bytes
+from support.resp import Closed, encode
+
+MIB = 2**20
+LIMIT = 128 * MIB
+PAGE = b"x" * 100_000
+SETTINGS = ("--memory-limit", str(LIMIT), "--client-output-buffer-limit", "pubsub 0 0 0")
+
+
+def setUpModule():
+    if quoris_is_oracle():
+        raise unittest.SkipTest("Redis runs out of memory")
+
+
+def offer(client, data):
+    with contextlib.suppress(ConnectionError):
+        client.send_raw(data)
+
+
+def unfinished(size):
+    return b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % (size + 1) + bytes(size)
+
+
+class Checks:
+    def connect(self, node, *command):
+        client = node.client()
+        self.addCleanup(client.close)
+        if command:
+            client.call(*command)
+        return client
+
+    def expect(self, node, action, command):
+        """Waits for the incident. The node has then kept its limit, and serves a new client."""
+        line = f'user="default" cmd={command} to stay'
+        wait_until(lambda: any(f"{action} client" in one and line in one
+                               for one in node.output().splitlines()), f"{action} {command}", 30)
+        with node.client() as bystander:
+            self.assertTrue(bystander.call("ECHO", PAGE[:30_000]) == PAGE[:30_000])
+        self.assertLess(peak_bytes(node.pid), LIMIT)
+
+
+class OneNode(Checks, unittest.TestCase):
+    def setUp(self):
+        self.http_port = free_port()
+        self.node = start_quoris(*SETTINGS, "--http-port", str(self.http_port))
+        self.addCleanup(self.node.stop)
+        self.client = self.connect(self.node, "MSET", "page", PAGE, "small", PAGE[:3000])
+
+    def test_unread_replies_may_use_the_free_memory(self):
+        self.client.send_raw(encode(("GET", "page")) * 750 + encode(("RPUSH", "done", 1)))
+        self.connect(self.node, "BLPOP", "done", 0)
+        self.assertTrue(all(self.client.read().value == PAGE for _ in range(750)))
+
+    def test_more_unread_replies_close_their_connection(self):
+        for words, count in ((("GET", "page"), 2000), (("GETRANGE", "small", 0, -1), 60_000)):
+            offer(self.connect(self.node), encode(words) * count)
+            self.expect(self.node, "disconnected", words[0].lower())
+
+    def test_the_largest_holder_makes_room_for_a_smaller_one(self):
+        hog = self.connect(self.node)
+        hog.send_raw(encode(("GET", "page")) * 800 + encode(("RPUSH", "done", 1)))
+        self.client.call("BLPOP", "done", 0)
+        self.assertEqual(self.client.call("EXISTS", bytes(24 * MIB)), 0)
+        self.expect(self.node, "disconnected", "rpush")
+
+    def test_input_that_does_not_fit_closes_its_connection(self):
+        offer(self.connect(self.node, "PING"), unfinished(LIMIT))
+        self.expect(self.node, "disconnected", "ping")
+        offer(self.connect(self.node, "TIME"), b"*9999999\r\n" + b"$0\r\n\r\n" * 9_000_000)
+        self.expect(self.node, "disconnected", "time")
+
+    def test_small_unfinished_requests_add_up(self):
+        self.client.pipeline([("SETRANGE", number, 130_000, "x") for number in range(700)])
+        for client in [self.connect(self.node, "PING") for _ in range(800)]:
+            offer(client, unfinished(50_000))
+        self.expect(self.node, "disconnected", "ping")
+
+    def test_subscriptions_and_watched_keys_count(self):
+        for command in ("subscribe", "watch"):
+            with self.node.client() as client:
+                self.assertRegex(client.raw(command, bytes(40 * MIB))[:99], b"^-OOM")
+                offer(client, b"".join(encode((command, b"%010000d" % n)) for n in range(14_000)))
+                self.expect(self.node, "disconnected", command)
+
+    def test_a_fan_out_that_does_not_fit_is_refused(self):
+        subscribers = [self.connect(self.node, "SUBSCRIBE", "news") for _ in range(20)]
+        self.assertRegex(self.client.raw("PUBLISH", "news", bytes(8 * MIB)), b"^-OOM")
+        self.assertEqual(self.client.call("PUBLISH", "news", "short"), len(subscribers))
+        self.expect(self.node, "refused", "publish")
+
+    def test_slow_subscribers_and_monitors_are_closed(self):
+        for _ in range(4):
+            self.connect(self.node, "SUBSCRIBE", "news")
+        for _ in range(500):
+            self.client.call("PUBLISH", "news", PAGE)
+        self.expect(self.node, "disconnected", "subscribe")
+        self.connect(self.node, "MONITOR")
+        self.assertEqual(self.client.call("EXISTS", bytes(16 * MIB)), 0)
+        self.expect(self.node, "disconnected", "monitor")
+
+    def test_an_http_body_that_does_not_fit_is_refused(self):
+        connection = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=30)
+        self.addCleanup(connection.close)
+        connection.request("PUT", "/keys/large", bytes(LIMIT))
+        self.assertEqual(connection.getresponse().status, 507)
+        self.expect(self.node, "refused", "")
+
+
+class ThreeNodes(Checks, ClusterTest):
+    def start(self, *arguments):
+        cluster = self.cluster(3, *SETTINGS, "--partitions", "1", "--degraded-latency", "0",
+                               "--request-timeout", "30000", *arguments)
+        cluster.wait_settled()
+        cluster.wait_takes_streams()
+        return cluster.primary_first("page")
+
+    def test_the_node_of_the_client_answers_for_forwarded_replies_and_messages(self):
+        primary, replica, _ = self.start()
+        client = self.connect(replica, "SET", "page", PAGE)
+        self.assertRegex(client.raw("SETBIT", "bits", 4_000_000_000, 1), b"^-OOM")
+        self.expect(replica, "refused", "setbit")
+        offer(client, encode(("GETEX", "page")) * 2000)
+        self.expect(replica, "disconnected", "getex")
+
+        subscribers = [self.connect(replica, "SUBSCRIBE", "news") for _ in range(5)]
+        publisher = self.connect(primary)
+        self.assertRegex(publisher.raw("PUBLISH", "news", bytes(58 * MIB)), b"^-OOM")
+        publisher.call("PUBLISH", "news", bytes(26 * MIB))
+        self.assertEqual(len(subscribers[0].read().value[2].value), 26 * MIB)
+        self.expect(replica, "disconnected", "subscribe")
+        self.expect(primary, "refused", "publish")
+
+    def test_a_message_larger_than_the_queue_of_a_link_arrives(self):
+        primary, replica, _ = self.start("--memory-limit", "1gb")
+        subscriber = self.connect(replica, "SUBSCRIBE", "news")
+        self.connect(primary, "PUBLISH", "news", bytes(70 * MIB))
+        self.assertEqual(len(subscriber.read(30).value[2].value), 70 * MIB)
+
+    def test_a_subscriber_whose_messages_were_dropped_is_disconnected(self):
+        primary, replica, _ = self.start()
+        subscriber = self.connect(replica, "SUBSCRIBE", "news")
+        publisher = self.connect(primary)
+        replica.hold()
+        for _ in range(140):
+            publisher.call("PUBLISH", "news", bytes(MIB))
+        replica.release()
+        with self.assertRaises((Closed, ConnectionError)):
+            for _ in range(140):
+                subscriber.read(30)
+        self.assertLess(peak_bytes(primary.pid), LIMIT)
