@@ -12,6 +12,12 @@ size_t bytes_of(const Mutation& mutation) {
   return kUsualOverhead + mutation.key.size() + mutation.value.size();
 }
 
+// A million mutations take 100 MB, which must not stay allocated.
+void free_if_large(std::vector<Mutation>& batch) {
+  constexpr size_t kKeptMutationsMax = 16'384;
+  if (batch.capacity() > kKeptMutationsMax) batch.shrink_to_fit();
+}
+
 }  // namespace
 
 void Outbox::set_text_listener(TextListener* listener, std::optional<PartitionLayout> layout) {
@@ -47,6 +53,8 @@ void Outbox::hand_on_batch() {
     breath_.copied(batch_bytes_);
   }
   batch_.clear();
+  if (batch_bytes_ > kLargeItemBytes) [[unlikely]]
+    free_if_large(batch_);
   batch_bytes_ = 0;
   encoding_.reset();
   encoded_body_ = {};
@@ -57,7 +65,9 @@ void Outbox::truncate(size_t size) {
   QUORIS_ASSERT(size <= batch_.size());
   for (const Mutation& mutation : open_batch().subspan(size)) batch_bytes_ -= bytes_of(mutation);
   batch_.resize(size);
-  if (batch_.empty()) bytes_.clear();
+  if (!batch_.empty()) return;
+  bytes_.clear();
+  free_if_large(batch_);
 }
 
 void Outbox::copy_values_of(DbIndex db) {

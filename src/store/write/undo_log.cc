@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "store/collections/hash/hash_value.h"
 #include "store/collections/list/list_matches.h"
 #include "store/collections/list/list_value.h"
 #include "store/collections/set/set_value.h"
 #include "store/collections/zset/zset_value.h"
+#include "store/write/record_change.h"
 #include "store/write/writer.h"
 
 namespace quoris::store {
@@ -22,6 +24,12 @@ constexpr size_t kCopiedStringMax = 1024;
 
 // A buffer that held more is freed at the commit.
 constexpr size_t kKeptUndoBytes = size_t{64} * 1024;
+
+// A guarded log grows by this much before it asks, so that small transactions need no free memory.
+constexpr size_t kUnaskedUndoBytes = size_t{1} << 20;
+
+// Fewer bytes of a list are copied, which is cheaper than splitting its blocks.
+constexpr size_t kCutBytesMin = size_t{16} * 1024;
 
 template <class Buffer>
 void clear_undo_buffer(Buffer& buffer) {
@@ -44,6 +52,20 @@ void UndoLog::begin(size_t memory_max) {
   savepoint_version_ = store_.versions().last();
 }
 
+void UndoLog::begin_guard(Guard guard) {
+  QUORIS_ASSERT(is_active());
+  guard_ = std::move(guard);
+  counts_detached_ = false;  // detached values need no new memory
+  unguarded_max_ = std::exchange(memory_max_, memory() + kUnaskedUndoBytes);
+}
+
+void UndoLog::end_guard() {
+  if (!is_guarded()) return;
+  guard_ = nullptr;
+  is_refused_ = false;
+  memory_max_ = std::max(memory_max_, unguarded_max_);
+}
+
 UndoLog::Savepoint UndoLog::savepoint() {
   QUORIS_ASSERT(is_active());
   savepoint_version_ = store_.versions().last();
@@ -56,7 +78,8 @@ void UndoLog::commit() {
   changing_ = nullptr;
   can_discard_ = false;
   if (waiters_ != nullptr) wake_waiters();
-  if (!detached_.empty() || !flushed_.empty()) free_detached();
+  if (!detached_.empty() || !flushed_.empty() || !cuts_.empty()) free_detached();
+  end_guard();
   clear_undo_buffer(records_);
   clear_undo_buffer(bytes_);
 }
@@ -87,14 +110,28 @@ void UndoLog::free_detached() {
   }
   clear_undo_buffer(detached_);
   clear_undo_buffer(flushed_);
+  clear_undo_buffer(cuts_);
   detached_memory_ = 0;
 }
 
 // --- records ------------------------------------------------------------------------------------
 
 bool UndoLog::admit(size_t bytes) {
-  if (memory() + bytes > memory_max_) commit();
+  if (memory() + bytes <= memory_max_) [[likely]]
+    return is_active();
+  if (is_guarded() && !QUORIS_PLANTED("store: a guarded undo log commits early")) {
+    ask_guard(bytes);
+  } else {
+    commit();
+  }
   return is_active();
+}
+
+// The buffers grow by doubling, so this asks for twice the size.
+void UndoLog::ask_guard(size_t bytes) {
+  const size_t wanted = memory() + std::max(bytes, memory() / 4);
+  is_refused_ = is_refused_ || !guard_(2 * wanted);
+  if (!is_refused_) memory_max_ = wanted;
 }
 
 bool UndoLog::add(Record record, std::string_view key, size_t payload_size) {
@@ -124,7 +161,7 @@ void UndoLog::put_text(std::string_view text) {
 
 bool UndoLog::put_item(const StringView& item) {
   store_.breath().work();
-  if (!admit(packed::encoded_size(item))) return false;
+  if (!admit(packed::encoded_size(item)) || is_refused_) return false;
   packed::append(bytes_, item);
   return true;
 }
@@ -201,6 +238,13 @@ bool UndoLog::begin_change(Kind kind, const Target& target, size_t payload_size)
   return can_discard_;
 }
 
+bool UndoLog::end_change() {
+  if (!is_refused_) return true;
+  changing_ = nullptr;
+  drop_last_record();
+  return false;
+}
+
 void UndoLog::save_expiry(const Target& target) {
   if (begin_change(Kind::expiry, target)) put(target.entry->expire_at_ms());
 }
@@ -216,45 +260,61 @@ void UndoLog::save_string_range(const Target& target, size_t offset, size_t size
   bytes_.append(overwritten);
 }
 
-void UndoLog::save_members(const Target& target, std::span<const std::string_view> names,
+bool UndoLog::save_members(const Target& target, std::span<const std::string_view> names,
                            size_t step) {
-  if (!begin_change(Kind::members, target)) return;
+  if (!begin_change(Kind::members, target)) return true;
   changing_ = target.entry;
-  for (size_t i = 0; i < names.size(); i += step) save_member(names[i]);
-}
-
-void UndoLog::save_scores(const Target& target, std::span<const ScoredMember> members) {
-  save_members(target, {});
-  for (const ScoredMember& member : members) save_member(member.member);
-}
-
-void UndoLog::save_ranks(const Target& target, size_t rank, size_t count) {
-  save_members(target, {});
-  if (changing_ == nullptr) return;
-  ZsetView(*changing_).for_each(rank, count, false, [this](const StringView& member, double) {
-    save_member(member.bytes);
-    return is_active();
-  });
-}
-
-void UndoLog::save_member(std::string_view name) {
-  if (changing_ == nullptr) return;
-  const Entry& entry = *changing_;
-  store_.breath().work();
-  if (!admit(name.size())) return;
-  put_text(name);
-  if (entry.type() == Type::set) return put(SetView(entry).contains(name));
-  if (entry.type() == Type::zset) {
-    const std::optional<double> score = ZsetView(entry).score(name);
-    put(score.has_value());
-    if (score) put(*score);
-    return;
+  for (size_t i = 0; i < names.size(); i += step) {
+    if (!save_member(names[i], true)) return end_change();
   }
-  const std::optional<HashView::Timed> field = HashView(entry).find_timed(name);
-  put(field.has_value());
-  if (!field || !admit(field->value.bytes.size())) return;
-  put_text(field->value.bytes);
-  put(field->expire_at_ms);
+  return true;
+}
+
+bool UndoLog::save_scores(const Target& target, std::span<const ScoredMember> members) {
+  save_members(target, {});
+  if (changing_ == nullptr) return true;
+  for (const ScoredMember& member : members) {
+    if (!save_member(member.member, true)) break;
+  }
+  return end_change();
+}
+
+bool UndoLog::save_ranks(const Target& target, size_t rank, size_t count) {
+  save_members(target, {});
+  if (changing_ == nullptr) return true;
+  ZsetView(*changing_).for_each(rank, count, false, [this](const StringView& member, double) {
+    return save_member(member.bytes, true);
+  });
+  return end_change();
+}
+
+bool UndoLog::save_member(std::string_view name, bool may_skip) {
+  if (changing_ == nullptr) return false;
+  const Entry& entry = *changing_;
+  const auto put_name = [&](size_t value_size) {
+    if (!admit(name.size() + value_size) || (may_skip && is_refused_)) return false;
+    put_text(name);
+    return true;
+  };
+  store_.breath().work();
+  if (entry.type() == Type::hash) {
+    const std::optional<HashView::Timed> field = HashView(entry).find_timed(name);
+    if (!put_name(field ? field->value.bytes.size() : 0)) return false;
+    put(field.has_value());
+    if (!field) return true;
+    put_text(field->value.bytes);
+    put(field->expire_at_ms);
+    return true;
+  }
+  if (!put_name(0)) return false;
+  if (entry.type() == Type::set) {
+    put(SetView(entry).contains(name));
+    return true;
+  }
+  const std::optional<double> score = ZsetView(entry).score(name);
+  put(score.has_value());
+  if (score) put(*score);
+  return true;
 }
 
 void UndoLog::save_list_insert(const Target& target, size_t index, size_t count) {
@@ -263,37 +323,65 @@ void UndoLog::save_list_insert(const Target& target, size_t index, size_t count)
   put(count);
 }
 
-void UndoLog::save_list_erase(const Target& target, size_t index, size_t count) {
-  if (!begin_change(Kind::list_erased, target)) return;
+bool UndoLog::save_list_erase(const Target& target, size_t index, size_t count) {
+  if (!begin_change(Kind::list_erased, target)) return true;
   put(index);
-  if (count == 0) return;
+  if (count == 0) return true;
   ListView(*target.entry).forward(index, [&](const StringView& item) {
     return put_item(item) && --count > 0;
   });
+  return end_change();
 }
 
-void UndoLog::save_list_item(const Target& target, size_t index) {
-  if (!begin_change(Kind::list_item, target)) return;
+bool UndoLog::wants_list_cut(const Entry& entry, size_t count) const {
+  const BlockList* const blocks = is_guarded() ? ListView(entry).blocks() : nullptr;
+  return blocks != nullptr && !blocks->is_shared() &&
+         blocks->memory() / blocks->size() * count >= kCutBytesMin;
+}
+
+void UndoLog::save_list_cut(const Target& target, size_t index, std::unique_ptr<BlockList> items) {
+  if (!begin_change(Kind::list_cut, target)) return;
   put(index);
-  static_cast<void>(put_item(ListView(*target.entry).at(index)));
+  cuts_.push_back(std::move(items));
 }
 
-void UndoLog::save_list_removal(const Target& target, const ListRemoval& removal) {
-  if (!begin_change(Kind::list_removed, target) || !put_item(removal.item)) return;
+bool UndoLog::save_list_item(const Target& target, size_t index) {
+  if (!begin_change(Kind::list_item, target)) return true;
+  put(index);
+  return put_item(ListView(*target.entry).at(index)) || end_change();
+}
+
+bool UndoLog::save_list_removal(const Target& target, const ListRemoval& removal) {
+  if (!begin_change(Kind::list_removed, target)) return true;
+  if (!put_item(removal.item)) return end_change();
   for_each_match(*target.entry, removal, store_.breath(), [this](size_t index) {
-    if (!admit(sizeof index)) return false;
+    if (!admit(sizeof index) || is_refused_) return false;
     put(index);
     return true;
   });
+  return end_change();
 }
 
-std::string* UndoLog::begin_records(const Target& target) {
-  return begin_change(Kind::records, target) ? &inverse_ : nullptr;
-}
-
-void UndoLog::end_records() {
-  if (admit(inverse_.size())) bytes_.append(inverse_);
-  clear_undo_buffer(inverse_);
+bool UndoLog::change_records(const Target& target, std::string_view records) {
+  const bool has_record = begin_change(Kind::records, target);
+  const auto apply = [&](std::string* inverse, size_t bytes_max) {
+    return change_record_value(store_, store_.db(target.db), target.key, *target.entry, records,
+                               inverse, bytes_max);
+  };
+  // Only removals may be skipped, because a command relies on what it has just added.
+  size_t bytes_max = std::max(room(), kKeptUndoBytes + 4 * records.size());
+  for (; has_record && is_active(); bytes_max *= 2) {
+    const bool is_applied = apply(&inverse_, bytes_max);
+    if (is_applied && admit(inverse_.size())) bytes_.append(inverse_);
+    clear_undo_buffer(inverse_);
+    if (is_applied) return true;
+    QUORIS_ASSERT(bytes_max < SIZE_MAX / 8);  // else the records don't fit the value
+    admit(3 * bytes_max);                     // the next inverse, and its temporary copy
+    if (!end_change()) return false;
+  }
+  const bool fits = apply(nullptr, 0);
+  QUORIS_ASSERT(fits);
+  return true;
 }
 
 // --- databases ----------------------------------------------------------------------------------

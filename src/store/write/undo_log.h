@@ -12,6 +12,7 @@
 // the version clock, Store::format(), access times, or the internal layout of large values.
 //
 // Limit: when the log would hold more than `memory_max` bytes, it commits and becomes inactive.
+// A guarded log never does. A change whose old state it can't save is skipped instead.
 // REQUIRES: while the log is active, only Writers change the store, and no walk takes a step.
 #pragma once
 
@@ -19,6 +20,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <functional>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -48,11 +51,22 @@ class UndoLog {
   // REQUIRES: the store has no active log.
   void begin(size_t memory_max);
 
-  // Replaces the limit until the commit. Detached values, which need no new memory, stop counting.
-  void limit_copies(size_t memory_max) {
-    memory_max_ = memory_max;
-    counts_detached_ = false;
-  }
+  // Returns true if the log may allocate so many bytes.
+  using Guard = std::function<bool(size_t bytes)>;
+
+  // Suspends the limit until end_guard() or the commit. The log asks `guard` as it grows instead.
+  // REQUIRES: is_active().
+  void begin_guard(Guard guard);
+  void end_guard();
+
+  [[nodiscard]] bool is_guarded() const { return guard_ != nullptr; }
+
+  // Returns true once the guard has refused. Writers may have skipped changes since, so the caller
+  // must roll back, and discard the reply.
+  [[nodiscard]] bool is_refused() const { return is_refused_; }
+
+  // Commits, or asks the guard, if `bytes` more do not fit. Returns is_active().
+  bool admit(size_t bytes);
 
   [[nodiscard]] bool is_active() const { return store_.undo_log() == this; }
 
@@ -89,6 +103,7 @@ class UndoLog {
     members,        // per member: name, whether it existed, then its score, or value and time
     list_inserted,  // index, count
     list_erased,    // index, items
+    list_cut,       // index; the items are the last of cuts_
     list_item,      // index, item
     list_removed,   // the item, then the indexes that it had, from the head or from the tail
     records,        // the run of records that reverts the change
@@ -127,6 +142,8 @@ class UndoLog {
   class Payload;
 
   // --- called by Writer before a change (undo_log.cc) -------------------------------------------
+  // The functions for members, list items and records return false if the change must be skipped.
+
   // Returns the entry that is still to be replaced, or null if there is none or it was detached.
   [[nodiscard]] Entry* save_replaced(const Target& target);
   // Returns true if the entry was detached, which removes the key.
@@ -134,19 +151,21 @@ class UndoLog {
   // Saves the expiry time and the version.
   void save_expiry(const Target& target);
   void save_string_range(const Target& target, size_t offset, size_t size);
-  // Saves every `step`th of `names`. save_member() adds another to the same change.
-  void save_members(const Target& target, std::span<const std::string_view> names, size_t step = 1);
-  void save_scores(const Target& target, std::span<const ScoredMember> members);
-  void save_ranks(const Target& target, size_t rank, size_t count);
-  void save_member(std::string_view name);
+  // Saves every `step`th of `names`. save_member() adds another to the same change, and
+  // returns whether it has.
+  bool save_members(const Target& target, std::span<const std::string_view> names, size_t step = 1);
+  [[nodiscard]] bool save_scores(const Target& target, std::span<const ScoredMember> members);
+  [[nodiscard]] bool save_ranks(const Target& target, size_t rank, size_t count);
+  bool save_member(std::string_view name, bool may_skip = false);
   void save_list_insert(const Target& target, size_t index, size_t count);
-  void save_list_erase(const Target& target, size_t index, size_t count);
-  void save_list_item(const Target& target, size_t index);
-  void save_list_removal(const Target& target, const ListRemoval& removal);
-  // Returns the buffer for the run that reverts a change of a RecordValue, or null for none.
-  // The run may take room() bytes, and end_records() saves it.
-  [[nodiscard]] std::string* begin_records(const Target& target);
-  void end_records();
+  [[nodiscard]] bool save_list_erase(const Target& target, size_t index, size_t count);
+  // Returns true if erased items are to be handed over in their blocks, with save_list_cut().
+  [[nodiscard]] bool wants_list_cut(const Entry& entry, size_t count) const;
+  void save_list_cut(const Target& target, size_t index, std::unique_ptr<BlockList> items);
+  [[nodiscard]] bool save_list_item(const Target& target, size_t index);
+  [[nodiscard]] bool save_list_removal(const Target& target, const ListRemoval& removal);
+  // Applies the records too, because only that yields their inverse. REQUIRES: the key exists.
+  [[nodiscard]] bool change_records(const Target& target, std::string_view records);
 
   [[nodiscard]] size_t room() const { return memory_max_ - std::min(memory_max_, memory()); }
 
@@ -160,8 +179,9 @@ class UndoLog {
   void defer_wake(KeyWaiters& waiters, DbIndex db, std::string_view key);
   void defer_wake(KeyWaiters& waiters, DbIndex db, DbIndex other_db);
 
-  // Returns true if the log is active and `bytes` more fit. Commits if they do not fit.
-  [[nodiscard]] bool admit(size_t bytes);
+  void ask_guard(size_t bytes);
+  // Ends what begin_change() has begun. Returns false, and drops the record, after a refusal.
+  [[nodiscard]] bool end_change();
   // Appends a record if it fits together with `payload_size` more bytes.
   [[nodiscard]] bool add(Record record, std::string_view key, size_t payload_size = 0);
   // Saves an absent key or a small entry completely. Returns true if the entry is large instead:
@@ -193,6 +213,9 @@ class UndoLog {
 
   Store& store_;
   size_t memory_max_ = 0;
+  size_t unguarded_max_ = 0;  // the limit that the guard has suspended
+  Guard guard_;
+  bool is_refused_ = false;
   bool counts_detached_ = true;
   Version savepoint_version_ = kNoVersion;  // newer entries were written after the last savepoint
   std::vector<Record> records_;
@@ -200,6 +223,7 @@ class UndoLog {
   std::vector<Entry*> detached_;  // owned
   std::vector<Flushed> flushed_;
   size_t detached_memory_ = 0;  // of both
+  std::vector<std::unique_ptr<BlockList>> cuts_;
   KeyWaiters* waiters_ = nullptr;
   const Entry* changing_ = nullptr;  // the large value that save_member() reads
   bool can_discard_ = false;         // the last record belongs to the current change

@@ -165,6 +165,13 @@ void UndoLog::undo_list(Kind kind, DbIndex db, const HashedKey& key, Entry& entr
                          {.kind = ValueChange::Kind::list_erase, .offset = index, .count = count});
     return list.erase(index, count);
   }
+  if (kind == Kind::list_cut) {
+    store_.before_change(
+        db, key,
+        {.kind = ValueChange::Kind::list_insert, .offset = index, .count = cuts_.back()->size()});
+    list.splice(index, std::move(cuts_.back()));
+    return cuts_.pop_back();
+  }
   if (kind == Kind::list_item) return list.set(index, take_item());
   QUORIS_ASSERT(kind == Kind::list_erased);
   if (index > 0) {

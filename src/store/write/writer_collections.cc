@@ -97,8 +97,8 @@ size_t Writer::set_add(const HashedKey& key, Entry* entry,
                        std::span<const std::string_view> members, std::string_view event) {
   QUORIS_ASSERT(!members.empty());
   store_.before_change(db_, key, ValueChange::of_members(members));
-  if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_members({db_, key, entry}, members);
+  if (undo_log() != nullptr && !undo_log()->save_members({db_, key, entry}, members)) [[unlikely]]
+    return 0;
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
     const Encoding encoding = SetValue::first_encoding(members[0]);
@@ -178,8 +178,9 @@ size_t Writer::hash_set(const HashedKey& key, Entry* entry,
   QUORIS_ASSERT(fields_and_values.size() % 2 == 0);
   QUORIS_ASSERT(times.empty() || times.size() == fields_and_values.size() / 2);
   store_.before_change(db_, key, ValueChange::of_members(fields_and_values, 2));
-  if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_members({db_, key, entry}, fields_and_values, 2);
+  if (undo_log() != nullptr && !undo_log()->save_members({db_, key, entry}, fields_and_values, 2))
+      [[unlikely]]
+    return 0;
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
     const std::string block = packed::empty_block();
@@ -217,8 +218,10 @@ size_t Writer::hash_treat(const HashedKey& key, Entry& entry,
                           std::span<const std::string_view> fields, const FieldFate& fate,
                           const std::function<bool(const HashView::Timed*)>& meets) {
   store_.before_change(db_, key, ValueChange::of_members(fields));
-  if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_members({db_, key, &entry}, fields);
+  if (undo_log() != nullptr && !undo_log()->save_members({db_, key, &entry}, fields)) [[unlikely]] {
+    for (size_t i = 0; i < fields.size(); ++i) meets(nullptr);  // which completes the reply
+    return 0;
+  }
   const Version base = entry.version();
   HashValue value(keyspace_, key, entry, store_.limits());
   size_t changed = 0;
@@ -283,8 +286,8 @@ size_t Writer::remove_each(const HashedKey& key, Entry& entry,
                            std::span<const std::string_view> elements, std::string_view event) {
   const Version base = entry.version();
   store_.before_change(db_, key, ValueChange::of_members(elements));
-  if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_members({db_, key, &entry}, elements);
+  if (undo_log() != nullptr && !undo_log()->save_members({db_, key, &entry}, elements)) [[unlikely]]
+    return 0;
   Value value(keyspace_, key, entry, store_.limits());
   size_t removed = 0;
   elements_.clear();

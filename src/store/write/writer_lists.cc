@@ -45,11 +45,17 @@ void Writer::list_erase(const HashedKey& key, Entry& entry, size_t index, size_t
                         std::string_view event) {
   const Version base = entry.version();
   ListValue value(keyspace_, key, entry, store_.limits());
+  // A change of a list is announced only once it is certain, so the undo log comes first.
+  UndoLog* const undo = undo_log();
+  const bool cuts = undo != nullptr && undo->wants_list_cut(entry, count);
+  if (undo != nullptr && !cuts && !undo->save_list_erase({db_, key, &entry}, index, count)) return;
   store_.before_change(db_, key,
                        {.kind = ValueChange::Kind::list_erase, .offset = index, .count = count});
-  if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_list_erase({db_, key, &entry}, index, count);
-  value.erase(index, count);
+  if (cuts) [[unlikely]] {
+    undo->save_list_cut({db_, key, &entry}, index, value.cut(index, count));
+  } else {
+    value.erase(index, count);
+  }
   elements_.clear();
   finish(
       {.key = key, .base = base, .elements = count, .event = event}, value.entry(), value.size(),
@@ -60,9 +66,9 @@ void Writer::list_set(const HashedKey& key, Entry& entry, size_t index, std::str
                       std::string_view event) {
   const Version base = entry.version();
   ListValue value(keyspace_, key, entry, store_.limits());
+  if (undo_log() != nullptr && !undo_log()->save_list_item({db_, key, &entry}, index)) [[unlikely]]
+    return;
   store_.before_change(db_, key, {.kind = ValueChange::Kind::list_set, .offset = index});
-  if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_list_item({db_, key, &entry}, index);
   value.set(index, packed::best_element(item));
   elements_.clear();
   note_element(item);
@@ -77,13 +83,14 @@ size_t Writer::list_remove(const HashedKey& key, Entry& entry, const Removal& re
   const ListRemoval wanted{.item = packed::best_element(removal.item),
                            .count_max = removal.count_max,
                            .from_tail = removal.from_tail};
+  if (undo_log() != nullptr && !undo_log()->save_list_removal({db_, key, &entry}, wanted))
+      [[unlikely]]
+    return 0;
   store_.before_change(db_, key,
                        {.kind = ValueChange::Kind::list_remove,
                         .offset = removal.from_tail ? uint64_t{1} : 0,
                         .count = removal.count_max,
                         .data = removal.item});
-  if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_list_removal({db_, key, &entry}, wanted);
   const size_t removed = value.remove(wanted, step);
   if (removed == 0) return unchanged();
   elements_.clear();

@@ -14,10 +14,11 @@ namespace quoris::store {
 Entry& Writer::change(const HashedKey& key, Entry* entry, const RecordChange& change) {
   QUORIS_ASSERT(entry == nullptr || (entry->type() == change.type && entry->is_large()));
   store_.before_change(db_, key, {.kind = ValueChange::Kind::records, .data = change.records});
-  UndoLog* const undo = undo_log();
-  std::string* const inverse = undo == nullptr ? nullptr : undo->begin_records({db_, key, entry});
+  UndoLog* const undo = entry == nullptr ? nullptr : undo_log();
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
+    if (undo_log() != nullptr) [[unlikely]]
+      undo_log()->save_small({db_, key, nullptr});
     const TypeInfo& info = type_info(change.type);
     store_.need_format(info.format);
     entry = &keyspace_.put_large(key, change.type, info.create(), kNoVersion, kNoExpiry,
@@ -27,11 +28,12 @@ Entry& Writer::change(const HashedKey& key, Entry* entry, const RecordChange& ch
   const auto render_change = text() == nullptr ? nullptr : type_info(change.type).render_change;
   const bool is_rendered = render_change != nullptr && text()->begin_effect(db_) &&
                            render_change(*entry, change.records, store_.breath(), *text());
-  const bool fits = change_record_value(store_, keyspace_, key, *entry, change.records, inverse,
-                                        inverse == nullptr ? 0 : undo->room());
-  QUORIS_ASSERT(fits);
-  if (inverse != nullptr) [[unlikely]]
-    undo->end_records();
+  if (undo == nullptr) [[likely]] {
+    const bool fits = change_record_value(store_, keyspace_, key, *entry, change.records);
+    QUORIS_ASSERT(fits);
+  } else if (!undo->change_records({db_, key, entry}, change.records)) {
+    return *entry;
+  }
   stats_.changes += change.changes;
   notify_of_type(change.type, change.event, key);
   if (change.wakes) tell_waiters(*entry);

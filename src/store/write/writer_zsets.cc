@@ -17,8 +17,8 @@ ScoreChanges Writer::zset_set(const HashedKey& key, Entry* entry,
   for (const ScoredMember& member : members) {
     store_.before_change(db_, key, ValueChange::of_members({&member.member, 1}));
   }
-  if (undo_log() != nullptr) [[unlikely]]
-    undo_log()->save_scores({db_, key, entry}, members);
+  if (undo_log() != nullptr && !undo_log()->save_scores({db_, key, entry}, members)) [[unlikely]]
+    return {};
   const Version base = entry == nullptr ? kNoVersion : entry->version();
   if (entry == nullptr) {
     const std::string block = packed::empty_block();
@@ -62,8 +62,9 @@ void Writer::zset_remove_range(const HashedKey& key, Entry& entry, size_t rank, 
   // A whole set goes with its key.
   if (left > 0) {
     store_.before_change(db_, key, ValueChange::of_members({}));
-    if (undo_log() != nullptr) [[unlikely]]
-      undo_log()->save_ranks({db_, key, &entry}, rank, count);
+    if (undo_log() != nullptr && !undo_log()->save_ranks({db_, key, &entry}, rank, count))
+        [[unlikely]]
+      return;
     value.remove_range(rank, count, [this, &key](const StringView& member) {
       store_.before_change(db_, key, ValueChange::of_members({&member.bytes, 1}));
       note_element(member);

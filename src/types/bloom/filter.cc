@@ -159,9 +159,18 @@ bool Filter::apply(std::string_view records, const store::ApplyContext& context)
   Record record;
   for (FieldReader reader(records); !reader.at_end();) {
     if (!reader.get(record)) return false;
-    if (context.undo != nullptr && undo_bytes <= context.undo_bytes_max) {
+    if (context.undo != nullptr) {
       record_inverse(record, context.undo_bytes_max - undo_bytes, inverses.emplace_back());
       undo_bytes += inverses.back().size();
+    }
+    if (undo_bytes > context.undo_bytes_max) {
+      // The last inverse is incomplete, and its record was not applied.
+      for (inverses.pop_back(); !inverses.empty(); inverses.pop_back()) {
+        for (FieldReader run(inverses.back()); !run.at_end() && run.get(record);) {
+          apply_record(record, context.breath);
+        }
+      }
+      return false;
     }
     apply_record(record, context.breath);
   }

@@ -16,13 +16,13 @@ namespace {
 constexpr size_t kNoLimit = ~size_t{0};
 
 // Returns the run that undoes it.
-std::string apply_run(Filter& filter, const std::string& run, size_t undo_bytes_max = kNoLimit) {
+std::string apply_run(Filter& filter, const std::string& run) {
   const store::CollectionLimits limits;
   Breath breath;
   std::string undo;
   REQUIRE(are_records(run));
   REQUIRE(filter.apply(
-      run, {.limits = limits, .breath = breath, .undo = &undo, .undo_bytes_max = undo_bytes_max}));
+      run, {.limits = limits, .breath = breath, .undo = &undo, .undo_bytes_max = kNoLimit}));
   return undo;
 }
 
@@ -139,10 +139,20 @@ TEST_CASE("bloom filter: undo of a large chunk stops at its limit", "[bloom]") {
   Filter filter;
   apply_run(filter, layer_run(0, 100'000));
   std::string run;
+  append_record(run, {.kind = Record::Kind::bytes, .bytes = "fits"});
   append_record(run, {.kind = Record::Kind::bytes, .bytes = std::string(100'000, 'x')});
-  const size_t size = apply_run(filter, run, 1'000).size();
-  CHECK(size > 1'000);
-  CHECK(size < 1'100);
+  const auto hash = [&filter] {
+    uint64_t sum = 0;
+    for (size_t part = 0; part < filter.hash_parts(); ++part) sum += filter.hash({1}, part);
+    return sum;
+  };
+  const uint64_t before = hash();
+  const store::CollectionLimits limits;
+  Breath breath;
+  std::string undo;
+  CHECK(!filter.apply(
+      run, {.limits = limits, .breath = breath, .undo = &undo, .undo_bytes_max = 1'000}));
+  CHECK(hash() == before);
 }
 
 TEST_CASE("bloom filter: pieces under writes and the writes give an equal filter", "[bloom]") {

@@ -432,6 +432,43 @@ void BlockList::split(const Place& place) {
   add_slot(place.slot + 1, {.block = block, .count = moved});
 }
 
+// Returns the slot that now begins with the item at `index`, or blocks() for the end of the list.
+size_t BlockList::split_before(size_t index) {
+  if (index == size_) return blocks();
+  const Place place = place_of(index);
+  if (place.index == 0) return place.slot;
+  split(place);
+  return place.slot + 1;
+}
+
+std::unique_ptr<BlockList> BlockList::cut(size_t index, size_t count, const BlockLimits& limits) {
+  QUORIS_ASSERT(!is_shared());
+  const size_t from = split_before(index);
+  const size_t to = split_before(index + count);
+  auto items = std::make_unique<BlockList>();
+  items->row_.reserve(to - from);
+  for (size_t i = from; i < to; ++i) {
+    items->block_memory_ += items->row_.emplace_back(slot(i)).block->memory();
+  }
+  items->size_ = count;
+  size_ -= count;
+  block_memory_ -= items->block_memory_;
+  remove_slots(from, to);
+  tidy(from, limits);
+  return items;
+}
+
+void BlockList::splice(size_t index, std::unique_ptr<BlockList> items) {
+  // A FrozenList that was made after the cut does not know these blocks.
+  for (const Slot& one : items->row_) one.block->generation = generation_;
+  const size_t at = split_before(index);
+  row_.insert(row_.begin() + static_cast<std::ptrdiff_t>(first_ + at), items->row_.begin(),
+              items->row_.end());
+  size_ += items->size_;
+  block_memory_ += items->block_memory_;
+  items->row_.clear();
+}
+
 // Only what leaves half of a block free: the next change should not split it again.
 bool BlockList::merges(const Slot& left, const Slot& right, const BlockLimits& limits) {
   return left.count + right.count <= limits.items / 2 &&

@@ -71,6 +71,11 @@ class BlockList final : public LargeValue {
   void append(std::span<const StringView> items, const BlockLimits& limits);
   // REQUIRES: index + count <= size().
   void erase(size_t index, size_t count, const BlockLimits& limits);
+  // Like erase(), but returns the items in their blocks. REQUIRES: !is_shared().
+  [[nodiscard]] std::unique_ptr<BlockList> cut(size_t index, size_t count,
+                                               const BlockLimits& limits);
+  // Reverts cut().
+  void splice(size_t index, std::unique_ptr<BlockList> items);
   // REQUIRES: index < size().
   void set(size_t index, const StringView& item, const BlockLimits& limits);
   // Returns how many were removed. `step` is called for each block with
@@ -105,6 +110,9 @@ class BlockList final : public LargeValue {
   [[nodiscard]] size_t blocks() const { return row_.size() - first_; }
 
   [[nodiscard]] bool is_sound() const;
+
+  // Returns true while a FrozenList reads the blocks.
+  [[nodiscard]] bool is_shared() const { return frozen_ != nullptr; }
 
  private:
   friend class FrozenList;
@@ -165,6 +173,7 @@ class BlockList final : public LargeValue {
   static size_t remove_forward(Slot& slot, const packed::Wanted& wanted, size_t count_max);
   static size_t remove_backward(Slot& slot, const packed::Wanted& wanted, size_t count_max);
   void split(const Place& place);
+  [[nodiscard]] size_t split_before(size_t index);
   [[nodiscard]] static bool merges(const Slot& left, const Slot& right, const BlockLimits& limits);
   void append_items(Slot& left, const Slot& right);
   void tidy(size_t index, const BlockLimits& limits);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -44,7 +45,7 @@ auto ListValue::change_blocks(Change&& change) {
     change(blocks);
     keyspace_.note_large_change(*entry_, blocks, memory);
   } else {
-    const auto result = change(blocks);
+    auto result = change(blocks);
     keyspace_.note_large_change(*entry_, blocks, memory);
     return result;
   }
@@ -89,6 +90,16 @@ void ListValue::erase(size_t index, size_t count) {
   QUORIS_ASSERT(index <= view.count());
   QUORIS_ASSERT(count <= view.count() - index);
   entry_ = &packed::erase(keyspace_, key_, *entry_, view.offset_of(index), count);
+}
+
+std::unique_ptr<BlockList> ListValue::cut(size_t index, size_t count) {
+  return change_blocks([&](BlockList& blocks) {
+    return blocks.cut(index, count, block_limits(limits_.list_max_packed));
+  });
+}
+
+void ListValue::splice(size_t index, std::unique_ptr<BlockList> items) {
+  change_blocks([&](BlockList& blocks) { blocks.splice(index, std::move(items)); });
 }
 
 void ListValue::set(size_t index, const StringView& item) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <span>
 #include <string_view>
 
@@ -55,6 +56,9 @@ class ListValue {
   void insert(size_t index, std::span<const StringView> items);
   // REQUIRES: index + count <= size().
   void erase(size_t index, size_t count);
+  // As in BlockList. REQUIRES: the list is large.
+  [[nodiscard]] std::unique_ptr<BlockList> cut(size_t index, size_t count);
+  void splice(size_t index, std::unique_ptr<BlockList> items);
   // `item` may not lie in the list. REQUIRES: index < size().
   void set(size_t index, const StringView& item);
   // Returns how many were removed. `step` is called now and then with the number

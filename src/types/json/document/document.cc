@@ -132,18 +132,15 @@ bool Document::apply(std::string_view records, const store::ApplyContext& contex
     const std::optional<Value> target = root().descend(edit.position);
     if (!target || !fits(edit, *target)) return false;
     if (top_->packed_size() + edit.bytes.size() > kAppliedBytesMax) return false;
-    if (context.undo != nullptr && undo_bytes <= context.undo_bytes_max) {
-      const size_t removed = removed_bytes(edit, *target);
-      const bool has_room = removed <= context.undo_bytes_max - undo_bytes;
-      undo_bytes += has_room ? inverses.emplace_back(inverse_of(edit, *target)).size() : removed;
+    if (context.undo != nullptr) {
+      if (undo_bytes + removed_bytes(edit, *target) > context.undo_bytes_max) {
+        for (; !inverses.empty(); inverses.pop_back()) change(inverses.back(), context.breath);
+        return false;
+      }
+      undo_bytes += inverses.emplace_back(inverse_of(edit, *target)).size();
     }
     Container::own(top_).edit(0, edit.position, edit, context.breath);
     context.breath.work(kUnitsPerLevel * (1 + edit.position.size()));
-  }
-  if (context.undo != nullptr && undo_bytes > context.undo_bytes_max) {
-    // The caller discards a run that is too long, so only its length matters.
-    inverses.clear();
-    context.undo->resize(context.undo_bytes_max + 1);
   }
   for (; context.undo != nullptr && !inverses.empty(); inverses.pop_back()) {
     context.undo->append(inverses.back());
