@@ -36,7 +36,9 @@ class Copies(ClusterTest):
                 self.assertLess((peak_bytes(pid) - idle) / len(VALUE), 3.5)
 
     def test_a_value_above_the_log_budget_causes_no_resync_near_the_memory_limit(self):
+        # The higher maxmemory lets the primary admit the value.
         cluster = self.cluster(3, "--partitions", "16", "--memory-limit", "64mb",
+                               "--maxmemory", "128mb",
                                "--replication-buffer-limit", "64mb", "--repl-backlog-size", "16kb")
         cluster.wait_settled()
 

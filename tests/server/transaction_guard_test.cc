@@ -33,11 +33,13 @@ struct SmallNode final : store::BatchListener {
     return client.ask({"INCRBY", "balance", "0"}) == ":" + std::string(number) + "\r\n";
   }
 
-  // Leaves nothing free under `memory-limit`, so the undo log gets its minimum of 4 MiB.
-  void exhaust() {
-    REQUIRE(node.set("maxmemory", "0"));
+  // Leaves so much free under `memory-limit`. From now on, the heap grows with the store.
+  void exhaust(uint64_t free_bytes = 0) {
     node.give_flag("memory-limit", "64mb");
-    node.host().heap_bytes = uint64_t{64} << 20;
+    REQUIRE(node.set("maxmemory", "0"));
+    Storage& storage = node.node().storage();
+    node.host().heap_bytes = storage.budget().ceiling() - storage.store().memory() - free_bytes;
+    node.host().more_heap_bytes = [&storage] { return storage.store().memory(); };
   }
 
   void push_megabytes(int count) {
@@ -114,31 +116,72 @@ TEST_CASE("transaction guard: a reply that does not fit aborts only if its data 
   CHECK(small.client.ask({"STRLEN", "text"}) == ":3000001\r\n");
 }
 
-TEST_CASE("transaction guard: copies in the undo log count against memory-limit", "[guard]") {
+TEST_CASE("transaction guard: deleted and trimmed data is undone without a copy", "[guard]") {
   SmallNode small;
   small.push_megabytes(8);
+  for (const char* item : {"a", "b", "c"}) small.client.ask({"RPUSH", "list", item});
   small.exhaust();
-  CHECK(small.exec({"LTRIM list 3 -1", "APPEND k v"}) == kAborted);
-  CHECK(small.exec({"DEL list", kTooLarge}) == kAborted);
-  CHECK(small.client.ask({"LLEN", "list"}) == ":8\r\n");
-  SECTION("a plain transaction has no undo log") {
-    CHECK(small.exec({"LTRIM list 3 -1", "SET k v EX 9", "GET k"}).starts_with("*3\r\n"));
+  for (const char* removal : {"DEL list", "LTRIM list 9 9", "LTRIM list 1 2", "LTRIM list 1 0"}) {
+    CAPTURE(removal);
+    CHECK(small.exec({removal, "LPUSH list new", kTooLarge}) == kAborted);
+    CHECK(small.client.ask({"LRANGE", "list", "8", "-1"}) ==
+          "*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n");
   }
-  SECTION("a deleted value is not copied") {
-    CHECK(small.exec({"DEL list", "APPEND k v"}) == "*2\r\n:1\r\n:1\r\n");
+  CHECK(small.exec({"LTRIM list 4 -1", "APPEND k v"}) == "*2\r\n+OK\r\n:1\r\n");
+  small.exhaust();
+  CHECK(small.exec({"CLIENT ID", "LTRIM list 5 -1", "LPOP list"}).ends_with("+OK\r\n$1\r\nb\r\n"));
+}
+
+TEST_CASE("transaction guard: a change whose undo does not fit aborts", "[guard]") {
+  fails_with("store: a guarded undo log commits early");
+  SmallNode small;
+  const std::string large(1'500'000, 'x');
+  small.client.ask({"RPUSH", "list", large, "a"});
+  small.client.ask({"HSET", "hash", "a", "1", "large", large});
+  small.client.ask({"ZADD", "zset", "0", "a", "1", large, "2", "b"});
+  small.client.ask({"XADD", "stream", "1", "large", large});
+  small.client.ask({"JSON.SET", "json", "$", R"([1,")" + large + R"(",2])"});
+  const auto state = [&small] {
+    return small.exec({"GET balance", "LPOS list a", "HLEN hash", "HSTRLEN hash large",
+                       "ZCARD zset", "XLEN stream", "JSON.TYPE json $[*]"});
+  };
+  const std::string before = state();
+  for (
+      const char* change :
+      {"LSET list 0 a", "HSET hash large a", "HDEL hash a large",
+       "HPEXPIREAT hash 1 FIELDS 1 large", "ZREMRANGEBYRANK zset 0 1", "XADD stream MAXLEN 0 2 a b",
+       "JSON.SET json $[*] null",
+       R"lua(EVAL "repeat redis.pcall('XDEL', 'stream', 1) until redis.pcall('XLEN', 'stream') == 0" 0)lua"}) {
+    CAPTURE(change);
+    small.exhaust();
+    REQUIRE(small.exec({"DECR balance", change, "APPEND k v"}) == kAborted);
+    if (*change != 'E') CHECK(small.exec({"CLIENT ID", change, "APPEND k v"}) == kAborted);
+    small.exhaust(12 << 20);
+    CHECK(small.exec({"DECR balance", change, kTooLarge}) == kAborted);
+    REQUIRE(state() == before);
   }
-  SECTION("a dry run refuses only a command that may copy a large value") {
-    CHECK(small.exec({"CLIENT ID", "LTRIM list 6 -1", "APPEND k v"}) == kAborted);
-    CHECK(small.exec({"CLIENT ID", "LPUSH list a", "LPOP list"}).starts_with("*3\r\n"));
-    CHECK(small.exec({"CLIENT ID", "DEL list", "APPEND k v"}).starts_with("*3\r\n"));
-  }
-  SECTION("a command that overflows the log commits") {
-    CHECK(small.exec({"LTRIM list 6 -1", "APPEND k v"}) == "*2\r\n+OK\r\n:1\r\n");
-  }
-  SECTION("a refusal after that stops the later writes") {
-    CHECK(small.exec({"LTRIM list 6 -1", kTooLarge, "DEL list"}).starts_with("*3\r\n+OK\r\n-OOM"));
-    CHECK(small.client.ask({"LLEN", "list"}) == ":2\r\n");
-  }
+  CHECK(small.exec({"XTRIM stream MAXLEN 0", "APPEND k v"}) == "*2\r\n:1\r\n:1\r\n");
+  small.exhaust();
+  CHECK(small.exec({"HSET hash a 2", "APPEND k v"}) == "*2\r\n:0\r\n:2\r\n");
+  // A transaction of plain writes has no undo log.
+  CHECK(small.exec({"HDEL hash large", "SET k v EX 9", "GET k"}).starts_with("*3\r\n:1"));
+}
+
+TEST_CASE("transaction guard: a command can't take the memory of later ones", "[guard]") {
+  fails_with("memory: a MULTI promises nothing");
+  SmallNode small;
+  small.exhaust(8 << 20);
+  small.client.ask({"MULTI"});
+  small.client.ask({"SETRANGE", "first", "4000000", "x"});
+  small.client.ask({"SET", "second", std::string(3 << 20, 'x')});
+  REQUIRE(small.client.ask({"EXEC"}) == kAborted);
+  // The script is not in the dry run, so it is the one to be refused.
+  CHECK(small
+            .exec({"CLIENT ID", "EVAL \"redis.call('SETRANGE', 'first', 5e6, 'x')\" 0",
+                   "SETRANGE second 5000000 x"})
+            .starts_with("*3"));
+  CHECK(small.client.ask({"EXISTS", "first", "second"}) == ":0\r\n");
+  CHECK(small.node.node().storage().budget().promised() == 0);
 }
 
 }  // namespace quoris::server::transaction_guard_test

@@ -46,6 +46,11 @@ bool Admission::has_room_for(NodeNumber from, const Request& request) const {
   if ((!request.is_read || is_merge) &&
       !context_.has_room_for_write(request.where.partition, bytes))
     return false;
+  if (bytes > kLargeItemBytes && !request.is_read) [[unlikely]] {
+    const std::string* const content =
+        request.is_abridged ? coordinator_->content_of(request.id) : &request.content;
+    if (content != nullptr && context_.executor().awaits_memory(content->size())) return false;
+  }
   return has_room_for_reply(context_, partition.leadership().gate(), from);
 }
 

@@ -33,6 +33,8 @@ void Sequencer::admit(NodeNumber from, Request&& request) {
       QUORIS_FAULT_POINT("data: the primary is overloaded")) {
     return context_.refuse(from, request);
   }
+  if (auto stand_in = context_.executor().check_sequenced(request.content)) [[unlikely]]
+    request.content.swap(*stand_in);
   Transaction transaction{
       .from = from, .request = std::move(request), .since_us = context_.busy().working_us()};
   member::Footprint& footprint = context_.footprint();

@@ -15,6 +15,8 @@ namespace {
 // A larger payload grows as it arrives, so a damaged size cannot reserve any amount of memory.
 constexpr uint64_t kReservedPayloadMax = uint64_t{1} << 30;
 
+constexpr size_t kNumbersBeforeContent = 7;  // in a request, and in no other message
+
 // Returns the number of varints between a message's ordinal and its payload, or 0 if it has none.
 size_t numbers_before_payload(uint64_t ordinal) {
   switch (ordinal) {
@@ -29,7 +31,7 @@ size_t numbers_before_payload(uint64_t ordinal) {
     case ordinal_of<Request>():
     case ordinal_of<RetryableRequest>():
     case ordinal_of<RequestWithAttachments>():
-      return 7;
+      return kNumbersBeforeContent;
     default:
       return 0;
   }
@@ -43,6 +45,7 @@ void ItemAssembler::begin(std::string_view& part) {
   uint64_t number = 0;
   size_t left = get_varint(at, end, number) ? numbers_before_payload(number) : 0;
   if (left == 0) return;
+  const bool is_request = left == kNumbersBeforeContent;
   for (; left > 0; --left) {
     if (!get_varint(at, end, number)) return;
   }
@@ -50,7 +53,8 @@ void ItemAssembler::begin(std::string_view& part) {
   if (!get_varint(at, end, number)) return;
   item_.assign(head).push_back('\0');
   missing_ = number;
-  payload_.reserve(std::min(missing_, kReservedPayloadMax));
+  if (is_request && check_) stand_in_ = check_({at, end}, missing_);
+  if (!stand_in_) payload_.reserve(std::min(missing_, kReservedPayloadMax));
   part = {at, end};
 }
 
@@ -58,17 +62,19 @@ void ItemAssembler::add(std::string_view part, bool separates_payload) {
   if (empty() && separates_payload) begin(part);
   const size_t count = std::min<uint64_t>(missing_, part.size());
   missing_ -= count;
-  append_bytes(payload_, part.substr(0, count));
+  if (!stand_in_) append_bytes(payload_, part.substr(0, count));
   append_bytes(item_, part.substr(count));
 }
 
 void ItemAssembler::clear() {
+  stand_in_.reset();
   std::string().swap(item_);
   std::string().swap(payload_);
   missing_ = 0;
 }
 
 void ItemAssembler::move_payload_to(Item& message) {
+  if (stand_in_) payload_ = *stand_in_;
   if (payload_.empty()) return;
   std::visit(
       [this]<class Message>(Message& one) {

@@ -5,8 +5,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "cluster/data/transport/messages.h"
 
@@ -26,6 +29,11 @@ class ItemAssembler {
   // The encoded item, with an empty string in place of a separated payload.
   [[nodiscard]] std::string_view item() const { return item_; }
 
+  // Sees the beginning and the size of a request's content, and may return a replacement for it.
+  using RequestCheck = std::function<std::optional<std::string>(std::string_view, uint64_t)>;
+
+  void check_requests(RequestCheck check) { check_ = std::move(check); }
+
   // Completes the message that was decoded from item().
   void move_payload_to(Item& message);
 
@@ -35,6 +43,8 @@ class ItemAssembler {
   // Takes the fields before the payload from the first part.
   void begin(std::string_view& part);
 
+  RequestCheck check_;
+  std::optional<std::string> stand_in_;  // if set, the payload is dropped as it arrives
   std::string item_;
   std::string payload_;
   uint64_t missing_ = 0;  // bytes of the payload

@@ -39,6 +39,9 @@ bool is_stalled_by_fault(Peers::Peer& peer) {
 Peers::Peer& Peers::create(NodeNumber node) {
   if (raw(node) >= by_number_.size()) by_number_.resize(raw(node) + size_t{1});
   by_number_[raw(node)] = &peers_.try_emplace(node, parts_.waiting_bytes_max).first->second;
+  by_number_[raw(node)]->pipe.check_large_requests([this](std::string_view head, uint64_t bytes) {
+    return parts_.executor.check_arrival(head, bytes);
+  });
   return *by_number_[raw(node)];
 }
 

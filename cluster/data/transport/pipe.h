@@ -141,6 +141,10 @@ class Pipe {
 
   void move_payload_to(Item& message) { item_.move_payload_to(message); }
 
+  void check_large_requests(ItemAssembler::RequestCheck check) {
+    item_.check_requests(std::move(check));
+  }
+
   // Returns true while a large item has arrived only in part.
   [[nodiscard]] bool has_begun_item() const { return !item_.empty(); }
 

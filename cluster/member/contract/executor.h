@@ -124,6 +124,21 @@ class Executor {
   // made now reaches each replica before that replica counts as complete in the epoch.
   virtual void on_takeover(PartitionIndex /*partition*/, Continuity /*continuity*/) {}
 
+  // --- memory
+  // These ask for the memory of a request that has begun to arrive, or is about to be queued at the
+  // sequencer. After a refusal they return a short request to run instead, whose reply is the error.
+  [[nodiscard]] virtual std::optional<std::string> check_arrival(std::string_view /*head*/,
+                                                                 uint64_t /*bytes*/) {
+    return std::nullopt;
+  }
+
+  [[nodiscard]] virtual std::optional<std::string> check_sequenced(std::string_view /*content*/) {
+    return std::nullopt;
+  }
+
+  // Returns true if a large write of this size should wait, because memory is about to be freed.
+  [[nodiscard]] virtual bool awaits_memory(size_t /*bytes*/) { return false; }
+
   // --- messages
   // Records the write level of the next request.
   virtual void note_write_level(Level /*level*/) {}

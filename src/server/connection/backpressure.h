@@ -60,6 +60,9 @@ class Backpressure {
 
   [[nodiscard]] size_t open_requests() const { return open_requests_; }
 
+  // Returns about the memory of the open requests.
+  [[nodiscard]] size_t open_bytes() const { return window_used_ / cost_per_byte_; }
+
   // Returns how often the window has paused a client.
   [[nodiscard]] uint64_t pauses() const { return pauses_; }
 

@@ -27,6 +27,13 @@ void QueuedCommand::arguments(std::vector<std::string_view>& out) const {
   }
 }
 
+void Transaction::drop_for_memory() {
+  std::vector<QueuedCommand>().swap(queue);
+  bytes = 0;
+  flags_of_all = 0;
+  broken = lacks_memory = true;
+}
+
 void Transaction::add(const command::Command& command, std::span<const std::string_view> arguments,
                       uint32_t flags) {
   const QueuedCommand& queued = queue.emplace_back(command, arguments);

@@ -39,6 +39,8 @@ struct Transaction {
   bool open = true;           // between MULTI and EXEC; not while EXEC runs it
   bool broken = false;        // a command could not be queued: EXEC answers EXECABORT
   bool outdated = false;      // a watched key had changed at MULTI: EXEC will run nothing
+  bool lacks_memory = false;  // it is broken, because its queue was dropped
+  bool owes_error = false;    // its queue was shed, which the next queued command is told
   size_t bytes = 0;           // memory of the queue, for INFO and CLIENT LIST
   uint32_t flags_of_all = 0;  // union of the queued commands' flags
   std::vector<QueuedCommand> queue;
@@ -47,6 +49,10 @@ struct Transaction {
   // From add_borrowed(): the arguments of all commands, and how many each command has.
   std::vector<std::string_view> borrowed = {};
   std::vector<size_t> borrowed_counts = {};
+  size_t borrowed_bytes = 0;  // of the request in which they lie
+
+  // Frees the queue, and breaks the transaction.
+  void drop_for_memory();
 
   // `flags`: the command's, as Scripts::flags_of() has them.
   void add(const command::Command& command, std::span<const std::string_view> arguments,

@@ -32,7 +32,10 @@ void CommandBatches::run() {
 
 bool CommandBatches::gather() {
   batch_.clear();
+  if (position_ >= ready_.size()) return false;
   CommandRouter* const routing = exec_.routing();
+  const uint64_t unmetered_bytes = exec_.request_memory().unmetered_bytes();
+  bool is_metered = false;  // a large request may also use up the room of the later ones
   while (batch_.size() < kBatch && position_ < ready_.size()) {
     Session& session = *ready_[position_];
     const resp::RequestReader& reader = session.reader();
@@ -45,8 +48,12 @@ bool CommandBatches::gather() {
       routing->look_ahead(session, reader.arguments(commands.front()));
     }
     const bool may_run = can_run();
+    const size_t queued = session.transaction() != nullptr ? session.transaction()->bytes : 0;
+    is_metered = is_metered || reader.buffered() + queued > unmetered_bytes;
     while (may_run && planned < commands.size() && batch_.size() < kBatch) {
-      batch_.push_back({.session = &session, .arguments = reader.arguments(commands[planned++])});
+      batch_.push_back({.session = &session,
+                        .arguments = reader.arguments(commands[planned++]),
+                        .is_metered = is_metered});
     }
     if (!may_run || planned == commands.size()) ++position_;
   }
@@ -126,7 +133,8 @@ void CommandBatches::execute() {
     const std::string_view last = planned.arguments.back();
     const store::Outbox::Loan loan(storage_.outbox(),
                                    {planned.arguments.front().data(), last.data() + last.size()});
-    if (!dispatcher.execute(planned)) {
+    if ((planned.is_metered && exec_.request_memory().pause_if_short(planned)) ||
+        !dispatcher.execute(planned)) {
       if (session.is_waiting()) {
         session.progress.planned = session.progress.executed;
         continue;

@@ -49,14 +49,10 @@ std::set<std::string_view> keys_named_by(const command::Command& command,
   return names;
 }
 
-uint64_t working_memory_share(Runtime& /*runtime*/, Storage& storage) {
-  return std::max(storage.budget().available() / 3, 4 * kOrdinaryCommandBytes);
-}
-
 // The rest is for the copies that library functions, commands and the reply make of Lua's strings.
 uint64_t script_memory_max(Runtime& runtime, Storage& storage) {
   const uint64_t limit = runtime.values().script_memory_limit;
-  const uint64_t share = working_memory_share(runtime, storage);
+  const uint64_t share = std::max(storage.budget().available() / 3, 4 * kOrdinaryCommandBytes);
   return share >= limit ? limit : std::min(limit, storage.owner().script_memory() + share);
 }
 
@@ -68,6 +64,14 @@ bool has_room_for_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   const uint64_t margin = storage.memory_limit().eviction_rule() ? bytes * 2 : 0;
   return peak_of_text(runtime, storage, bytes) + batch + margin <=
          storage.budget().available() + outbox.open_text().bytes();
+}
+
+bool CommandMemory::admit(const MemoryNeed& need, const Transaction* transaction) {
+  const Admission admission{transaction};
+  admission_ = &admission;
+  const bool fits = make_room(need);
+  admission_ = nullptr;
+  return fits;
 }
 
 bool CommandMemory::make_room(const MemoryNeed& need) {
@@ -84,6 +88,8 @@ bool CommandMemory::make_room(const MemoryNeed& need) {
 bool CommandMemory::can_allocate(const MemoryNeed& need) {
   if (!has_room(peak_of(need)) && !evict_for(need) && !parts_.storage.budget().take(peak_of(need)))
     return false;
+  uint64_t& heap_peak = parts_.exec.transaction_memory().heap_peak;
+  heap_peak = std::max(heap_peak, parts_.storage.used_memory() + peak_of(need));
   parts_.storage.budget().release_free_pages_for(need.allocated);
   return true;
 }
@@ -99,6 +105,7 @@ uint64_t CommandMemory::stored_bytes() const {
 }
 
 bool CommandMemory::can_keep(uint64_t bytes) {
+  if (admission_ != nullptr) return true;  // as in Redis, one request may pass `maxmemory`
   const uint64_t limit = parts_.storage.budget().data_limit();
   if (bytes <= kOrdinaryCommandBytes || stored_bytes() + bytes <= limit) return true;
   const auto rule = parts_.storage.memory_limit().eviction_rule();
@@ -110,12 +117,15 @@ bool CommandMemory::can_keep(uint64_t bytes) {
 
 uint64_t CommandMemory::peak_of(const MemoryNeed& need) const {
   store::Outbox& outbox = parts_.storage.outbox();
+  if (admission_ != nullptr) return need.allocated + outbox.open_bytes();
   uint64_t bytes = need.allocated;
   if (need.logged > 0 && outbox.sink() != nullptr) {
+    const uint64_t promised = parts_.exec.transaction_memory().promised_batch;
     const bool is_sequenced = parts_.runtime.replication() != nullptr &&
                               parts_.runtime.layout().is_workspace(parts_.caller.db);
     const uint64_t batch = outbox.open_bytes() + need.logged;
-    bytes += need.logged + batch * (is_sequenced ? kBatchCopiesAtSequencer : kBatchCopies);
+    bytes += need.logged + batch * (is_sequenced ? kBatchCopiesAtSequencer : kBatchCopies) -
+             std::min(batch, promised);
   }
   return bytes + (need.replied > 0 ? peak_of_reply(need.replied) : 0);
 }
@@ -161,9 +171,29 @@ bool CommandMemory::may_evict(const MemoryNeed& need) const {
   if (session != nullptr && session->tracking() != nullptr && session->tracking()->is_no_loop) {
     return false;
   }
-  return !parts_.exec.undo().is_active() && parts_.runtime.gate().allows(GateAction::evict) &&
-         parts_.command.has(command::denyoom) && parts_.command.spec->handler != nullptr &&
+  if (parts_.exec.undo().is_active() || !parts_.runtime.gate().allows(GateAction::evict))
+    return false;
+  if (admission_ != nullptr && admission_->transaction != nullptr) {
+    return (admission_->transaction->flags_of_all & command::denyoom) != 0;
+  }
+  return parts_.command.has(command::denyoom) && parts_.command.spec->handler != nullptr &&
          !parts_.caller.in_exec() && (need.kept > 0 || !reads_unnamed_keys(parts_.command));
+}
+
+// Returns the keys of the request, sorted. A set would be larger than a request with short keys.
+std::vector<std::string_view> CommandMemory::spared_keys() const {
+  std::vector<std::string_view> names;
+  const auto add = [&names](const command::Command& command, auto arguments) {
+    const auto keys = command::find_keys(command, arguments);
+    if (!keys) return;
+    for (const command::FoundKey& key : *keys) names.push_back(arguments[key.position]);
+  };
+  add(parts_.command, parts_.arguments);
+  if (admission_ != nullptr && admission_->transaction != nullptr)
+    admission_->transaction->for_each(add);
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+  return names;
 }
 
 // Returns an upper bound, because the memory of keys with a TTL is not counted separately.
@@ -176,7 +206,7 @@ uint64_t CommandMemory::evictable_bytes(const store::EvictionRule& rule) const {
     if (rule.expiring_only && keyspace.expiring() == 0) continue;
     bytes += keyspace.memory();
     if (db != parts_.caller.db) continue;
-    for (const std::string_view key : keys_named_by(parts_.command, parts_.arguments)) {
+    for (const std::string_view key : spared_keys()) {
       if (const store::Entry* entry = keyspace.find(keyspace.hashed(key))) bytes -= entry->memory();
     }
   }
@@ -205,16 +235,16 @@ bool CommandMemory::evict_for(const MemoryNeed& need) {
 
   store::Outbox& outbox = storage.outbox();
   const bool may_end_batch = outbox.open_batch().empty();
-  const std::set<std::string_view> named = keys_named_by(parts_.command, parts_.arguments);
   rule->may_evict = [this](DbIndex db) { return frees_replicas(db); };
-  rule->is_locked = [&storage, &named](DbIndex db, std::string_view key) {
-    return named.contains(key) || storage.is_locked(db, key);
-  };
   // A command that may still be refused must not empty the cache.
   const uint64_t spared = need.kept > 0 ? 0 : runtime.values().maxmemory / 2;
-  if (shortage() > std::min(evictable_bytes(*rule), net_growth(stored_bytes(), spared)))
+  if (shortage() > net_growth(stored_bytes(), spared) || shortage() > evictable_bytes(*rule))
     return false;
 
+  const std::vector<std::string_view> named = spared_keys();
+  rule->is_locked = [&storage, &named](DbIndex db, std::string_view key) {
+    return std::ranges::binary_search(named, key) || storage.is_locked(db, key);
+  };
   Breath breath(&runtime.breather());
   store::Evictor evictor;
   while (shortage() > 0) {

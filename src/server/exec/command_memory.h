@@ -10,6 +10,7 @@
 #include <set>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "base/chain_cap.h"
 #include "base/memory_guard.h"
@@ -22,12 +23,10 @@
 namespace quoris::server {
 
 class Exec;
+struct Transaction;
 
 [[nodiscard]] std::set<std::string_view> keys_named_by(const command::Command& command,
                                                        std::span<const std::string_view> arguments);
-
-// Returns the part of the free memory that one growing buffer may take, such as an undo log.
-[[nodiscard]] uint64_t working_memory_share(Runtime& runtime, Storage& storage);
 
 // Returns the limit of an interpreter that starts now: `script-memory-limit`, or less if the node
 // has no room for that.
@@ -59,11 +58,18 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
       replace_reply();
   }
 
+  // Like make_room(), for a need from RequestCost, before the command or `transaction` begins.
+  [[nodiscard]] bool admit(const MemoryNeed& need, const Transaction* transaction);
+
   [[nodiscard]] bool make_room(const MemoryNeed& need) override;
   [[nodiscard]] bool has_room(uint64_t bytes) const override;
   [[nodiscard]] bool has_dropped_reply() const override;
 
  private:
+  struct Admission {
+    const Transaction* transaction;  // null for a single command
+  };
+
   [[nodiscard]] bool allows_more(size_t count) const override;
   void replace_reply();
 
@@ -74,10 +80,12 @@ class CommandMemory final : public MemoryGuard, private ChainCap {
   [[nodiscard]] uint64_t peak_of_reply(uint64_t more_bytes) const;
 
   [[nodiscard]] bool may_evict(const MemoryNeed& need) const;
+  [[nodiscard]] std::vector<std::string_view> spared_keys() const;
   [[nodiscard]] uint64_t evictable_bytes(const store::EvictionRule& rule) const;
   [[nodiscard]] bool frees_replicas(DbIndex db) const;
   [[nodiscard]] bool evict_for(const MemoryNeed& need);
 
+  const Admission* admission_ = nullptr;  // set during admit()
   Parts parts_;
   uint64_t changes_before_;
   uint64_t keepable_bytes_ = 0;  // cached, because finding it visits every database

@@ -35,6 +35,7 @@ struct Planned {
   PlannedKey key = {};
   // It came inside another command: limits of rates have counted both as one request.
   bool is_counted = false;
+  bool is_metered = true;  // false: it is known to be too small for RequestMemory
 };
 
 // A command that waited and is run again.
@@ -129,6 +130,9 @@ class Dispatcher {
   void note_wait_ended(Session& session, const QueuedCommand& request, uint64_t spent_ns,
                        size_t reply_bytes);
 
+  // Answers with an error instead of running the command.
+  void refuse(const command::Command* command, resp::ReplyWriter& reply, std::string_view error);
+
  private:
   // execute(), without what follows the reply.
   [[nodiscard]] bool run(const Planned& planned);
@@ -164,8 +168,6 @@ class Dispatcher {
   // here. The views last until the next call.
   [[nodiscard]] std::span<const std::string_view> in_own_name(
       const command::Command& command, std::span<const std::string_view> arguments);
-  // Answers with an error instead of running the command.
-  void refuse(const command::Command* command, resp::ReplyWriter& reply, std::string_view error);
   // Refuses the command, and ends or breaks the session's transaction.
   void reject(Session& session, const command::Command* command, resp::ReplyWriter& reply,
               std::string_view error);

@@ -12,6 +12,7 @@ Exec::Exec(Runtime& runtime, Storage& storage, Connections& connections, Modules
       notifications_(pubsub_),
       undo_(runtime, storage, *this),
       transaction_memory_(runtime.commands()),
+      request_memory_(runtime, storage, connections, *this),
       waiting_(runtime, storage, connections, *this),
       absent_watches_(runtime, storage, connections),
       tracking_(runtime, storage, connections, *this),

@@ -9,6 +9,7 @@
 #include "server/exec/exports/exports.h"
 #include "server/exec/notifications.h"
 #include "server/exec/pubsub.h"
+#include "server/exec/request_memory.h"
 #include "server/exec/rights/rights.h"
 #include "server/exec/scripts/functions.h"
 #include "server/exec/scripts/scripts.h"
@@ -65,6 +66,8 @@ class Exec {
 
   [[nodiscard]] TransactionMemory& transaction_memory() { return transaction_memory_; }
 
+  [[nodiscard]] RequestMemory& request_memory() { return request_memory_; }
+
   // Null unless the sequencer is running a batch of transactions.
   [[nodiscard]] SequencedRun* sequenced() { return sequenced_; }
 
@@ -107,6 +110,7 @@ class Exec {
   Notifications notifications_;
   UndoScope undo_;
   TransactionMemory transaction_memory_;
+  RequestMemory request_memory_;
   Waiting waiting_;
   AbsentWatches absent_watches_;
   Tracking tracking_;

@@ -33,16 +33,17 @@ bool is_data_write(const command::Command& command) {
   return command.spec->handler != nullptr && command.may_change_data();
 }
 
-// Returns what the undo log may copy of the entry, beyond the size of the request and the reply.
-size_t undo_copy_bound(const command::Command& command, const store::Entry& entry) {
-  const store::Type type = entry.type();
-  const bool has_plain_members =
-      type == store::Type::list || type == store::Type::set || type == store::Type::zset;
-  if (has_plain_members && command.has(command::fast)) return 0;
-  return command.full_name == "del" || command.full_name == "unlink" ? 0 : entry.memory();
+// A script may have effects outside the data, so it must not run twice.
+bool is_in_dry_run(const command::Command& command) {
+  return command.spec->handler != nullptr &&
+         command.spec->group != command::CommandGroup::scripting;
 }
 
 }  // namespace
+
+std::string exec_memory_error() {
+  return std::string(command::errors::kExecAbortedBecause) + kNoMemoryForCommand;
+}
 
 TransactionGuard::TransactionGuard(const Parts& parts)
     : parts_(parts),
@@ -52,6 +53,17 @@ TransactionGuard::TransactionGuard(const Parts& parts)
   // A source's transaction is admitted or retried as a whole, and its commands are not checked.
   if (parts.caller.policy.is_replayed) return;
   const Method method = plan();
+  const Transaction& transaction = parts.transaction;
+  if (RequestMemory& requests = parts.exec.request_memory();
+      requests.needs_admission(transaction.bytes + transaction.borrowed_bytes)) [[unlikely]] {
+    const auto peak = requests.admit_run(parts.caller, transaction, method != Method::none);
+    if (!peak) {
+      state_ = State::aborted;
+      return;
+    }
+    admitted_ = *peak;
+  }
+  if (admitted_ > 0 || method != Method::none) promise_.emplace(parts.storage.budget());
   if (method == Method::undo) begin_undo();
   if (method != Method::dry_run) return;
   if (!QUORIS_PLANTED("server: an irreversible MULTI has no dry run") && !passes_dry_run()) {
@@ -92,6 +104,37 @@ TransactionGuard::Method TransactionGuard::plan() {
   return method;
 }
 
+// --- promises ------------------------------------------------------------------------------------
+
+// Keeps the next command from taking the memory that the open batch and the later commands need.
+void TransactionGuard::promise_the_rest(const command::Command& command, Arguments arguments) {
+  if (admitted_ > 0) {
+    RequestCost cost;
+    cost.add(command, arguments);
+    RequestCost::Path path = parts_.exec.request_memory().path(false);
+    path.backlog_bytes = 0;  // the size of the whole batch decides that
+    admitted_ = net_growth(admitted_, cost.need(path).allocated);
+  }
+  // A standalone node frees the queue before it encodes the batch.
+  memory_.promised_batch =
+      net_growth(parts_.storage.outbox().open_bytes(), parts_.transaction.bytes);
+  const uint64_t bytes = admitted_ + memory_.promised_batch;
+  if (QUORIS_PLANTED("memory: a MULTI promises nothing")) return;
+  promise_->set(dry_run_ ? std::max(bytes, rest_of_dry_run(command)) : bytes);
+}
+
+// Returns 0 for a command that has passed the dry run, because the peak is there for it.
+uint64_t TransactionGuard::rest_of_dry_run(const command::Command& command) {
+  if (done_ >= guarded_) return 0;
+  DryRun& run = *dry_run_;
+  const uint64_t heap = parts_.storage.used_memory();
+  if (run.heap_before != 0) run.peak = net_growth(run.peak, net_growth(heap, run.heap_before));
+  const bool has_passed =
+      is_in_dry_run(command) && !std::ranges::binary_search(run.refused_reads, done_ + 1);
+  run.heap_before = has_passed ? heap : 0;
+  return has_passed ? 0 : run.peak;
+}
+
 // --- the undo log --------------------------------------------------------------------------------
 
 // An outer scope is that of a request that may be redirected, or of the sequencer's run.
@@ -99,27 +142,26 @@ void TransactionGuard::begin_undo() {
   UndoScope& undo = parts_.exec.undo();
   owns_scope_ = !undo.is_active();
   start_ = owns_scope_ ? undo.begin(SIZE_MAX) : undo.savepoint();
-  // The sequencer undoes everything, and transaction-size-limit bounds that.
-  if (parts_.exec.sequenced() != nullptr) return;
-  undo_max_ = working_memory_share(parts_.runtime, parts_.storage);
-  undo.limit_copies(undo_max_);
+  undo.begin_guard([this](size_t bytes) {
+    return parts_.exec.request_memory().take(parts_.caller, "exec", bytes, "its undo log");
+  });
 }
 
 void TransactionGuard::after_undoable_command() {
   if (state_ == State::aborted) return;
-  if (done_ == guarded_) return end_undo();
   UndoScope& undo = parts_.exec.undo();
-  if (!undo.is_active()) {
-    memory_.must_finish = true;
-    end_undo();
-  } else if (undo.memory() > undo_max_ / 2) {
-    // The next command could overflow the log, after which no abort is possible.
+  if (done_ < guarded_) undo.enforce_limit();
+  if (undo.is_refused()) {
     state_ = State::aborted;
+  } else if (done_ == guarded_ || !undo.is_active()) {
+    memory_.must_finish = !undo.is_active();  // DEBUG in a script commits
+    end_undo();
   }
 }
 
 void TransactionGuard::end_undo() {
   start_.reset();
+  parts_.exec.undo().end_guard();
   if (owns_scope_) parts_.exec.undo().commit();
 }
 
@@ -129,26 +171,36 @@ bool TransactionGuard::passes_dry_run() {
   Caller& caller = parts_.caller;
   QUORIS_ASSERT(caller.session() != nullptr);  // a primary gets only commands that can be undone
   UndoScope& undo = parts_.exec.undo();
-  // A log with a limit would commit the dry run, so try_command() enforces `undo_max_`.
-  const UndoScope::Savepoint start = undo.begin(SIZE_MAX);
-  undo.limit_copies(SIZE_MAX);
-  undo_max_ = working_memory_share(parts_.runtime, parts_.storage);
+  begin_undo();
+  auto run = std::make_unique<DryRun>();
+  const uint64_t admitted = admitted_;
+  const uint64_t heap_before = memory_.heap_peak = parts_.storage.used_memory();
   const bool no_touch = std::exchange(caller.no_touch, true);
   ByteChain replies;
   resp::ReplyWriter reply(replies, parts_.reply.protocol());
   bool passes = true;
   parts_.transaction.for_each([&](const command::Command& command, auto arguments) {
-    if (passes && ++done_ <= guarded_) passes = try_command(command, arguments, reply);
+    if (!passes || ++done_ > guarded_) return;
+    promise_the_rest(command, arguments);
+    if (!try_command(command, arguments, reply)) {
+      passes = !undo.is_refused() && !is_essential(command, arguments);
+      run->refused_reads.push_back(done_);
+    }
+    memory_.heap_peak = std::max(memory_.heap_peak, parts_.storage.used_memory());
   });
-  undo.roll_back(start);
-  undo.commit();
-  parts_.runtime.stats().keyspace = start.stats;
+  undo.roll_back(*start_);
+  parts_.runtime.stats().keyspace = start_->stats;
+  end_undo();
+  run->peak = memory_.heap_peak - heap_before;
+  dry_run_ = std::move(run);
+  admitted_ = admitted;
   caller.no_touch = no_touch;
   caller.db = first_db_;
   done_ = 0;
   return passes;
 }
 
+// Returns false if the command was refused for memory.
 bool TransactionGuard::try_command(const command::Command& command, Arguments arguments,
                                    resp::ReplyWriter& reply) {
   const command::CommandSpec& spec = *command.spec;
@@ -156,23 +208,12 @@ bool TransactionGuard::try_command(const command::Command& command, Arguments ar
     const auto db = static_cast<uint64_t>(parse_int64(arguments[1]).value_or(-1));
     if (db < parts_.runtime.client_databases()) parts_.caller.db = static_cast<DbIndex>(db);
   }
-  // A script may have effects outside the data, so it must not run twice.
-  if (spec.handler == nullptr || spec.group == command::CommandGroup::scripting) return true;
-  if (command.may_change_data()) {
-    store::Keyspace& keyspace = parts_.storage.store().db(parts_.caller.db);
-    size_t bytes = parts_.exec.undo().memory();
-    for (const std::string_view key : keys_named_by(command, arguments)) {
-      if (const store::Entry* entry = keyspace.find(keyspace.hashed(key))) {
-        bytes += undo_copy_bound(command, *entry);
-      }
-    }
-    if (bytes > undo_max_) return false;
-  }
+  if (!is_in_dry_run(command)) return true;
   const uint64_t errors = reply.errors();
   const uint64_t refusals = memory_.refusals;
   parts_.exec.dispatcher().run_unreported(parts_.caller, command, arguments, reply);
-  return memory_.refusals == refusals || reply.errors() == errors ||
-         !is_essential(command, arguments);
+  return (memory_.refusals == refusals || reply.errors() == errors) &&
+         !parts_.exec.undo().is_refused();
 }
 
 // --- refusals ------------------------------------------------------------------------------------
@@ -201,8 +242,8 @@ bool TransactionGuard::is_essential(const command::Command& command, Arguments a
 
 void TransactionGuard::on_refusal(const command::Command& command, Arguments arguments) {
   if (state_ != State::running || !is_essential(command, arguments)) return;
-  const bool has_overflowed = start_ && !parts_.exec.undo().is_active();
-  const bool can_abort = done_ <= guarded_ && !memory_.must_finish && !has_overflowed &&
+  const bool has_committed = start_ && !parts_.exec.undo().is_active();
+  const bool can_abort = done_ <= guarded_ && !memory_.must_finish && !has_committed &&
                          !QUORIS_PLANTED("server: a MULTI without memory keeps its first writes");
   state_ = can_abort ? State::aborted : State::refusing_writes;
 }
@@ -219,6 +260,7 @@ bool TransactionGuard::admit(const command::Command& command, resp::ReplyWriter&
 
 bool TransactionGuard::finish() {
   memory_.must_finish = false;
+  memory_.promised_batch = 0;
   if (start_) {
     if (state_ == State::aborted) parts_.exec.undo().roll_back(*start_);
     end_undo();
@@ -230,7 +272,7 @@ bool TransactionGuard::finish() {
     const ChainCap cap(out, reply_start_);  // so that the dropped replies are not copied
     static_cast<void>(out.take_behind(reply_start_));
   }
-  parts_.reply.error(std::string(command::errors::kExecAbortedBecause) + kNoMemoryForCommand);
+  parts_.reply.error(exec_memory_error());
   return false;
 }
 

@@ -32,6 +32,12 @@ class TransactionMemory {
   // The running transaction can't be undone. As in Redis, its writes may exceed `maxmemory`.
   bool must_finish = false;
 
+  // The largest heap that was granted to a command. A dry run resets it.
+  uint64_t heap_peak = 0;
+
+  // The bytes of the open batch whose copy the running transaction has promised.
+  uint64_t promised_batch = 0;
+
  private:
   std::vector<QueuedKind> kinds_;
 };

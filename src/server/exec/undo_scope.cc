@@ -12,7 +12,6 @@ UndoScope::UndoScope(Runtime& runtime, Storage& storage, Exec& exec)
 
 UndoScope::Savepoint UndoScope::begin(size_t memory_max) {
   QUORIS_ASSERT(storage_.outbox().is_open());
-  memory_max_ = memory_max;
   log_.begin(memory_max);
   exec_.pubsub().hold();
   return savepoint();
@@ -41,7 +40,7 @@ void UndoScope::roll_back(const Savepoint& savepoint) {
 size_t UndoScope::memory() const { return log_.memory() + exec_.pubsub().held_memory(); }
 
 void UndoScope::enforce_limit() {
-  if (!is_active() || memory() > memory_max_) commit();
+  if (!is_active() || !log_.admit(exec_.pubsub().held_memory())) commit();
 }
 
 void UndoScope::commit() {

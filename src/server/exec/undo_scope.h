@@ -4,10 +4,12 @@
 // events in PubSub, and wake-ups of blocked clients in the undo log. A rollback drops all of them.
 // MONITOR, command statistics and invalidations of client-side caches are not held back.
 //
-// Limit: when the undo log and the held messages exceed `memory_max`, the scope commits.
+// Limit: when the undo log and the held messages exceed `memory_max`, the scope commits, unless
+// it is guarded.
 #pragma once
 
 #include <cstddef>
+#include <utility>
 
 #include "store/render/command_text.h"
 #include "store/write/undo_log.h"
@@ -40,11 +42,12 @@ class UndoScope {
   [[nodiscard]] Savepoint savepoint();
   void roll_back(const Savepoint& savepoint);
 
-  // Replaces the limit, as UndoLog::limit_copies() does.
-  void limit_copies(size_t memory_max) {
-    memory_max_ = memory_max;
-    log_.limit_copies(memory_max);
-  }
+  // As in UndoLog. The guard is also asked for the held messages.
+  void begin_guard(store::UndoLog::Guard guard) { log_.begin_guard(std::move(guard)); }
+
+  void end_guard() { log_.end_guard(); }
+
+  [[nodiscard]] bool is_refused() const { return log_.is_refused(); }
 
   // The bytes that count against the limit.
   [[nodiscard]] size_t memory() const;
@@ -60,7 +63,6 @@ class UndoScope {
   Storage& storage_;
   Exec& exec_;
   store::UndoLog log_;
-  size_t memory_max_ = 0;
 };
 
 }  // namespace quoris::server

@@ -204,6 +204,20 @@ void Executor::breathe() {
 }
 
 void Executor::execute(PartitionIndex partition, std::string_view content, std::string& reply) {
+  if (!exec_.request_memory().needs_admission(content.size())) [[likely]]
+    return execute_admitted(partition, content, reply);
+  const std::optional<std::string> stand_in = incoming_.check_decoding(content, false);
+  execute_admitted(partition, stand_in ? *stand_in : content, reply);
+  std::vector<std::string_view>().swap(arguments_);
+}
+
+bool Executor::awaits_memory(size_t bytes) {
+  constexpr uint64_t kUsualCopiesMax = 3;
+  return exec_.request_memory().awaits_log(kUsualCopiesMax * bytes);
+}
+
+void Executor::execute_admitted(PartitionIndex partition, std::string_view content,
+                                std::string& reply) {
   breathe();
   const store::Outbox::Loan loan(storage_.outbox(), content);
   RemoteRequestReader request(content);
@@ -395,6 +409,10 @@ void Executor::run(RemoteRequestReader& request, PartitionIndex partition, std::
     if (runtime_.replication()->has_passed(partition, position)) reply = kInSyncReply;
     return;
   }
+  if (request.kind() == RemoteRequestKind::stand_in) {
+    reply = incoming_.reply_to(request);
+    return;
+  }
   if (request.kind() == RemoteRequestKind::in_sync) {
     if (runtime_.replication()->are_all_replicas_available(partition)) reply = kInSyncReply;
     return;
@@ -476,10 +494,16 @@ const command::Command* Executor::find_command(bool may_publish) const {
 
 void Executor::run_command(RemoteRequestReader& request, ForwardedCaller& caller,
                            resp::ReplyWriter& reply, uint32_t needs) {
+  const char* const start = request.position();
   request.words(arguments_);
   const command::Command* const command = find_command();
   if (command == nullptr || (command->flags & needs) != needs) {
     return reply.error(command::errors::kNotKnownThere);
+  }
+  RequestMemory& memory = exec_.request_memory();
+  if (memory.needs_admission(static_cast<size_t>(request.position() - start)) &&
+      !memory.admit_run(caller, *command, arguments_)) [[unlikely]] {
+    return exec_.dispatcher().refuse(command, reply, kNoMemoryForCommand);
   }
   exec_.dispatcher().run_for(caller, *command, arguments_, reply);
 }
@@ -545,6 +569,7 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
   WatchedKeys watched;
   read_watched(request, caller.db, watched);
   Transaction transaction;
+  const char* const start = request.position();
   while (request.is_good() && !request.at_end()) {
     request.words(arguments_);
     if (arguments_.empty()) {
@@ -557,6 +582,7 @@ void Executor::run_transaction(RemoteRequestReader& request, ForwardedCaller& ca
     transaction.keyspaces.push_back(caller.db);
     transaction.add_borrowed(*command, arguments_, exec_.scripts().flags_of(*command, arguments_));
   }
+  transaction.borrowed_bytes = static_cast<size_t>(request.position() - start);
   ByteChain bytes;
   resp::ReplyWriter writer(bytes, caller.protocol);
   std::vector<size_t> ends;

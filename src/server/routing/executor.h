@@ -13,6 +13,7 @@
 #include "resp/reply_writer.h"
 #include "server/exec/tracking/script_reads.h"
 #include "server/routing/bundles/bundle_runner.h"
+#include "server/routing/incoming_requests.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/transaction_runner.h"
 
@@ -65,6 +66,16 @@ class Executor final : public member::Executor {
 
   void note_write_level(Level level) override { write_level_ = level; }
 
+  [[nodiscard]] std::optional<std::string> check_arrival(std::string_view head,
+                                                         uint64_t bytes) override {
+    return incoming_.check_arrival(head, bytes);
+  }
+
+  [[nodiscard]] std::optional<std::string> check_sequenced(std::string_view content) override {
+    return incoming_.check_decoding(content, true);
+  }
+
+  [[nodiscard]] bool awaits_memory(size_t bytes) override;
   void serve_blocked_clients() override;
   [[nodiscard]] bool has_room_for_messages() const override;
   void publish_committed() override;
@@ -76,6 +87,7 @@ class Executor final : public member::Executor {
 
  private:
   void breathe();
+  void execute_admitted(PartitionIndex partition, std::string_view content, std::string& reply);
   // Turns `reply` into a TrackedAnswer with script_reads_, and clears those.
   void add_script_reads(std::string& reply);
   void begin(RemoteRequestReader& request, PartitionIndex partition, ForwardedCaller& caller);
@@ -116,6 +128,7 @@ class Executor final : public member::Executor {
   SharedData& shared_;
   TransactionRunner transactions_;
   BundleRunner bundles_;
+  IncomingRequests incoming_{runtime_, exec_};
   NodeNumber origin_{0};  // the sender of the running request
   Level write_level_ = Level::quorum;
   uint64_t breathed_ns_ = 0;

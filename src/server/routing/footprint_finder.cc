@@ -41,7 +41,9 @@ void FootprintFinder::add_command(DbIndex database, Footprint& footprint) const 
 
 void FootprintFinder::find(std::string_view content, Footprint& footprint) {
   using Kind = RemoteRequestKind;
+  constexpr size_t kKeptWordsMax = 16'384;
   footprint.keys.clear();
+  if (footprint.keys.capacity() > kKeptWordsMax) footprint.keys.shrink_to_fit();
   footprint.is_open_ended = footprint.is_splittable = footprint.is_whole = false;
   footprint.script = 0;
   RemoteRequestReader request(content);
@@ -51,6 +53,7 @@ void FootprintFinder::find(std::string_view content, Footprint& footprint) {
     request = RemoteRequestReader(request.word());
   }
   add_request(request, footprint);
+  if (words_.capacity() > kKeptWordsMax) std::vector<std::string_view>().swap(words_);
   if (request.kind() != Kind::command) footprint.is_splittable = false;
 
   // The link must know beforehand in which partitions a request takes its place in the order.

@@ -65,6 +65,8 @@ enum class RemoteRequestKind : uint8_t {
   stamped_part = 24,
   // One word, a SearchPartRequest. The reply is a SearchPartAnswer (search/protocol.h).
   search_part = 25,
+  // Never sent: it replaces a request at its receiver (incoming_requests.h). 1 for EXEC, else 0.
+  stand_in = 26,
 };
 
 // Says where and when one part of a snapshot read has run.

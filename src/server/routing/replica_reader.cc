@@ -349,6 +349,10 @@ void ReplicaReader::read(Session& session, const command::Command& command, Argu
   if (must_hold_) [[unlikely]]
     return run_and_hold(session, command, arguments, key);
   run(session, command, arguments, key, reply);
+  if (constexpr size_t kKeptKeysMax = 16'384; arguments.size() > kKeptKeysMax) [[unlikely]] {
+    std::vector<Key>().swap(keys_);
+    std::vector<std::string_view>().swap(names_);
+  }
   if (session.out().size() >= Replies::kCheckBytes) {
     parts_.connections.replies().check_limit(session);
   }

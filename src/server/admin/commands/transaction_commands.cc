@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/planted.h"
+#include "base/units.h"
 #include "command/errors.h"
 #include "server/admin/modules.h"
 #include "server/admin/sentinel/foreign_sentinels.h"
@@ -40,7 +41,10 @@ void run_queue(Modules& node, Session& session, resp::ReplyWriter& reply) {
     dropped.clear();
   });
   static_cast<void>(guard.finish());
+  const size_t freed = transaction.bytes;
   session.finish_exec();
+  // The encoded batch takes the place of the queue.
+  if (freed > kMiB) node.storage.budget().release_free_pages_for(freed);
 }
 
 }  // namespace
@@ -85,8 +89,11 @@ void handle_exec(NodeContext& context) {
   if (changed && !broken) await_change(node.storage, node.exec, session, session.watched());
   session.unwatch();
   if (broken || changed) {
+    const bool lacks_memory = session.transaction()->lacks_memory;
     session.end_transaction();
-    if (broken) {
+    if (lacks_memory) {
+      reply.error(exec_memory_error());
+    } else if (broken) {
       reply.error(errors::kExecAborted);
     } else {
       reply.null_array();

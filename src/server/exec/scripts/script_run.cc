@@ -94,6 +94,11 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   // DEBUG's own check would take each script's call for one from this machine.
   const bool is_allowed_debug = exec_.scripts().may_debug && command->spec->name == "DEBUG" &&
                                 runtime_.values().enable_debug_command == AccessLevel::yes;
+  // The transaction will be undone, and the data may not be what the script has written.
+  if (undo_.is_refused()) [[unlikely]] {
+    is_killed_ = true;
+    return kNoMemoryForCommand;
+  }
   if (command->has(command::noscript) && !is_allowed_debug) {
     return refuse(command, std::string(errors::kNotInScript));
   }
