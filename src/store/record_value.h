@@ -56,8 +56,8 @@ struct ApplyContext {
   const CollectionLimits& limits;  // may affect the layout in memory, and nothing else
   Breath& breath;                  // long loops report their work here
   // Null unless the change may be rolled back. The string is empty, and apply() writes one run to
-  // it that restores the old content when it is applied directly after the change. Once that run is
-  // longer than `undo_bytes_max` it will not be used, and apply() may leave it incomplete.
+  // it that restores the old content when it is applied directly after the change. If that run
+  // would be much longer than `undo_bytes_max`, apply() changes nothing and returns false.
   std::string* undo = nullptr;
   size_t undo_bytes_max = 0;
 };
