@@ -221,6 +221,10 @@ bool Replication::is_led_here(PartitionIndex partition) const {
          replicator_->is_led_here(partition);
 }
 
+bool Replication::is_handing_over(PartitionIndex partition) const {
+  return replicator_->partition(partition).leadership().is_handing_over();
+}
+
 bool Replication::supports(topology::Feature feature) const {
   const topology::ClusterMap& map = parts_.member.map();
   if (std::exchange(features_version_, map.version) != map.version) features_.clear();

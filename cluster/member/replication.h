@@ -130,6 +130,8 @@ class Replication final : public DataPath, public store::BatchListener {
   // Returns true if this node is the partition's primary: commands, expiry and eviction may change
   // the partition only here. Returns false if the partition does not exist.
   [[nodiscard]] bool is_led_here(PartitionIndex partition) const;
+  // Returns true while this primary holds requests back for its successor. REQUIRES: is_led_here().
+  [[nodiscard]] bool is_handing_over(PartitionIndex partition) const;
 
   // Like topology::supports() for the current map, but usually in constant time.
   [[nodiscard]] bool supports(topology::Feature feature) const;

@@ -41,6 +41,8 @@ class Leadership {
   // Returns true once the takeover is complete and requests are served.
   [[nodiscard]] bool is_active() const { return is_active_; }
 
+  [[nodiscard]] bool is_handing_over() const { return transfer_.pauses_requests(); }
+
   // Returns true if the epoch is sealed, and a majority has fsynced its position.
   [[nodiscard]] bool is_seal_durable() const;
 

@@ -276,6 +276,25 @@ TEST_CASE("spools: with free memory, a stalled merge costs no full copy", "[sim]
   });
 }
 
+TEST_CASE("spools: the merge pauses while its partition is handed over", "[sim][stories]") {
+  tell("spools: the merge continues during a handover", [] {
+    constexpr PartitionIndex kFirst{0};
+    Followed site;
+    const member::Replication& owner = *site.node(kSequencer).runtime().replication();
+    // Slow disks delay the map change that ends the handover.
+    for (uint8_t node = 0; node < kRoles; ++node)
+      site.cluster.set_disk_latency(Role{node}, 300'000);
+    site.cluster.world().machine(kSequencer).stop_cleanly();
+    site.cluster.run_until("the handover", [&] { return owner.is_handing_over(kFirst); });
+    const member::Position before = owner.position(kFirst);
+    site.client.send("SET x 1");
+    site.cluster.run(200);
+    const bool has_paused = owner.position(kFirst) == before;
+    for (uint8_t node = 0; node < kRoles; ++node) site.cluster.set_disk_latency(Role{node}, 100);
+    return site.gets("1") && has_paused;
+  });
+}
+
 TEST_CASE("spools: a stopping node waits for unmerged writes too", "[sim][stories]") {
   tell("spools: the final sync ignores unmerged writes", [] {
     Followed site(Setup{});
