@@ -66,7 +66,7 @@ void Replication::set_message_memory_check(std::function<bool(size_t)> take_memo
 
 bool Replication::send_message_part(NodeNumber to, const Notification& part) {
   // Each link has its own copy, which can't be shed. The rest of its queue is left to data frames.
-  if (queued_bytes(to) >= std::clamp<size_t>(memory_limits_.peer_buffer, 4 * kMiB, 56 * kMiB)) {
+  if (queued_bytes(to) >= std::clamp<size_t>(memory_limits_.peer_buffer, 4U << 20, 56U << 20)) {
     return false;
   }
   if (routes_->has(to)) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/memory_guard.h"
-#include "base/units.h"
 #include "server/settings/buffer_limits.h"
 
 namespace quoris::server {
