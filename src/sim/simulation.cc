@@ -323,7 +323,11 @@ void Run::stop_and_start(const std::function<void(Machine&)>& stop, std::string_
 void Run::come_to_rest() {
   if (!options_.is_cluster()) return;
   // With a journal, a resync of partition 0 also installs the writes of all other partitions.
-  const uint64_t factor = QUORIS_LIMIT("data: resyncs go in tiny slices", 1U, journal_ ? 5U : 2U);
+  const topology::ClusterMap* const map = newest_map(world_);
+  const bool has_journal =
+      map != nullptr && map->find_setting(topology::kJournalSetting) != nullptr;
+  const uint64_t factor =
+      QUORIS_LIMIT("data: resyncs go in tiny slices", 1U, has_journal ? 5U : 2U);
   const uint64_t until_us = world_.now_us() + factor * ClusterChecker::kRestUs;
   while (world_.now_us() < until_us && !is_over_early() &&
          (!cluster_.unrest().empty() || !copies_in_disorder(world_).empty() ||
