@@ -168,7 +168,7 @@ MARKS = {
     ),
 }
 
-# Any other test fails if a node of the release build passes the --memory-limit that it started with.
+# Any other test fails if a node of the release build passes its --memory-limit.
 ABOVE_MEMORY_LIMIT = (
     # maxmemory leaves no room for the program.
     "test_memory_limits.*.test_maxmemory_may_equal_*",

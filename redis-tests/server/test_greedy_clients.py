@@ -25,7 +25,8 @@ DATA_LIMIT = 100 * MIB  # without maxmemory
 KEPT_BUFFERS = 16 * MIB  # backlog, tombstones, result tables and the script cache
 TRIALS_PER_SITE = 20
 REPLY_S = 60
-MAXMEMORY = ((), ("--maxmemory", "75%"), ("--maxmemory", "75%", "--maxmemory-policy", "volatile-lru"))
+MAXMEMORY = ((), ("--maxmemory", "75%"),
+             ("--maxmemory", "75%", "--maxmemory-policy", "volatile-lru"))
 SITES = list(itertools.product(MAXMEMORY, ("1", "16"), ("empty", "full")))
 
 
@@ -68,7 +69,7 @@ class Site:
 
     def clean_up(self):
         node = self.nodes[0]
-        for words in (("SELECT", 1), ("FLUSHDB",), ("SELECT", 0), ("FLUSHDB",), ("SCRIPT", "FLUSH")):
+        for words in map(str.split, ("SELECT 1", "FLUSHDB", "SELECT 0", "FLUSHDB", "SCRIPT FLUSH")):
             self.wait(lambda words=words: node.call(*words), "the trial's data is deleted")
         self.wait(lambda: self._used_memory() < self.used_before + KEPT_BUFFERS, "memory returns")
         self.acknowledged = self.wait(lambda: self.bystanders[1].call("INCR", "count"),

@@ -2,8 +2,8 @@
 //
 // It knows no commands, clients or sockets: what a script wants of the server goes to its Host.
 //
-// Limits: memory of the interpreter while a script runs; the number and size of scripts that were only run
-// and never loaded, of which those that were not used for longest are forgotten.
+// Limits: memory of the interpreter while a script runs; the number and size of scripts that
+// were only run and never loaded, of which the least recently used are forgotten.
 // Invariants: one script runs at a time, and none from within another. What it leaves behind is its
 // reply: globals and libraries are read-only.
 #pragma once

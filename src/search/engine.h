@@ -125,7 +125,7 @@ class Engine {
   // The bytes that work() will free. Store::memory() counts all others.
   [[nodiscard]] size_t dead_memory() const;
 
-  // Returns what can be shed at this moment. Unlike the other methods, it may be called at any time.
+  // Returns what can be shed now. Unlike the other methods, it may be called at any time.
   [[nodiscard]] std::vector<EngineHolder> holders();
 
   [[nodiscard]] MemoryAccount& query_memory();

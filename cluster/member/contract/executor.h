@@ -126,7 +126,7 @@ class Executor {
 
   // --- memory
   // These ask for the memory of a request that has begun to arrive, or is about to be queued at the
-  // sequencer. After a refusal they return a short request to run instead, whose reply is the error.
+  // sequencer. After a refusal they return a short request to run instead, which gives the error.
   [[nodiscard]] virtual std::optional<std::string> check_arrival(std::string_view /*head*/,
                                                                  uint64_t /*bytes*/) {
     return std::nullopt;

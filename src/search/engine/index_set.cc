@@ -11,7 +11,7 @@ namespace {
 // Dropping a smaller index would not help a full node.
 constexpr size_t kFailingIndexBytesMin = size_t{1} << 20;
 
-// A retry waits a second for so many bytes of wasted work, which bounds the cost of repeated failures.
+// A retry waits a second for so many bytes of wasted work, which bounds the cost of failures.
 constexpr size_t kWastedBytesPerSecond = size_t{32} << 20;
 constexpr size_t kRetryWaitSecondsMax = 60;
 

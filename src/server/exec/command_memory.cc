@@ -162,7 +162,7 @@ bool CommandMemory::allows_more(size_t count) const {
   Session* const session = parts_.caller.client_session();
   const uint64_t total = parts_.reply.out().size() + count;
   const uint64_t peak = peak_of_reply(count);
-  // The copies of a forwarded reply may use the space above the ceiling, but larger holders go first.
+  // A forwarded reply's copies may use the space above the ceiling, but larger holders go first.
   if (has_room(session == nullptr ? std::max(peak, 3 * total) : peak)) return true;
   if (session == nullptr && clients.take(nullptr, std::max(peak, 3 * total))) return true;
   // A reply outside a session's output is in no holder, so its earlier parts count here.

@@ -2,8 +2,8 @@
 //
 // A message is put into the output of its subscribers at once and leaves with the turn; its bytes
 // are made once, whatever the number of subscribers. A slow subscriber delays nobody and is
-// closed at client-output-buffer-limit's `pubsub`, or by the memory budget. So is a subscriber whose
-// message had to be dropped.
+// closed at client-output-buffer-limit's `pubsub`, or by the memory budget. So is a subscriber
+// whose message had to be dropped.
 // Everything that a reply shows is in the order of the names.
 #pragma once
 

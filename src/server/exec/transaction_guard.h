@@ -2,7 +2,7 @@
 //
 // All commands are admitted together beforehand, and what they have yet to allocate stays promised.
 // The transaction aborts if a write, or the undo log, is refused more. It also aborts if a read is
-// refused and a later write names the same key, so that `LRANGE; DEL` can't delete what nobody has read.
+// refused and a later write names the same key, so that `LRANGE; DEL` can't delete unread data.
 //
 // The commands up to the last one that can abort run in an UndoScope; most transactions need none.
 // If one of them can't be undone, such as CONFIG SET, a dry run of the data commands decides first.

@@ -1,8 +1,8 @@
-// IncomingRequests: admits the memory that a large request takes before its commands run: to receive
-// it, to decode it, and to lock its keys at the sequencer.
+// IncomingRequests: admits the memory that a large request takes before its commands run: to
+// receive it, to decode it, and to lock its keys at the sequencer.
 //
-// A request without room is replaced by a short *stand-in*, whose reply is the error. So it keeps its
-// place in its connection's order, and a retry still finds the result of an earlier attempt.
+// A request without room is replaced by a short *stand-in*, whose reply is the error. So it keeps
+// its place in its connection's order, and a retry still finds the result of an earlier attempt.
 #pragma once
 
 #include <cstdint>

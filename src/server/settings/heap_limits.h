@@ -1,5 +1,5 @@
 // The limits of the heap and of the stored data that follow from `memory-limit` and `maxmemory`.
-// Pure. Used by: storage/memory_budget.h.
+// Pure.
 #pragma once
 
 #include <cstdint>

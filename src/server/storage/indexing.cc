@@ -133,7 +133,7 @@ bool Indexing::has_room_for(const search::DocumentCost& cost) {
     const uint64_t growth = std::min<uint64_t>(cost.kept, net_growth(budget.data_limit(), data));
     return cost.kept <= budget.data_limit() && growth + cost.working <= available_memory();
   }
-  // A full node is slightly above its limit, and must get its indexes back after SWAPDB or FT.ALTER.
+  // A full node is slightly above its limit, and needs its indexes back after SWAPDB or FT.ALTER.
   // Writes are refused within the margin, so a node that serves them uses only a part of it.
   uint64_t limit = budget.data_limit_with_margin();
   if (!is_starting_ && !is_standby) limit = std::min(limit, budget.data_limit() / 16 * 17);

@@ -35,7 +35,7 @@ class BackupSource {
 
   void try_last(HostPort address);
 
-  // Accepts only the source of an earlier run. Its members are fallbacks, unless --from has changed.
+  // Accepts only the source of an earlier run. Its members are fallbacks, unless --from differs.
   void resume(const KnownMembers& earlier);
 
   [[nodiscard]] const KnownMembers& known() const { return known_; }

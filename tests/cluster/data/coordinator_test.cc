@@ -5,119 +5,11 @@
 #include <vector>
 
 #include "base/planted.h"
+#include "tests/cluster/data/coordinator_desk.h"
 #include "tests/cluster/data/story.h"
 
 namespace quoris::data {
 namespace {
-
-// A partition whose primary is node 1, and whatever is sent there.
-struct Desk : Coordinator::Delegate {
-  Desk() {
-    entry_.epoch = Epoch{1};
-    entry_.primary = {.node = NodeNumber{1}, .boot = BootNumber{1}};
-  }
-
-  [[nodiscard]] uint64_t now_us() const override { return now; }
-
-  [[nodiscard]] const topology::Partition* entry(PartitionIndex /*partition*/) const override {
-    return &entry_;
-  }
-
-  [[nodiscard]] bool is_current(const topology::Primary& primary) const override {
-    return primary == reachable;
-  }
-
-  uint64_t send(NodeNumber /*to*/, const Request& request) override {
-    sent.push_back(request);
-    return sent.size();
-  }
-
-  bool take_back(PartitionIndex /*partition*/, const topology::Primary& /*executor*/,
-                 uint64_t position) override {
-    return position > last_left;
-  }
-
-  [[nodiscard]] uint64_t busy_us() const override { return held_us; }
-
-  [[nodiscard]] uint64_t paused_us(PartitionIndex /*partition*/) const override { return 0; }
-
-  [[nodiscard]] bool is_busy(NodeNumber node) const override { return node == busy; }
-
-  [[nodiscard]] bool has_failed(NodeNumber node) const override { return node == failed; }
-
-  [[nodiscard]] bool sends_accusations(NodeNumber /*node*/) const override { return !is_older; }
-
-  [[nodiscard]] bool runs_script(NodeNumber /*node*/) const override { return is_in_script; }
-
-  [[nodiscard]] bool is_blocked(PartitionIndex /*partition*/, Level /*level*/) const override {
-    return false;
-  }
-
-  [[nodiscard]] bool has_heard(NodeNumber /*node*/) const override { return is_heard; }
-
-  [[nodiscard]] bool is_silent(PartitionIndex /*partition*/) const override { return is_quiet; }
-
-  void cancel(NodeNumber /*at*/, Cancellation cancellation) override {
-    cancelled.insert(cancelled.end(), cancellation.ids.begin(), cancellation.ids.end());
-  }
-
-  void send_floor(const RequestFloor& floor, bool /*to_all*/) override {
-    floors.push_back(floor.floor);
-  }
-
-  void ask_replicas(ReplicaReadRequest question) override {
-    questions.push_back(std::move(question));
-  }
-
-  void ask(const std::string& content, bool is_read = false,
-           std::vector<PartitionIndex> batched = {}) {
-    coordinator.submit({.connection = 1,
-                        .is_read = is_read,
-                        .content = content,
-                        .key = is_read && batched.empty() ? content : std::string(),
-                        .batched = std::move(batched)},
-                       [this, content](Outcome outcome, std::string&& reply) {
-                         const char* names[] = {"", "done", "refused", "uncertain", "hopeless"};
-                         ends.push_back(content + ": " + names[static_cast<int>(outcome)] + reply);
-                       });
-  }
-
-  void answer(size_t index, Outcome outcome) {
-    coordinator.on_answer(
-        {.id = sent[index].id, .attempt = sent[index].attempt, .outcome = outcome, .reply = {}});
-  }
-
-  void begin_epoch(uint64_t epoch) {
-    entry_.epoch = Epoch{epoch};
-    coordinator.look_again();
-  }
-
-  // Returns true if the only request is sent again once the new primary is reachable.
-  [[nodiscard]] bool is_retried() {
-    const topology::Primary before = std::exchange(reachable, entry_.primary);
-    coordinator.look_again();
-    reachable = before;
-    return sent.size() == 2;
-  }
-
-  uint64_t now = 1'000;
-  uint64_t held_us = 0;  // by long commands on this node
-  NodeNumber busy{0};
-  NodeNumber failed{0};
-  bool is_in_script = false;
-  bool is_older = false;
-  bool is_quiet = false;
-  bool is_heard = true;
-  std::vector<uint64_t> cancelled;
-  std::vector<uint64_t> floors;
-  uint64_t last_left = UINT64_MAX;  // later requests are still on this node
-  topology::Partition entry_;
-  topology::Primary reachable{.node = NodeNumber{1}, .boot = BootNumber{1}};
-  std::vector<Request> sent;
-  std::vector<ReplicaReadRequest> questions;
-  std::vector<std::string> ends;
-  Coordinator coordinator{*this};
-};
 
 using Ends = std::vector<std::string>;
 
@@ -145,8 +37,8 @@ TEST_CASE("coordinator: a write that never left the node is not uncertain", "[da
   }
 
   SECTION("it goes to the next process") {
-    desk.reachable.boot = desk.entry_.primary.boot = BootNumber{2};
-    desk.entry_.epoch = Epoch{2};
+    desk.reachable.boot = desk.placement.primary.boot = BootNumber{2};
+    desk.placement.epoch = Epoch{2};
     desk.coordinator.on_restart(NodeNumber{1}, BootNumber{2});
     CHECK(desk.ends.empty());
     REQUIRE(desk.sent.size() == 4);
@@ -160,7 +52,7 @@ TEST_CASE("coordinator: a batched read is sent at once or never", "[data]") {
   SECTION("its primary has sent no frame") { desk.is_heard = false; }
   desk.ask("MGET", true, {PartitionIndex{0}, PartitionIndex{1}});
   desk.is_heard = true;
-  desk.reachable = desk.entry_.primary;
+  desk.reachable = desk.placement.primary;
   desk.coordinator.look_again();
   desk.coordinator.tick();
   CHECK(desk.sent.empty());
@@ -179,8 +71,8 @@ TEST_CASE("coordinator: a batched read is never sent twice", "[data]") {
   SECTION("its primary is silent") { desk.is_quiet = true; }
   SECTION("its primary restarts") {
     desk.last_left = GENERATE(uint64_t{0}, uint64_t{1});
-    desk.reachable.boot = desk.entry_.primary.boot = BootNumber{2};
-    desk.entry_.epoch = Epoch{2};
+    desk.reachable.boot = desk.placement.primary.boot = BootNumber{2};
+    desk.placement.epoch = Epoch{2};
     desk.coordinator.on_restart(NodeNumber{1}, BootNumber{2});
   }
   desk.coordinator.tick();
@@ -272,12 +164,12 @@ TEST_CASE("coordinator: who gives a partition away has time to refuse what it le
   Desk desk;
   desk.ask("INCR a");
   desk.now += 300'000;
-  desk.entry_.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
+  desk.placement.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
   desk.begin_epoch(2);
   desk.coordinator.tick();
   CHECK(desk.ends.empty());
   SECTION("it does") {
-    desk.reachable = desk.entry_.primary;
+    desk.reachable = desk.placement.primary;
     desk.answer(0, Outcome::refused);
     CHECK(desk.sent.size() == 2);
   }
@@ -291,7 +183,7 @@ TEST_CASE("coordinator: who gives a partition away has time to refuse what it le
     CHECK(desk.is_retried());
   }
   SECTION("it can't be reached any more") {
-    desk.reachable = desk.entry_.primary;
+    desk.reachable = desk.placement.primary;
     desk.coordinator.tick();
     CHECK(desk.is_retried());
   }
@@ -308,7 +200,7 @@ TEST_CASE("coordinator: a link that a long command has cost is waited for", "[da
     desk.busy = NodeNumber{0};
   }
   desk.now += 200'000;
-  desk.reachable = desk.entry_.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
+  desk.reachable = desk.placement.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
   desk.begin_epoch(2);
   desk.coordinator.tick();
   desk.now += 1'000'000;
@@ -342,8 +234,8 @@ TEST_CASE("coordinator: without an answer a request ends in time", "[data]") {
 struct Failover : Desk {
   // The primary restarts, and its next process leads the next epoch.
   void lose_primary() {
-    reachable.boot = entry_.primary.boot = static_cast<BootNumber>(raw(reachable.boot) + 1);
-    entry_.epoch = static_cast<Epoch>(raw(entry_.epoch) + 1);
+    reachable.boot = placement.primary.boot = static_cast<BootNumber>(raw(reachable.boot) + 1);
+    placement.epoch = static_cast<Epoch>(raw(placement.epoch) + 1);
     coordinator.on_restart(NodeNumber{1}, reachable.boot);
   }
 
@@ -357,7 +249,7 @@ TEST_CASE("coordinator: a refused transaction needs no results of the old epoch"
   Coordinator coordinator(desk, PartitionIndex{0});
   coordinator.submit({.connection = 1, .content = "EXEC"}, [](Outcome, std::string&&) {});
   const Outcome outcome = GENERATE(Outcome::refused, Outcome::uncertain);
-  desk.entry_.epoch = Epoch{2};
+  desk.placement.epoch = Epoch{2};
   coordinator.on_answer({.id = desk.sent.at(0).id, .attempt = 1, .outcome = outcome, .reply = {}});
   CHECK(desk.lookup_of(1).value_or(Lookup()).first_epoch ==
         (outcome == Outcome::refused ? Epoch{2} : Epoch{1}));
@@ -457,7 +349,7 @@ TEST_CASE("coordinator: a request is retried if its busy primary dies", "[data]"
   desk.coordinator.tick();
   desk.busy = NodeNumber{0};
   desk.now += 550'000;
-  desk.reachable = desk.entry_.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
+  desk.reachable = desk.placement.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
   desk.begin_epoch(2);
   for (int tick = 0; tick < 100; ++tick, desk.now += 25'000) desk.coordinator.tick();
   CHECK(desk.ends.empty());
@@ -490,7 +382,7 @@ TEST_CASE("coordinator: a long command is not retried if its failed primary answ
   desk.now += desk.held_us = member::Timeouts::kDefaultUs + 1;
   desk.coordinator.tick();
   desk.failed = std::exchange(desk.busy, NodeNumber{0});
-  desk.entry_.primary.node = NodeNumber{2};
+  desk.placement.primary.node = NodeNumber{2};
   desk.begin_epoch(2);
   const bool has_recovered = GENERATE(false, true);
   if (has_recovered) {
@@ -614,7 +506,7 @@ TEST_CASE("coordinator: the attempts of a lane are lost together", "[data]") {
   desk.now += 60'000;
   desk.ask("INCR a");
   desk.now += 60'000;
-  desk.reachable = desk.entry_.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
+  desk.reachable = desk.placement.primary = {.node = NodeNumber{2}, .boot = BootNumber{1}};
   desk.begin_epoch(2);
   desk.coordinator.tick();
   const bool has_link_returned = GENERATE(true, false);
@@ -641,8 +533,8 @@ TEST_CASE("coordinator: a request that times out is cancelled", "[data]") {
 
 struct Silent : Desk {
   Silent() {
-    entry_.replicas = {NodeNumber{1}, NodeNumber{2}, NodeNumber{3}};
-    entry_.future.clear();
+    placement.replicas = {NodeNumber{1}, NodeNumber{2}, NodeNumber{3}};
+    placement.future.clear();
   }
 
   void wait() {
@@ -723,7 +615,7 @@ TEST_CASE("coordinator: of several keys only copies at the same place agree", "[
 
 TEST_CASE("coordinator: while a partition moves the newcomers have to agree as well", "[data]") {
   Silent desk;
-  desk.entry_.future = {NodeNumber{4}, NodeNumber{5}};
+  desk.placement.future = {NodeNumber{4}, NodeNumber{5}};
   desk.ask("GET", true);
   desk.wait();
   for (uint16_t node = 2; node <= 4; ++node) desk.say(node, 7);
@@ -791,7 +683,7 @@ TEST_CASE("coordinator: what copies may not answer shows when they do", "[data]"
   });
   testing::tell("data: newcomers are not asked for a read", [] {
     Silent desk;
-    desk.entry_.future = {NodeNumber{4}, NodeNumber{5}};
+    desk.placement.future = {NodeNumber{4}, NodeNumber{5}};
     desk.ask("GET", true);
     desk.wait();
     desk.say(2, 7);

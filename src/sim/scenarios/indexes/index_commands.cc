@@ -132,7 +132,7 @@ Words draw_index_query(SimRng& rng, const std::string& index, uint64_t round) {
 
 Words index_script(const std::vector<Words>& commands, const Words& keys, uint64_t variant,
                    bool is_undone) {
-  // In ARGV each command follows the count of its words. A missing or failed index does not end the script.
+  // In ARGV each command follows the count of its words. A missing or failed index is no error.
   std::string source =
       "local at, results = 1, {} "
       "while at <= #ARGV do "
