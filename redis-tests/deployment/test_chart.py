@@ -78,6 +78,14 @@ class Rendered(unittest.TestCase):
         self.assertEqual(changed["StatefulSet"]["spec"]["template"],
                          self.render()["StatefulSet"]["spec"]["template"])
 
+    def test_consent_reaches_the_recovery_and_the_backup(self):
+        parts = self.render(
+            recovery={"pod": "db-1", "clusterId": "a" * 40, "allowMissingPartitions": True},
+            backup={"mode": "continuous", "newSource": "b" * 40})
+        self.assertEqual(parts["ConfigMap"]["data"]["recovery"].split(),
+                         ["db-1", "a" * 40, "allow-missing"])
+        self.assertIn(f" --new-source {'b' * 40} ", str(container_of(parts["Deployment"])))
+
     def test_only_surplus_nodes_leave(self):
         self.assertNotIn("Job", self.render(nodes=5, previousNodes=3))
         script = container_of(self.render(previousNodes=5)["Job"])["command"][-1]

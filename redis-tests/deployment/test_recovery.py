@@ -24,8 +24,8 @@ def files_of(node):
 
 
 class Recovery(ToolTest):
-    def start_pair(self, *arguments):
-        self.nodes = self.cluster(2, "--replication-factor", "1", *arguments)
+    def start_nodes(self, *arguments):
+        self.nodes = self.cluster(3, "--replication-factor", "1", *arguments)
         self.nodes.wait_settled()
         self.lost = self.nodes.nodes[0].info("cluster")["cluster_id"]
         shutil.copy(Path(CHART, "files/start"), self.folder)
@@ -49,13 +49,14 @@ class Recovery(ToolTest):
         self.assertEqual(files_of(node), before)
 
     def test_a_spare_is_refused_and_keeps_its_files_until_the_id_changes(self):
-        holder, spare = self.start_pair()
+        holder, spare, _ = self.start_nodes("--partitions", "1", "--auto-split", "no")
         copy = self.folder / "copy"
         spare.kill()
         shutil.copytree(spare.data, copy)
         self.quoris("recover", "--new-cluster", copy, status=1, says="--empty")
         self.quoris("recover", "--new-cluster", "--empty", copy, says="starts EMPTY")
         self.assert_refused(spare, spare, "no replica", "allow-missing")
+        self.await_status(holder, f"cluster id: {self.lost}", status=1)
         self.assert_refused(spare, holder, "Waiting for")
         holder.kill()
         self.assertEqual(self.start_pod(holder, holder).returncode, 0)
@@ -64,7 +65,7 @@ class Recovery(ToolTest):
                         "the survivor serves", 60)
 
     def test_missing_partitions_need_consent(self):
-        node, _ = self.start_pair("--partitions", "16")
+        node, *_ = self.start_nodes("--partitions", "16")
         node.kill()
         self.assert_refused(node, node, "lacks data")
         self.assertIn("has a new id", self.start_pod(node, node, "allow-missing").stdout)

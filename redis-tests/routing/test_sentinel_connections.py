@@ -7,11 +7,14 @@ from support.fixtures.sentinel_port import SentinelCluster
 from support.harness import quoris_is_oracle, wait_until
 from support.resp import Client, Closed
 
+MEMORY_LIMIT = 128 << 20
+
 
 @unittest.skipIf(quoris_is_oracle(), "Redis has no sentinel port")
 class Connections(unittest.TestCase):
     def setUp(self):
-        self.cluster = SentinelCluster("--bootstrap-expect", "1", password="own")
+        self.cluster = SentinelCluster("--bootstrap-expect", "1", "--memory-limit",
+                                       str(MEMORY_LIMIT), password="own")
         self.addCleanup(self.cluster.remove)
         self.node = self.cluster.start(1)
 
@@ -47,14 +50,12 @@ class Connections(unittest.TestCase):
         self.assertEqual(subscriber.call("PING"), [b"pong", b""])
 
     def test_the_largest_are_closed_before_memory_runs_out(self):
-        limit = 128 << 20
-        self.node.ask("CONFIG", "SET", "memory-limit", limit)
         modest = self.connect()
         for _ in range(400):
             with contextlib.suppress(Closed, ConnectionError):
                 self.connect().pipeline([("CLIENT", *words.split(), "x" * 30_000) for words in (
                     "SETNAME", "SETINFO LIB-NAME", "SETINFO LIB-VER")])
-        self.assertLess(int(self.node.info("memory")["used_memory"]), limit / 4)
+        self.assertLess(int(self.node.info("memory")["used_memory"]), MEMORY_LIMIT / 4)
         wait_until(lambda: "of the sentinel port's" in self.node.output(), "it is logged")
         self.assertEqual(modest.call("PING"), b"PONG")
 

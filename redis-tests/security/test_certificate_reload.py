@@ -29,10 +29,12 @@ class Reload(TlsTest):
             self.assertIn("certificate-rejected", self.run_quoris(1, "status", node.address))
             self.assertEqual(ssl.get_server_certificate((node.host, port)), old)
 
-        subprocess.run(["openssl", "x509", "-in", file, "-out", file, "-days", "0", "-CA",
-                        made.path("ca.crt"), "-CAkey", made.path("ca.key")], check=True)
-        wait_until(lambda: subprocess.run(["openssl", "verify", "-CAfile", made.path("ca.crt"),
-                                           file], capture_output=True).returncode, "it expires")
+        def openssl(words):
+            return subprocess.run(["openssl", *words.split()], cwd=made.folder).returncode
+
+        openssl("req -new -key server.key -subj /CN=server -out server.csr")
+        openssl("x509 -req -in server.csr -days 0 -CA ca.crt -CAkey ca.key -out server.crt")
+        wait_until(lambda: openssl("verify -CAfile ca.crt server.crt") != 0, "it has expired")
         assert_rejected("certificate has expired")
         made.make("next-ca")
         made.make("server", "next-ca")
