@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/memory_guard.h"
 #include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
@@ -91,6 +92,13 @@ void LinkHolder::relieve_memory_shortage() {
   // Only an append lets a cluster's journal drop the applied bytes, whose memory the link awaits.
   if (stream_.is_idle()) take_piece({});
   const bool is_applied = replayer_->offset() == stream_.received().offset;
+  // The source has committed the write, so clients must not keep its memory.
+  MemoryBudget& budget = parts_.storage.budget();
+  const uint64_t needed =
+      net_growth(budget.available() + link_->memory_shortage(), budget.shortage());
+  if (is_applied &&
+      budget.take(needed, {.priority = MemoryPriority::index_build, .held = kNoHeapLimit}))
+    return;
   if (++shortage_seconds_ < kShortageSecondsMax || !is_applied || !stop_reason_.empty()) return;
   // A full sync brings a transaction's result in parts. A site whose data has outgrown `maxmemory`
   // might not finish that, so it keeps its copy.
