@@ -111,6 +111,13 @@ class OneNode(unittest.TestCase):
             self.assertRegex(client.raw("EVAL", script, 0), b"^-ERR .* script-time-limit")
         self.assertEqual(client.call("GET", "k"), b"old")
 
+    def test_the_time_limit_aborts_the_transaction_of_a_script(self):
+        client = self.start("--script-time-limit", "20")
+        for command in (["MULTI"], ["SET", "before", 1], ["EVAL", WRITE + ENDLESS, 0]):
+            client.call(*command)
+        self.assertRegex(client.raw("EXEC"), b"^-EXECABORT .* script-time-limit")
+        self.assertEqual(client.call("MGET", "before", "k"), [None, b"old"])
+
     def test_a_script_that_cannot_be_ended_fails_the_liveness_check(self):
         port = steady_port()
         client = self.start("--script-time-limit", "200", "--script-undo-limit", "0",

@@ -158,6 +158,7 @@ uint64_t TransactionGuard::rest_of_dry_run(const command::Command& command) {
 // An outer scope is that of a request that may be redirected, or of the sequencer's run.
 void TransactionGuard::begin_undo() {
   UndoScope& undo = parts_.exec.undo();
+  memory_.script_timeout = {};
   owns_scope_ = !undo.is_active();
   start_ = owns_scope_ ? undo.begin(SIZE_MAX) : undo.savepoint();
   undo.begin_guard([this](size_t bytes) {
@@ -169,7 +170,7 @@ void TransactionGuard::after_undoable_command() {
   if (state_ == State::aborted) return;
   UndoScope& undo = parts_.exec.undo();
   if (done_ < guarded_) undo.enforce_limit();
-  if (undo.is_refused()) {
+  if (undo.is_refused() || (!memory_.script_timeout.empty() && undo.is_active())) {
     state_ = State::aborted;
   } else if (done_ == guarded_ || !undo.is_active()) {
     memory_.must_finish = !undo.is_active();  // DEBUG in a script commits
@@ -279,6 +280,7 @@ bool TransactionGuard::admit(const command::Command& command, resp::ReplyWriter&
 bool TransactionGuard::finish() {
   memory_.must_finish = false;
   memory_.promised_batch = 0;
+  const std::string_view timeout = start_ ? memory_.script_timeout : std::string_view();
   if (start_) {
     if (state_ == State::aborted) parts_.exec.undo().roll_back(*start_);
     end_undo();
@@ -290,7 +292,9 @@ bool TransactionGuard::finish() {
     const ChainCap cap(out, reply_start_);  // so that the dropped replies are not copied
     static_cast<void>(out.take_behind(reply_start_));
   }
-  parts_.reply.error(exec_memory_error());
+  parts_.reply.error(timeout.empty()
+                         ? exec_memory_error()
+                         : std::string(command::errors::kExecAbortedBecause).append(timeout));
   return false;
 }
 

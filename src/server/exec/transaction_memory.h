@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "command/table.h"
@@ -37,6 +38,9 @@ class TransactionMemory {
 
   // The bytes of the open batch whose copy the running transaction has promised.
   uint64_t promised_batch = 0;
+
+  // The error of a script that a time limit has ended, which aborts its transaction too.
+  std::string_view script_timeout;
 
  private:
   std::vector<QueuedKind> kinds_;

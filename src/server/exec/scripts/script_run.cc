@@ -93,6 +93,7 @@ ScriptRun::ScriptRun(Runtime& runtime, Storage& storage, Exec& exec, UndoScope& 
 void ScriptRun::kill(std::string_view error) {
   if (!std::exchange(is_killed_, true)) {
     kill_error_ = error;
+    if (error != script::kKilledError) exec_.transaction_memory().script_timeout = error;
     runtime_.log().write(LogLevel::warning, "stopping {}: {}", describe(),
                          error.substr(error.find(' ') + 1));
   }
