@@ -40,7 +40,12 @@ HeapLimits heap_limits(const SettingValues& values, const HeapState& state) {
     limits.is_raised = maxmemory + working / 2 > heap;
     limits.ceiling = std::max(limits.ceiling, maxmemory + working / (limits.is_raised ? 1 : 2));
   }
-  limits.ceiling = std::max(limits.ceiling, state.accepted_data + working / 2);
+  // The further accepted data is above the limit, the less that limit can be enforced. So its reads
+  // and its replication get more of their usual buffers.
+  const uint64_t accepted = state.accepted_data + working / 2;
+  const uint64_t excess = net_growth(accepted, std::max(heap, limits.ceiling));
+  const uint64_t buffers = excess == 0 ? 0 : std::min(excess, buffer_limits(values).headroom);
+  limits.ceiling = std::max(limits.ceiling, accepted + buffers);
   return limits;
 }
 
