@@ -3,7 +3,7 @@
 from support.cluster import DOWN_S, JOIN_S, KNOWN_S, ClusterTest
 
 MB = 1 << 20
-SMALL = 96 * MB
+SMALL, LARGE = "96mb", "1gb"
 STOPPED = "replica-memory-full"
 
 
@@ -16,14 +16,16 @@ def peak_heap(node):
 
 
 class FullReplicas(ClusterTest):
-    def start(self, small, *arguments):
-        """Returns the primary and its two replicas, the last `small` of which have little memory."""
-        self.site = self.cluster(3, "--partitions", "1", "--memory-limit", "1gb", *arguments)
+    def start(self, *limits):
+        """Returns the primary, which has plenty of memory, and two replicas with these limits."""
+        self.site = self.cluster(0, "--partitions", "1", "--maxmemory-policy", "allkeys-lru")
+        for limit in (LARGE, *limits):
+            self.site.add("--memory-limit", limit).begin()
+            self.site.wait_agreed(len(self.site.nodes), JOIN_S)
+        self.site.wait_formed()
         self.site.wait_settled()
-        nodes = self.site.primary_first()
-        for node in nodes[-small:]:
-            node.call("CONFIG", "SET", "memory-limit", SMALL)
-        return nodes
+        self.assertEqual(self.site.primary_first(), self.site.nodes)
+        return self.site.nodes
 
     def wait_stopped(self, node):
         self.site.wait(lambda: STOPPED in conditions(node), "a replica has stopped", KNOWN_S)
@@ -34,7 +36,7 @@ class FullReplicas(ClusterTest):
                        "all are in sync", JOIN_S)
 
     def test_a_replica_stops_until_the_data_fits(self):
-        primary, _, small = self.start(1)
+        primary, _, small = self.start(LARGE, SMALL)
         primary.call("SETRANGE", "kept", 50 * MB, "x")
         for write in (("SETBIT", "large", 8 * 60 * MB, 1), ("SET", "large", bytes(45 * MB))):
             primary.call(*write)
@@ -46,7 +48,7 @@ class FullReplicas(ClusterTest):
         self.assertLess(peak_heap(small), 64 * MB)
 
     def test_a_refill_waits_for_memory(self):
-        primary, _, small = self.start(1)
+        primary, _, small = self.start(LARGE, SMALL)
         small.kill()
         small.wipe()
         for number in range(8):
@@ -59,9 +61,8 @@ class FullReplicas(ClusterTest):
         self.wait_in_sync(primary)
 
     def test_a_stopped_replica_does_not_stay_the_primary(self):
-        primary, small, other = self.start(2)
-        other.call("CONFIG", "SET", "memory-limit", "1gb")
-        self.site.wait(lambda: primary.call("SETRANGE", "large", 100 * MB, "x"), "it fits", KNOWN_S)
+        primary, small, other = self.start(SMALL, LARGE)
+        primary.call("SETRANGE", "large", 100 * MB, "x")
         primary.call("SET", "key", "value")
         self.wait_stopped(small)
         primary.kill()
@@ -71,7 +72,7 @@ class FullReplicas(ClusterTest):
         self.assertLess(peak_heap(small), 20 * MB)
 
     def test_the_primary_refuses_what_no_majority_has_memory_for(self):
-        primary, *_ = self.start(2)
+        primary, *_ = self.start(SMALL, SMALL)
 
         def is_refused():
             reply = primary.reply("SETRANGE", "large", 100 * MB, "x")
@@ -87,7 +88,7 @@ class FullReplicas(ClusterTest):
             primary.call("DEL", "large")
 
     def test_deletes_bring_a_stopped_majority_back(self):
-        primary, *replicas = self.start(2)
+        primary, *replicas = self.start(SMALL, SMALL)
         with primary.client() as client:
             client.call("CONSISTENCY", "ONE")
             client.call("EVAL", "for n = 1, 120 do redis.call('SETRANGE', n, 900000, 'x') end", 0)
@@ -99,7 +100,7 @@ class FullReplicas(ClusterTest):
         self.assertLess(max(map(peak_heap, replicas)), 20 * MB)
 
     def test_nothing_is_evicted_for_a_replica_without_maxmemory(self):
-        primary, *_ = self.start(1, "--maxmemory-policy", "allkeys-lru")
+        primary, *_ = self.start(LARGE, SMALL)
         primary.call("CONFIG", "SET", "maxmemory", "500mb")
         with primary.client() as client:
             client.call("CONSISTENCY", "ALL")
@@ -109,6 +110,6 @@ class FullReplicas(ClusterTest):
                 self.assertLess(keys, 500)
         self.assertRegex(reply.raw, b"^-OOM")
         self.assertEqual(primary.call("DBSIZE"), keys)
-        self.assertIn("memory-full", conditions(primary))
+        self.site.wait(lambda: "name=memory-full" in conditions(primary), "it is shown", KNOWN_S)
         primary.call("DEL", *range(100))
         self.site.wait(lambda: primary.call("SET", "key", 1), "it takes writes", KNOWN_S)
