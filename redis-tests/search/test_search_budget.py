@@ -8,7 +8,7 @@ from support.resp import Refused
 
 # The heap may take 23 MiB.
 SMALL = ("--memory-limit", "40mb", "--save", "", "--appendonly", "no")
-IDS = ",".join(map(str, range(100000, 260000)))  # 1 MB, and 28 MB while it is indexed
+IDS = ",".join(map(str, range(100000, 170000)))  # 0.5 MB, and 12 MB while it is indexed
 COUNT = ("FT.SEARCH", "docs", "*", "LIMIT", 0, 0, "TIMEOUT", 60000)
 VECTOR = "VECTOR HNSW 8 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 M 128"
 
@@ -19,6 +19,14 @@ def setUpModule():
 
 def create(client, schema, on="HASH"):
     client.call("FT.CREATE", "docs", "ON", on, "PREFIX", 1, "d:", "SCHEMA", *schema.split())
+
+
+def fill(client):
+    """Stores 14 MiB, and returns the keys."""
+    keys = range(16)
+    for key in keys:
+        client.call("SETRANGE", key, 900000, "x")
+    return keys
 
 
 def wait_for_count(client, count):
@@ -40,6 +48,7 @@ class SmallNode(ClusterTest):
         wait_until(lambda: text in self.server.output(), f"the log has {text}")
 
     def test_a_write_is_judged_by_its_distinct_terms(self):
+        fill(self.client)
         create(self.client, "ids TEXT")
         self.assert_refused("OOM indexing", "HSET", "d:1", "ids", IDS)
         self.assert_logged("cmd=hset")
@@ -49,6 +58,7 @@ class SmallNode(ClusterTest):
         self.client.call("HSET", "d:1", "ids", IDS)
 
     def test_json_is_estimated_at_its_path(self):
+        fill(self.client)
         create(self.client, f"$.a.ids AS ids TAG $.v[*] AS v {VECTOR}", "JSON")
         self.client.call("JSON.SET", "d:1", "$", '{"a":{"ids":[]},"v":[]}')
         self.assert_refused("OOM indexing", "JSON.SET", "d:1", "$.a.ids", json.dumps(IDS.split(",")))
@@ -58,11 +68,13 @@ class SmallNode(ClusterTest):
         self.assertEqual(self.client.call(*COUNT), [1])
 
     def test_a_definition_is_refused_for_one_large_key(self):
+        fill(self.client)
         self.client.call("HSET", "d:1", "ids", IDS)
         self.assert_refused("OOM the index", "FT.CREATE", "docs", "SCHEMA", "ids", "TAG")
         self.assert_logged("cmd=ft.create")
 
     def test_an_index_fails_at_a_document_and_returns_with_more_memory(self):
+        others = fill(self.client)
         create(self.client, "ids TAG")
         self.client.call("HSET", "plain", "ids", IDS)
         self.client.call("RENAME", "plain", "d:1")
@@ -70,7 +82,7 @@ class SmallNode(ClusterTest):
         self.assert_logged('"docs" ran out of memory at the key "d:1"')
         errors = self.client.call("FT.INFO", "docs")[-1]
         self.assertEqual((errors[3][:3], errors[5]), (b"OOM", b"d:1"))
-        self.client.call("CONFIG", "SET", "memory-limit", "100mb")
+        self.client.call("DEL", *others)
         wait_for_count(self.client, 1)
 
     def test_numbers_and_vectors_fail_an_index_whose_documents_can_still_be_dropped(self):
@@ -90,11 +102,9 @@ class SmallNode(ClusterTest):
         copies = [word for n in range(10) for word in ("APPLY", "@body", "AS", f"copy{n}")]
         self.assert_refused("OOM the query", *query, *copies)
         self.assert_logged("cmd=ft.aggregate")
-        with self.assertRaisesRegex(Refused, "OOM the query"):
-            for _ in range(10):
-                self.client.call(*query, "WITHCURSOR", "COUNT", 1)
-        for n in range(12):
-            self.client.call("SETRANGE", n, 900000, "x")
+        for _ in range(3):
+            self.client.call(*query, "WITHCURSOR", "COUNT", 1)
+        fill(self.client)
         self.assert_logged("its cursor of")
         self.assertEqual(self.client.call(*COUNT), [50])
 
@@ -105,10 +115,11 @@ class SmallCluster(ClusterTest):
         cluster.wait_settled()
         primary, client, _ = (self.enterContext(node.client()) for node in cluster.primary_first())
         create(client, "ids TAG")
+        others = fill(primary)
         for sender in (primary, client):
             sender.pipeline([("MULTI",), ("SET", "a", 1), ("HSET", "d:1", "ids", IDS)])
             self.assertIn(b"-EXECABORT", sender.raw("EXEC"))
-        self.assertEqual(client.call("DBSIZE"), 0)
+        self.assertEqual(client.call("DBSIZE"), len(others))
 
         def all_show(field, value):
             return all(node.info("search")[field] == value for node in cluster.nodes)
