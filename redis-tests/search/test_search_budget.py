@@ -22,10 +22,10 @@ def create(client, schema, on="HASH"):
 
 
 def fill(client):
-    """Stores 14 MiB, and returns the keys."""
-    keys = range(16)
+    """Stores 12 MiB, and returns the keys."""
+    keys = range(56)
     for key in keys:
-        client.call("SETRANGE", key, 900000, "x")
+        client.call("SET", key, "x" * 220000)
     return keys
 
 
@@ -61,7 +61,8 @@ class SmallNode(ClusterTest):
         fill(self.client)
         create(self.client, f"$.a.ids AS ids TAG $.v[*] AS v {VECTOR}", "JSON")
         self.client.call("JSON.SET", "d:1", "$", '{"a":{"ids":[]},"v":[]}')
-        self.assert_refused("OOM indexing", "JSON.SET", "d:1", "$.a.ids", json.dumps(IDS.split(",")))
+        ids = json.dumps(IDS.split(","))
+        self.assert_refused("OOM indexing", "JSON.SET", "d:1", "$.a.ids", ids)
         vectors = [[n] for n in range(25000)]
         self.assert_refused("OOM indexing", "JSON.ARRAPPEND", "d:1", "$.v", *map(str, vectors))
         self.client.call("JSON.SET", "d:1", "$.other", json.dumps(vectors))
@@ -102,9 +103,8 @@ class SmallNode(ClusterTest):
         copies = [word for n in range(10) for word in ("APPLY", "@body", "AS", f"copy{n}")]
         self.assert_refused("OOM the query", *query, *copies)
         self.assert_logged("cmd=ft.aggregate")
-        for _ in range(3):
+        for _ in range(10):
             self.client.call(*query, "WITHCURSOR", "COUNT", 1)
-        fill(self.client)
         self.assert_logged("its cursor of")
         self.assertEqual(self.client.call(*COUNT), [50])
 
@@ -114,17 +114,16 @@ class SmallCluster(ClusterTest):
         cluster = self.cluster(3, *SMALL, "--request-timeout", "30000")
         cluster.wait_settled()
         primary, client, _ = (self.enterContext(node.client()) for node in cluster.primary_first())
-        create(client, "ids TAG")
-        others = fill(primary)
+        create(client, "ids AS a TAG ids AS b TAG")
         for sender in (primary, client):
             sender.pipeline([("MULTI",), ("SET", "a", 1), ("HSET", "d:1", "ids", IDS)])
             self.assertIn(b"-EXECABORT", sender.raw("EXEC"))
-        self.assertEqual(client.call("DBSIZE"), len(others))
+        self.assertEqual(client.call("DBSIZE"), 0)
 
         def all_show(field, value):
             return all(node.info("search")[field] == value for node in cluster.nodes)
 
-        client.call("HSET", "plain", "ids", IDS)
+        client.pipeline([("MULTI",), ("SET", "a", 1), ("HSET", "plain", "ids", IDS), ("EXEC",)])
         client.call("RENAME", "plain", "d:1")
         wait_until(lambda: all_show("search_indexes_failed", "1"), "the index has failed", 60)
         self.assertEqual(client.call("FT.INFO", "docs")[-1][5], b"d:1")
