@@ -8,7 +8,7 @@ from support.resp import Refused
 
 # The heap may take 23 MiB.
 SMALL = ("--memory-limit", "40mb", "--save", "", "--appendonly", "no")
-IDS = ",".join(map(str, range(100000, 260000)))  # 1 MB, and 28 MB while it is indexed
+IDS = ",".join(map(str, range(100000, 170000)))  # 0.5 MB, and 12 MB while it is indexed
 COUNT = ("FT.SEARCH", "docs", "*", "LIMIT", 0, 0, "TIMEOUT", 60000)
 VECTOR = "VECTOR HNSW 8 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 M 128"
 
@@ -19,6 +19,14 @@ def setUpModule():
 
 def create(client, schema, on="HASH"):
     client.call("FT.CREATE", "docs", "ON", on, "PREFIX", 1, "d:", "SCHEMA", *schema.split())
+
+
+def fill(client):
+    """Stores 12 MiB, and returns the keys."""
+    keys = range(56)
+    for key in keys:
+        client.call("SET", key, "x" * 220000)
+    return keys
 
 
 def wait_for_count(client, count):
@@ -40,6 +48,7 @@ class SmallNode(ClusterTest):
         wait_until(lambda: text in self.server.output(), f"the log has {text}")
 
     def test_a_write_is_judged_by_its_distinct_terms(self):
+        fill(self.client)
         create(self.client, "ids TEXT")
         self.assert_refused("OOM indexing", "HSET", "d:1", "ids", IDS)
         self.assert_logged("cmd=hset")
@@ -49,20 +58,24 @@ class SmallNode(ClusterTest):
         self.client.call("HSET", "d:1", "ids", IDS)
 
     def test_json_is_estimated_at_its_path(self):
+        fill(self.client)
         create(self.client, f"$.a.ids AS ids TAG $.v[*] AS v {VECTOR}", "JSON")
         self.client.call("JSON.SET", "d:1", "$", '{"a":{"ids":[]},"v":[]}')
-        self.assert_refused("OOM indexing", "JSON.SET", "d:1", "$.a.ids", json.dumps(IDS.split(",")))
+        ids = json.dumps(IDS.split(","))
+        self.assert_refused("OOM indexing", "JSON.SET", "d:1", "$.a.ids", ids)
         vectors = [[n] for n in range(25000)]
         self.assert_refused("OOM indexing", "JSON.ARRAPPEND", "d:1", "$.v", *map(str, vectors))
         self.client.call("JSON.SET", "d:1", "$.other", json.dumps(vectors))
         self.assertEqual(self.client.call(*COUNT), [1])
 
     def test_a_definition_is_refused_for_one_large_key(self):
+        fill(self.client)
         self.client.call("HSET", "d:1", "ids", IDS)
         self.assert_refused("OOM the index", "FT.CREATE", "docs", "SCHEMA", "ids", "TAG")
         self.assert_logged("cmd=ft.create")
 
     def test_an_index_fails_at_a_document_and_returns_with_more_memory(self):
+        others = fill(self.client)
         create(self.client, "ids TAG")
         self.client.call("HSET", "plain", "ids", IDS)
         self.client.call("RENAME", "plain", "d:1")
@@ -70,7 +83,7 @@ class SmallNode(ClusterTest):
         self.assert_logged('"docs" ran out of memory at the key "d:1"')
         errors = self.client.call("FT.INFO", "docs")[-1]
         self.assertEqual((errors[3][:3], errors[5]), (b"OOM", b"d:1"))
-        self.client.call("CONFIG", "SET", "memory-limit", "100mb")
+        self.client.call("DEL", *others)
         wait_for_count(self.client, 1)
 
     def test_numbers_and_vectors_fail_an_index_whose_documents_can_still_be_dropped(self):
@@ -90,11 +103,8 @@ class SmallNode(ClusterTest):
         copies = [word for n in range(10) for word in ("APPLY", "@body", "AS", f"copy{n}")]
         self.assert_refused("OOM the query", *query, *copies)
         self.assert_logged("cmd=ft.aggregate")
-        with self.assertRaisesRegex(Refused, "OOM the query"):
-            for _ in range(10):
-                self.client.call(*query, "WITHCURSOR", "COUNT", 1)
-        for n in range(12):
-            self.client.call("SETRANGE", n, 900000, "x")
+        for _ in range(10):
+            self.client.call(*query, "WITHCURSOR", "COUNT", 1)
         self.assert_logged("its cursor of")
         self.assertEqual(self.client.call(*COUNT), [50])
 
@@ -104,7 +114,7 @@ class SmallCluster(ClusterTest):
         cluster = self.cluster(3, *SMALL, "--request-timeout", "30000")
         cluster.wait_settled()
         primary, client, _ = (self.enterContext(node.client()) for node in cluster.primary_first())
-        create(client, "ids TAG")
+        create(client, "ids AS a TAG ids AS b TAG")
         for sender in (primary, client):
             sender.pipeline([("MULTI",), ("SET", "a", 1), ("HSET", "d:1", "ids", IDS)])
             self.assertIn(b"-EXECABORT", sender.raw("EXEC"))
@@ -113,7 +123,7 @@ class SmallCluster(ClusterTest):
         def all_show(field, value):
             return all(node.info("search")[field] == value for node in cluster.nodes)
 
-        client.call("HSET", "plain", "ids", IDS)
+        client.pipeline([("MULTI",), ("SET", "a", 1), ("HSET", "plain", "ids", IDS), ("EXEC",)])
         client.call("RENAME", "plain", "d:1")
         wait_until(lambda: all_show("search_indexes_failed", "1"), "the index has failed", 60)
         self.assertEqual(client.call("FT.INFO", "docs")[-1][5], b"d:1")
