@@ -9,7 +9,7 @@ from support.process_memory import peak_bytes
 MIB = 2**20
 LIMIT = 96 * MIB
 FLAGS = ("--memory-limit", str(LIMIT), "--appendonly", "yes", "--save", "",
-         "--auto-aof-rewrite-percentage", "0")
+         "--auto-aof-rewrite-percentage", "0", "--request-timeout", "20000")
 REFUSED = rb"^-(EXECABORT .*: )?OOM the command needs more memory"
 
 

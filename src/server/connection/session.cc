@@ -60,7 +60,11 @@ bool Session::may_grow_input() {
 }
 
 std::span<char> Session::read_buffer() {
-  if (closing_ || has_backlog() || fills_its_share(read_this_turn_) || !may_grow_input()) {
+  // Reading on would double the buffer just when the command needs the memory for its copies.
+  const bool runs_large_command =
+      progress.is_ready && !is_inner && !is_waiting() && reader_.buffered() > 8 * kReadPerTurnMax;
+  if (closing_ || runs_large_command || has_backlog() || fills_its_share(read_this_turn_) ||
+      !may_grow_input()) {
     reading_stopped_ = true;
     connections_.replies().mark(*this);
     return {};

@@ -398,7 +398,7 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
     reject(session, command, reply, errors::wrong_arity(command->full_name));
     return true;
   }
-  if (ClientMemory::is_large(arguments) &&
+  if (planned.is_metered && ClientMemory::is_large(arguments) &&
       !exec_.client_memory().admit_request(session, *command, arguments)) [[unlikely]] {
     reject(session, command, reply, kNoMemoryForCommand);
     return true;
