@@ -23,6 +23,8 @@ namespace {
 constexpr size_t kLarge = 64UL << 10;
 // A whole collection costs a millisecond per ten megabytes or so.
 constexpr size_t kLittleGarbage = 16UL << 20;
+constexpr size_t kNegligibleGarbage = 1UL << 20;
+constexpr size_t kSpareBytesPerGarbageByte = 32;
 // One instruction may pass over the whole heap, as in comparing two strings. The instructions
 // between two polls may together pass over this many bytes: Host::kStepsMax holds up to 8 MiB.
 constexpr size_t kScannedPerPollMax = 16UL << 30;
@@ -194,7 +196,12 @@ void Interpreter::finish(int arguments, std::string_view name, resp::ReplyWriter
   if (!has_failed && context_->is_killed) push_error(lua_, context_->host->kill_error());
   if (has_failed || context_->is_killed || !write_result(reply)) write_failure(name, reply);
   lua_settop(lua_, 0);
+  // Garbage counts as data, so on a small or nearly full node it would take the room of keys.
+  const size_t used = context_->used;
+  const bool is_in_the_way = used >= kNegligibleGarbage && used >= 2 * collected_to_ &&
+                             !has_spare_memory(*context_, kSpareBytesPerGarbageByte * used);
   end();
+  if (is_in_the_way) return collect_garbage();
   collect_garbage_if_due();
 }
 

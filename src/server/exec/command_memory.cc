@@ -91,8 +91,10 @@ bool CommandMemory::can_allocate(const MemoryNeed& need) {
 
 // A replica holds the whole batch while it makes the values. Deletes are always replicated.
 bool CommandMemory::can_replicate(const MemoryNeed& need) const {
-  const uint64_t values = std::max(need.kept, need.logged);
   const uint64_t batch = parts_.storage.outbox().open_bytes() + need.logged;
+  // A script asks in small steps, but a replica has yet to make all of its values.
+  const bool is_script = parts_.command.spec->group == command::CommandGroup::scripting;
+  const uint64_t values = std::max(need.kept, is_script && need.logged > 0 ? batch : need.logged);
   const bool deletes = parts_.command.has(command::write) && !parts_.command.has(command::denyoom);
   return values == 0 || deletes || std::max(values, batch) <= kOrdinaryCommandBytes ||
          majority_has_memory(parts_.runtime, parts_.storage, parts_.caller.db, values + batch);
