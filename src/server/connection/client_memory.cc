@@ -127,7 +127,7 @@ bool ClientMemory::admit_request(Session& session, const command::Command& comma
   } else {
     return true;
   }
-  return take_or_refuse(session, bytes, name);
+  return bytes < MemoryBudget::kSmallHolderBytes || take_or_refuse(session, bytes, name);
 }
 
 void ClientMemory::check_written_reply(Session& session, ByteChain& out) {

@@ -53,13 +53,6 @@ class ClientMemory final : private MemoryHolders {
   // Like take(), but a refusal is reported. The caller answers it with an error.
   [[nodiscard]] bool take_or_refuse(Session& session, uint64_t bytes, std::string_view command);
 
-  // Returns true if a request in a query buffer needs admit_request().
-  [[nodiscard]] static bool is_large(std::span<const std::string_view> arguments) {
-    const auto first = reinterpret_cast<uintptr_t>(arguments.front().data());
-    const auto last = reinterpret_cast<uintptr_t>(arguments.back().data());
-    return last + arguments.back().size() - first > ByteChain::kChunkSize;
-  }
-
   // Like take_or_refuse(), for what a large request leaves in its session: a reply that repeats
   // its arguments, subscriptions, watched keys, a name, or a blocked command.
   [[nodiscard]] bool admit_request(Session& session, const command::Command& command,

@@ -398,11 +398,6 @@ bool Dispatcher::refused(const Planned& planned, resp::ReplyWriter& reply) {
     reject(session, command, reply, errors::wrong_arity(command->full_name));
     return true;
   }
-  if (ClientMemory::is_large(arguments) &&
-      !exec_.client_memory().admit_request(session, *command, arguments)) [[unlikely]] {
-    reject(session, command, reply, kNoMemoryForCommand);
-    return true;
-  }
   const bool is_counted = planned.is_counted || std::exchange(session.has_counted_next, false);
   if (session.is_limited && !is_counted) [[unlikely]] {
     const std::string refusal = exec_.rights().rates().refusal(session, *command);

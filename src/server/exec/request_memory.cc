@@ -85,6 +85,8 @@ bool RequestMemory::admit(const Planned& planned) {
   Session& session = *planned.session;
   const command::Command& command = *planned.command;
   if (session.policy.is_preadmitted) return true;
+  if (!connections_.client_memory().admit_request(session, command, planned.arguments))
+    return false;
   if (will_be_queued(planned)) return admit_queued(planned);
   const Transaction* const transaction = queue_run_by(planned);
   if (transaction == nullptr ? command.spec->handler == nullptr : transaction->broken) return true;
