@@ -17,7 +17,7 @@ namespace {
 
 // Less than this is not worth a wait.
 constexpr uint64_t kDrainingBytesMin = kMiB;
-// Other writers may keep the buffers filled, so a request that can be refused waits no longer.
+// Other clients may keep the buffers filled, so a request waits no longer.
 constexpr uint64_t kMemoryWaitMaxNs = 10 * kNsPerSecond;
 
 // Returns the queue that the command runs, or null.
@@ -142,8 +142,12 @@ bool RequestMemory::admit_queued(const Planned& planned) {
 }
 
 void RequestMemory::list_holders(std::vector<MemoryHolder>& holders) {
+  // A brief excess of the log's buffer must not abort ordinary transactions.
+  const uint64_t excess = storage_.budget().shortage();
+  const bool is_passing = excess > 0 && excess <= storage_.durability().memory();
   for (Session* const session : connections_.clients().all()) {
     if (!session->in_multi() || session->policy.is_preadmitted) continue;
+    if (is_passing && session->transaction()->bytes <= kAlwaysAdmitted) continue;
     // In a cluster, the queue stays open while its EXEC is routed or runs in place.
     const command::Command* const last = session->last_command;
     if (last != nullptr && last->has(command::runs_queue | command::traces)) continue;
@@ -282,8 +286,7 @@ void RequestMemory::resume_waiters() {
   std::erase_if(waiters_, [&](const Waiter& waiter) {
     if (connections_.clients().find(waiter.slot.session) == nullptr) return true;
     if (must_wait(resumed_bytes + waiter.bytes)) {
-      const bool is_overdue =
-          waiter.bytes > kAlwaysAdmitted && now_ns - waiter.since_ns >= kMemoryWaitMaxNs;
+      const bool is_overdue = now_ns - waiter.since_ns >= kMemoryWaitMaxNs;
       if (!is_overdue || std::exchange(has_overdue, true)) return false;
       overdue_ = waiter.slot.session;
     }

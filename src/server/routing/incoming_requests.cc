@@ -58,6 +58,7 @@ RequestCounts count_request(const command::CommandTable& table, RemoteRequestRea
 }  // namespace
 
 std::optional<std::string> IncomingRequests::check_arrival(std::string_view head, uint64_t bytes) {
+  if (bytes <= RequestMemory::kAlwaysAdmitted) return std::nullopt;
   return may_get_stand_in(RemoteRequestReader(head)) ? check(head, bytes) : std::nullopt;
 }
 

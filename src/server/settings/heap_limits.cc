@@ -29,7 +29,9 @@ HeapLimits heap_limits(const SettingValues& values, const HeapState& state) {
   if (maxmemory == 0) {
     // Deletes turn data into fragmentation. So that counts only once it has taken half of the
     // working memory, and writes can follow deletes at once.
-    limits.data = std::min(heap - working, limits.ceiling - working / 2);
+    const uint64_t buffers = std::min(state.kept_buffers, heap / 2);
+    limits.data =
+        std::min({heap - working, limits.ceiling - working / 2, heap - buffers - working / 2});
     limits.data_with_margin = heap - working / 2;
   } else {
     limits.data = maxmemory;

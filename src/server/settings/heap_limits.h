@@ -22,6 +22,7 @@ struct HeapLimits {
 struct HeapState {
   uint64_t overhead = 0;       // the allocator's fragmentation and metadata
   uint64_t accepted_data = 0;  // data that the ceiling must stay above
+  uint64_t kept_buffers = 0;   // the backlog and the journal, which don't drain
 };
 
 [[nodiscard]] HeapLimits heap_limits(const SettingValues& values, const HeapState& state = {});

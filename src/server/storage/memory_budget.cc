@@ -15,7 +15,12 @@ namespace quoris::server {
 void MemoryBudget::update() {
   const SettingValues& values = runtime_.values();
   if (accepted_data_ > 0) accepted_data_ = std::min(accepted_data_, storage_.data_memory());
-  limits_ = heap_limits(values, {.overhead = overhead_, .accepted_data = accepted_data_});
+  HeapState state{.overhead = overhead_,
+                  .accepted_data = accepted_data_,
+                  .kept_buffers = storage_.hidden_memory()};
+  // A full backlog was measured at up to one and a half times its setting.
+  if (runtime_.replication() != nullptr) state.kept_buffers += storage_.limits().backlog / 2 * 3;
+  limits_ = heap_limits(values, state);
   if (QUORIS_PLANTED("memory: the budget grants every request")) limits_.ceiling = kNoHeapLimit;
   const uint64_t other_data = storage_.startup_memory() + storage_.owner().script_memory();
   const bool counts_only_data =
