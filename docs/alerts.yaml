@@ -171,7 +171,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            {{ $labels.instance }}: maxmemory is reached, so writes get -OOM. Delete keys, raise `maxmemory`, or change `maxmemory-policy`.
+            {{ $labels.instance }}: maxmemory is reached or the data fills memory-limit, so writes get -OOM. Delete keys, raise `maxmemory` (`memory-limit` if that is 0), or change `maxmemory-policy`.
       - alert: QuorisStandbyMemoryFull
         expr: >-
           quoris_condition{name="standby-memory-full"}
@@ -180,6 +180,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: the standby has no memory left, so replication is paused. Give the standby at least the source's `maxmemory` and `memory-limit`.
+      - alert: QuorisReplicaMemoryFull
+        expr: >-
+          quoris_condition{name="replica-memory-full"}
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: replicas have stopped, because their data doesn't fit into memory-limit. Delete keys, or give the node more memory. The replicas then resync.
       - alert: QuorisMemoryHigh
         expr: >-
           quoris_condition{name="memory-high"}
@@ -187,7 +195,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $labels.instance }}: over 80% of maxmemory is used, and writes get -OOM at 100%. Delete keys, or add memory.
+            {{ $labels.instance }}: over 80% of the memory for data is used, and writes get -OOM at 100%. Delete keys, or add memory.
       - alert: QuorisConnectionsHigh
         expr: >-
           quoris_condition{name="connections-high"}
@@ -226,6 +234,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: a TLS certificate has less than 14 days left. Renew it.
+      - alert: QuorisCertificateRejected
+        expr: >-
+          quoris_condition{name="certificate-rejected"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: the TLS files could not be reloaded, so the old certificates stay in use. Correct the files and send SIGHUP, before the node restarts.
 
   - name: quoris-cluster
     rules:
