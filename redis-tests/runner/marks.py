@@ -172,6 +172,8 @@ MARKS = {
 ABOVE_MEMORY_LIMIT = (
     # maxmemory leaves no room for the program.
     "test_memory_limits.*.test_maxmemory_may_equal_*",
+    # Its data is larger than the limit.
+    "test_oversized_data.*",
 )
 
 
