@@ -103,8 +103,12 @@ class SmallNode(ClusterTest):
         copies = [word for n in range(10) for word in ("APPLY", "@body", "AS", f"copy{n}")]
         self.assert_refused("OOM the query", *query, *copies)
         self.assert_logged("cmd=ft.aggregate")
-        for _ in range(10):
-            self.client.call(*query, "WITHCURSOR", "COUNT", 1)
+        _, largest = self.client.call(*query, "WITHCURSOR", "COUNT", 1)
+        for opened in range(2, 100):
+            self.client.call(*query, "LIMIT", 0, 8, "WITHCURSOR", "COUNT", 1)
+            if b"search_cursors:%d\r" % opened not in self.client.call("INFO", "search"):
+                break
+        self.assert_refused("Cursor", "FT.CURSOR", "READ", "docs", largest)
         self.assert_logged("its cursor of")
         self.assertEqual(self.client.call(*COUNT), [50])
 
