@@ -172,7 +172,7 @@ TEST_CASE("transaction guard: a command can't take the memory of later ones", "[
   SmallNode small;
   small.exhaust(8 << 20);
   small.client.ask({"MULTI"});
-  small.client.ask({"SETRANGE", "first", "4000000", "x"});
+  small.client.ask({"SETRANGE", "first", "5500000", "x"});
   small.client.ask({"SET", "second", std::string(3 << 20, 'x')});
   REQUIRE(small.client.ask({"EXEC"}) == kAborted);
   // The script is not in the dry run, so it is the one to be refused.
