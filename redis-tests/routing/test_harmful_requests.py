@@ -9,6 +9,9 @@ from support.harness import quoris_is_oracle
 from support.resp import encode
 
 HARMFUL = b"-ERR this command stalled or crashed its primary, so it was not retried\r\n"
+HALF_A_SECOND = """local ends = os.clock() + 0.5
+while os.clock() < ends do end
+return redis.call('INCR', KEYS[1])"""
 
 
 def setUpModule():
@@ -21,7 +24,7 @@ def slow_pattern(length):
     return "*" + "a" * length + "b"
 
 
-class HarmfulRequests(ClusterTest):
+class WithPrimary(ClusterTest):
     def setUp(self):
         self.three = self.cluster(3, "--request-timeout", "1500")
         self.three.wait_settled()
@@ -37,6 +40,19 @@ class HarmfulRequests(ClusterTest):
         until_s = self.primary.cpu_s() + seconds
         self.three.wait(lambda: self.primary.cpu_s() > until_s, "the primary works", 4 * DOWN_S)
 
+    def crash(self):
+        resource.prlimit(self.primary.pid, resource.RLIMIT_CORE, (0, 0))
+        self.primary.process.send_signal(signal.SIGABRT)
+        self.primary.wait_for_the_end()
+
+
+class HarmfulRequests(WithPrimary):
+    def test_a_kill_within_a_script_fails_no_command(self):
+        caller = self.begin(("EVAL", HALF_A_SECOND, 1, "count"))
+        self.let_work(0.05)
+        self.primary.kill()
+        self.assertEqual(caller.read().raw, b":1\r\n")
+
     def test_a_long_match_causes_no_failover_and_stalls_no_second_primary(self):
         for number in range(10):
             self.other.call("SET", "a" * 200_000 + str(number), 1)
@@ -49,14 +65,26 @@ class HarmfulRequests(ClusterTest):
         self.assertEqual((caller.read().raw, bystander.read().raw), (HARMFUL, b":1\r\n"))
 
     def test_a_crash_fails_one_command_of_a_bundle(self):
-        resource.prlimit(self.primary.pid, resource.RLIMIT_CORE, (0, 0))
         self.other.call("SADD", "set", "a" * 200_000)
         count = ("INCR", "count")
         scan = ("SSCAN", "set", 0, "MATCH", slow_pattern(7_000))
         caller = self.begin(count, scan, *[count] * 100)
         self.let_work(0.2)
-        self.primary.process.send_signal(signal.SIGABRT)
-        self.primary.wait_for_the_end()
+        self.crash()
         self.assertEqual([caller.read().raw for _ in range(102)],
                          [b":1\r\n", HARMFUL, *(b":%d\r\n" % n for n in range(2, 102))])
         self.assertEqual(int(self.other.info("everything")["request_bundles_expanded"]), 1)
+
+
+class HarmfulTransactions(WithPrimary):
+    SHAPE = ("--partitions", "4")
+
+    def test_a_crash_costs_one_sequencer(self):
+        self.three.wait_takes_transactions()
+        self.primary = self.three.sequencer()
+        self.other = self.three.others(self.primary)[0]
+        caller = self.begin(("EVAL", "while true do end", 2, "x", "y"))
+        self.let_work(0.2)
+        self.crash()
+        self.assertRegex(caller.read().raw, b"^-UNCERTAIN")
+        self.assertEqual(self.other.call("EVAL", "return 1", 2, "x", "y"), 1)
