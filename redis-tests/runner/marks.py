@@ -33,6 +33,7 @@ MARKS = {
         "test_crash_report.*",
         "test_disk_trouble.*",
         "test_failover.*",
+        "test_harmful_requests.*",
         "test_history.*Bank.*",
         "test_history.*Faults.*",
         "test_hostile.*",
