@@ -20,8 +20,13 @@ void MessageBacklog::add(Part part) {
 void MessageBacklog::note_lost(std::string_view channel) {
   if (lost_name_bytes_ > kLostNameBytesMax || lost_.contains(channel)) return;
   lost_name_bytes_ += sizeof(std::string) + channel.size();
-  if (lost_name_bytes_ > kLostNameBytesMax) return lost_.clear();
+  if (lost_name_bytes_ > kLostNameBytesMax) return note_all_lost();
   lost_.emplace(channel);
+}
+
+void MessageBacklog::note_all_lost() {
+  lost_.clear();
+  lost_name_bytes_ = kLostNameBytesMax + 1;
 }
 
 void MessageBacklog::drop() {

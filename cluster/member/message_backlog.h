@@ -29,6 +29,7 @@ class MessageBacklog {
 
   void add(Part part);
   void note_lost(std::string_view channel);
+  void note_all_lost();
   void drop();
 
   // Passes the notices and then the parts to `send`, until it returns false.

@@ -296,7 +296,9 @@ void Replication::tick() {
   has_events_ = true;
   routes_->tick(now_us);
   message_order_->keep_members(parts_.member.map(), now_us);
-  topology::keep_members(congested_since_us_, parts_.member.map());
+  std::erase_if(congested_since_us_, [this](const auto& each) {
+    return queued_bytes(each.first) == 0 && !message_backlogs_.contains(each.first);
+  });
   topology::keep_members(malformed_from_, parts_.member.map());
   message_order_->drop_incomplete(now_us);
   static_cast<void>(parts_.env.timers.schedule(timing().tick_us, [this] { tick(); }));
@@ -601,6 +603,11 @@ void Replication::on_link_up(NodeNumber member, bus::LinkKind link) {
 void Replication::on_link_down(NodeNumber member, bus::LinkKind link) {
   if (link != bus::LinkKind::data) return;
   links_.push_back({.member = member, .is_up = false});
+  // Messages were in the link's queue, and their channels are no longer known.
+  if (congested_since_us_.contains(member) && audience_ != nullptr &&
+      audience_->has_subscribers(member)) {
+    message_backlogs_[member].note_all_lost();
+  }
   has_events_ = true;
 }
 

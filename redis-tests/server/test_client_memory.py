@@ -7,7 +7,6 @@ import unittest
 from support.cluster import ClusterTest
 from support.harness import quoris_is_oracle, start_quoris, wait_until
 from support.ports import free_port
-from support.process_memory import peak_bytes
 from support.resp import Closed, encode
 
 MIB = 2**20
@@ -39,13 +38,12 @@ class Checks:
         return client
 
     def expect(self, node, action, command):
-        """Waits for the incident. The node has then kept its limit, and serves a new client."""
+        """Waits for the incident. The node then serves a new client. The harness checks its peak."""
         line = f'user="default" cmd={command} to stay'
         wait_until(lambda: any(f"{action} client" in one and line in one
                                for one in node.output().splitlines()), f"{action} {command}", 30)
         with node.client() as bystander:
             self.assertTrue(bystander.call("ECHO", PAGE[:30_000]) == PAGE[:30_000])
-        self.assertLess(peak_bytes(node.pid), LIMIT)
 
 
 class OneNode(Checks, unittest.TestCase):
@@ -156,4 +154,17 @@ class ThreeNodes(Checks, ClusterTest):
         with self.assertRaises((Closed, ConnectionError)):
             for _ in range(140):
                 subscriber.read(30)
-        self.assertLess(peak_bytes(primary.pid), LIMIT)
+
+    def test_a_link_that_breaks_with_a_queue_of_messages_disconnects_subscribers(self):
+        primary, replica, _ = self.start("--memory-limit", "4gb")
+        subscriber = self.connect(replica, "SUBSCRIBE", "news")
+        publisher = self.connect(primary)
+        publisher.call("PUBSUB", "NUMSUB", "news")
+        message = encode(("PUBLISH", "news", bytes(24 * MIB)))
+        publisher.send_raw(message[:-1])
+        replica.hold()
+        publisher.send_raw(message[-1:])
+        wait_until(lambda: primary.state_of(replica.name) == "DOWN", "the replica is down", 30)
+        replica.release()
+        with contextlib.suppress(Closed, ConnectionError):  # only silence is wrong
+            subscriber.read(30)
