@@ -133,7 +133,7 @@ class ThreeNodes(Checks, ClusterTest):
         publisher = self.connect(primary)
         self.assertRegex(publisher.raw("PUBLISH", "news", bytes(58 * MIB)), b"^-OOM")
         publisher.call("PUBLISH", "news", bytes(26 * MIB))
-        self.assertEqual(len(subscribers[0].read().value[2].value), 26 * MIB)
+        self.assertEqual(len(subscribers[-1].read().value[2].value), 26 * MIB)
         self.expect(replica, "disconnected", "subscribe")
         self.expect(primary, "refused", "publish")
 
