@@ -93,7 +93,8 @@ class FullReplicas(ClusterTest):
             client.call("CONSISTENCY", "ONE")
             client.call("EVAL", "for n = 1, 120 do redis.call('SETRANGE', n, 900000, 'x') end", 0)
         for node in replicas:
-            self.site.wait(lambda one=node: "replicas have stopped" in one.output(), "stop", KNOWN_S)
+            self.site.wait(lambda one=node: "replicas have stopped" in one.output(), "stop",
+                           KNOWN_S)
         self.site.wait(lambda: replicas[0].call("DEL", *range(1, 120)) >= 0, "it deletes", JOIN_S)
         self.wait_in_sync(primary)
         self.assertEqual(primary.call("DBSIZE"), 1)

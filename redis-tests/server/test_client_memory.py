@@ -38,7 +38,7 @@ class Checks:
         return client
 
     def expect(self, node, action, command):
-        """Waits for the incident. The node then serves a new client. The harness checks its peak."""
+        """Waits for the incident. A new client is then served. The harness checks its peak."""
         line = f'user="default" cmd={command} to stay'
         wait_until(lambda: any(f"{action} client" in one and line in one
                                for one in node.output().splitlines()), f"{action} {command}", 30)

@@ -66,9 +66,9 @@ Result<PartState> Part::answer_without_index() {
   const std::string error(engine_errors::kDoesNotFit);
   if (request_.kind != RequestKind::info) return Error{Errc::no_space, error};
   // Applications use an index once `indexing` is 0, so a failed one counts as unfinished.
-  partial_ = {.counts = {.failures = 1, .is_building = true, .progress = 0},
-              .failed_key = failure->refusal.key.value_or("N/A").substr(0, kReportedKeyBytesMax),
-              .failure = error};
+  partial_.counts = {.failures = 1, .is_building = true, .progress = 0};
+  partial_.failed_key = failure->refusal.key.value_or("N/A").substr(0, kReportedKeyBytesMax);
+  partial_.failure = error;
   return PartState::done;
 }
 
