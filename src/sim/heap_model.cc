@@ -1,10 +1,30 @@
 #include "sim/heap_model.h"
 
+#include <algorithm>
+
+#include "cluster/data/replicator.h"
 #include "cluster/member/member.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/indexing.h"
 
 namespace quoris::sim {
+namespace {
+
+// The log and the peers' queues share a large change, and each of them reports it.
+uint64_t bytes_counted_twice(server::Node& node) {
+  if (!node.shared_data()->has_begun()) return 0;
+  uint64_t sum = node.storage().durability().memory();
+  uint64_t largest = sum;
+  for (const auto& [number, peer] : node.shared_data()->replication().replicator().peers().all()) {
+    const uint64_t waiting = peer.pipe.waiting_bytes();
+    if (waiting <= server::kMiB) continue;
+    sum += waiting;
+    largest = std::max(largest, waiting);
+  }
+  return sum - largest;
+}
+
+}  // namespace
 
 uint64_t modeled_heap_bytes(server::Node& node) {
   uint64_t bytes = node.storage().store().memory() + node.storage().store().split_memory() +
@@ -20,7 +40,7 @@ uint64_t modeled_heap_bytes(server::Node& node) {
       bytes += node.runtime().cluster()->links().queued_bytes(member.number, link);
     }
   }
-  return bytes;
+  return bytes - bytes_counted_twice(node);
 }
 
 }  // namespace quoris::sim
