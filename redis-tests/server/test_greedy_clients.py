@@ -21,7 +21,7 @@ from support.releases import older_release, start_release
 
 MIB = 2**20
 LIMIT = 128 * MIB
-DATA_LIMIT = 100 * MIB  # without maxmemory
+DATA_LIMIT = 95 * MIB  # without maxmemory
 KEPT_BUFFERS = 16 * MIB  # backlog, tombstones, result tables and the script cache
 TRIALS_PER_SITE = 20
 REPLY_S = 60

@@ -304,7 +304,8 @@ TEST_CASE("indexing: a build that does not fit fails, and returns with the memor
 TEST_CASE("indexing: a document that does not fit fails its index until it changes", "[server]") {
   fails_with("search: indexing asks for no memory");
   Searcher run;
-  REQUIRE(run.node.set("memory-limit", "64mb"));
+  run.node.give_flag("memory-limit", "64mb");
+  run.budget().update();
   run(kCreate);
   run.client.ask({"HSET", "plain", "t", std::string(2 << 20, 'x')});
   run.node.host().heap_bytes = run.budget().ceiling() - (3 << 20);
@@ -320,7 +321,8 @@ TEST_CASE("indexing: a document that does not fit fails its index until it chang
 
 TEST_CASE("indexing: only replication sheds an index, which is then built again", "[server]") {
   Searcher run;
-  REQUIRE(run.node.set("memory-limit", "64mb"));
+  run.node.give_flag("memory-limit", "64mb");
+  run.budget().update();
   run(kCreate);
   run.fill(100);
   const uint64_t bytes = run.budget().available() + 100'000;

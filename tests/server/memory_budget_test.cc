@@ -12,7 +12,7 @@
 namespace quoris::server {
 namespace {
 
-// A node of 256 MiB, whose ceiling is 232 MiB, with holders that only exist in its heap's size.
+// A node of 256 MiB, whose ceiling is 229 MiB, with holders that only exist in its heap's size.
 class BudgetedNode final : private MemoryHolders {
  public:
   BudgetedNode() {
@@ -54,7 +54,7 @@ TEST_CASE("memory budget: the largest holder of the lowest priority goes first",
   small.hold('a', MemoryPriority::client, 20 * kMiB);
   small.hold('b', MemoryPriority::client, 30 * kMiB);
   small.hold('c', MemoryPriority::protected_client, 80 * kMiB);
-  small.hold('d', MemoryPriority::index, 100 * kMiB);
+  small.hold('d', MemoryPriority::index, 97 * kMiB);
   small.hold('e', MemoryPriority::client, 1000);
   CHECK(small.budget.take(kMiB));
   CHECK(small.shed.empty());
@@ -66,7 +66,7 @@ TEST_CASE("memory budget: the largest holder of the lowest priority goes first",
 
 TEST_CASE("memory budget: nobody is shed for a larger client, or in vain", "[budget]") {
   BudgetedNode small;
-  small.node.host().heap_bytes = 200 * kMiB;
+  small.node.host().heap_bytes = 197 * kMiB;
   small.hold('a', MemoryPriority::client, 30 * kMiB);
   CHECK_FALSE(small.budget.take(10 * kMiB, {.held = 25 * kMiB}));
   CHECK_FALSE(small.budget.take(40 * kMiB, {.priority = MemoryPriority::replication}));
@@ -75,20 +75,20 @@ TEST_CASE("memory budget: nobody is shed for a larger client, or in vain", "[bud
 
 TEST_CASE("memory budget: promises and unusual fragmentation are not available", "[budget]") {
   BudgetedNode small;
-  small.node.host().heap_bytes = 100 * kMiB;
+  small.node.host().heap_bytes = 97 * kMiB;
   {
     MemoryPromise promise(small.budget);
     promise.set(32 * kMiB);
     CHECK(small.budget.available() == 100 * kMiB);
   }
   CHECK(small.budget.available() == 132 * kMiB);
-  small.budget.note_allocator({.active = 140 * kMiB});
+  small.budget.note_allocator({.active = 137 * kMiB});
   CHECK(small.budget.available() == 100 * kMiB);
 }
 
 TEST_CASE("memory budget: without maxmemory, data stops growing and is never evicted", "[budget]") {
   TestNode node;
-  node.give_flag("memory-limit", "32mb");
+  node.give_flag("memory-limit", "35mb");
   REQUIRE(node.set("maxmemory-policy", "allkeys-lru"));
   TestClient client = node.connect();
   const std::string value(50'000, 'x');

@@ -66,6 +66,8 @@ std::optional<std::string> IncomingRequests::check_decoding(std::string_view con
                                                             bool locks_keys) {
   constexpr uint64_t kBytesPerWatch = 140;
   constexpr uint64_t kBytesPerLock = 300;
+  // The request may consist of long keys. Values need at least as many copies later.
+  constexpr uint64_t kCopiesOfKey = 4;
   if (!exec_.request_memory().needs_admission(content.size())) return std::nullopt;
   const RemoteRequestReader request(content);
   if (!may_get_stand_in(request)) return std::nullopt;
@@ -74,7 +76,8 @@ std::optional<std::string> IncomingRequests::check_decoding(std::string_view con
   uint64_t bytes = 2 * (counts.words * sizeof(std::string_view) +
                         counts.commands * (sizeof(QueuedCommand) + 2 * sizeof(size_t)));
   bytes += counts.watched * kBytesPerWatch;
-  if (locks_keys) bytes += (counts.keys + counts.watched) * kBytesPerLock;
+  if (locks_keys)
+    bytes += (counts.keys + counts.watched) * kBytesPerLock + content.size() * kCopiesOfKey;
   return bytes > RequestMemory::kAlwaysAdmitted ? check(content, bytes) : std::nullopt;
 }
 

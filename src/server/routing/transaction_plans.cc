@@ -136,6 +136,7 @@ class ExecPlan final : public Plan {
         std::string().swap(queued.bytes);
         queued.lengths.clear();
       }
+      if (transaction_.bytes > kMiB) storage_.budget().release_free_pages_for(transaction_.bytes);
     }
     session_.awaits_exec = changes_session_;
     session_.end_transaction();

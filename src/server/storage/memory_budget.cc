@@ -92,7 +92,15 @@ bool MemoryBudget::shed_for(uint64_t bytes, const MemoryAsker& asker) {
 }
 
 void MemoryBudget::release_free_pages_for(uint64_t bytes) {
-  if (bytes > ceiling() / 16) runtime_.host().purge_allocator();
+  Host& host = runtime_.host();
+  const uint64_t freed = net_growth(host.thread_heap_turnover(), host.thread_heap_bytes()) / 2;
+  // This is an upper bound, because freed pages may have been reused.
+  const uint64_t free_pages = net_growth(freed, purged_bytes_);
+  const bool may_pass =
+      free_pages > kMiB && shortage(bytes + std::min(free_pages, ceiling() / 2)) > 0;
+  if (bytes <= ceiling() / 16 && !may_pass) return;
+  purged_bytes_ = freed;
+  host.purge_allocator();
 }
 
 void MemoryBudget::add_holders(MemoryHolders& holders) { holders_.push_back(&holders); }

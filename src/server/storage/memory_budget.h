@@ -83,7 +83,7 @@ class MemoryBudget {
   // Frees deleted values until `bytes` fit, and returns whether they do.
   bool free_garbage_for(uint64_t bytes);
 
-  // Called before a large allocation, also by take(). Pages that were freed in the last seconds
+  // Called before an allocation, also by take(). Pages that were freed in the last seconds
   // would otherwise stay resident beside the new ones.
   void release_free_pages_for(uint64_t bytes);
 
@@ -112,6 +112,7 @@ class MemoryBudget {
   uint64_t promised_ = 0;
   uint64_t overhead_ = 0;
   uint64_t accepted_data_ = 0;
+  uint64_t purged_bytes_ = 0;  // all that had ever been freed at the last release of free pages
   bool is_shedding_ = false;
   std::vector<MemoryHolders*> holders_;
 };

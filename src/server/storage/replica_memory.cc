@@ -60,6 +60,7 @@ bool ReplicaMemory::may_exceed_limit_for(NodeNumber sender) const {
 bool ReplicaMemory::take(const member::ReplicaNeed& need) {
   MemoryBudget& budget = storage_.budget();
   note_applied();
+  budget.release_free_pages_for(std::min(need.bytes, kMiB));
   if (need.bytes <= kMiB && budget.shortage(need.bytes) == 0) return true;
   // Only data costs an index or stops a replica. Buffers would do so on all full nodes at once.
   const uint64_t ceiling = std::max(budget.ceiling(), heap_limits(runtime_.values()).ceiling);

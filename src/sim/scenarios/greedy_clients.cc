@@ -20,7 +20,7 @@ class GreedyClientsScenario final : public ClientScenario {
  public:
   using ClientScenario::ClientScenario;
 
-  static constexpr uint64_t kMemoryLimit = 32 * server::kMiB;
+  static constexpr uint64_t kMemoryLimit = 35 * server::kMiB;
 
   [[nodiscard]] std::string_view name() const override { return "greedy-clients"; }
 
@@ -34,7 +34,7 @@ class GreedyClientsScenario final : public ClientScenario {
   enum class Greed : uint8_t { unread, request, transaction, script, messages, lua_heap, count };
 
   // The model has no allocator, so only the program's code is added to it.
-  static constexpr uint64_t kCodeBytes = 12 * server::kMiB;
+  static constexpr uint64_t kCodeBytes = 15 * server::kMiB;
   static constexpr size_t kPieceBytes = 100'000;
   static constexpr const char* kValue = "{greedy}value";
   static constexpr const char* kList = "{greedy}list";
