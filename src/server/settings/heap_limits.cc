@@ -40,7 +40,10 @@ HeapLimits heap_limits(const SettingValues& values, const HeapState& state) {
     limits.data_with_margin =
         maxmemory + std::min({buffer_limits(values).headroom / 2, margin, maxmemory});
     limits.is_raised = maxmemory + working / 2 > heap;
-    limits.ceiling = std::max(limits.ceiling, maxmemory + working / (limits.is_raised ? 1 : 2));
+    uint64_t above = working / (limits.is_raised ? 1 : 2);
+    // Where the keys alone may fill `memory-limit`, nothing is gained by starving the clients.
+    if (maxmemory + working > limit) above = std::max(working, kCeilingMin) + state.kept_buffers;
+    limits.ceiling = std::max(limits.ceiling, maxmemory + above);
   }
   // The further accepted data is above the limit, the less that limit can be enforced. So its reads
   // and its replication get more of their usual buffers.

@@ -101,6 +101,7 @@ void MemoryBudget::release_free_pages_for(uint64_t bytes) {
   if (bytes <= ceiling() / 16 && !may_pass) return;
   purged_bytes_ = freed;
   host.purge_allocator();
+  if (may_pass) note_allocator(host.allocator_stats());
 }
 
 void MemoryBudget::add_holders(MemoryHolders& holders) { holders_.push_back(&holders); }
