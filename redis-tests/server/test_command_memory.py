@@ -193,7 +193,7 @@ class OneNode(Limited):
         with server.client() as client:
             replies = client.pipeline([("SETRANGE", key, 8 * MIB, "x") for key in range(60)])
         self.assertFalse(replies[15].is_error)
-        self.assertRegex(replies[-1].raw, REFUSED)
+        self.assertRegex(replies[-1].raw, b"^-OOM")
 
     def test_reserved_filters_count_and_small_writes_may_pass_maxmemory(self):
         client = self.start("--maxmemory", "40mb", limit=1024 * MIB)
