@@ -23,9 +23,13 @@ struct MeteredNode {
   }
 
   // Sends all of a SET of 3 MB but its line end.
-  static void begin_set(TestClient& sender, std::string_view key) {
+  void begin_set(TestClient& sender, std::string_view key) {
     const std::string request = TestClient::request_of({"SET", key, std::string(3'000'000, 'x')});
-    sender.send_all(std::string_view(request).substr(0, request.size() - 2));
+    sender.send_all(std::string_view(request).substr(0, request.size() - 3));
+    // After a large read, the session takes nothing more until its next turn.
+    if (sender.send("x")) return;
+    node.turn();
+    REQUIRE(sender.send("x"));
   }
 
   TestNode node;
@@ -39,7 +43,7 @@ TEST_CASE("request memory: a large write is refused, but a small delete is not",
   fails_with("memory: a large request runs without asking");
   MeteredNode metered;
   metered.client.ask({"SET", "key", "old"});
-  MeteredNode::begin_set(metered.client, "key");
+  metered.begin_set(metered.client, "key");
   metered.leave_free(2 * kMiB);
   metered.client.send_all("\r\n");
   CHECK(metered.client.received().starts_with("-OOM"));
@@ -52,8 +56,8 @@ TEST_CASE("request memory: a large write is refused, but a small delete is not",
 TEST_CASE("request memory: a writer waits for memory that is about to be freed", "[memory]") {
   fails_with("memory: a writer does not wait for draining buffers");
   MeteredNode metered;
-  MeteredNode::begin_set(metered.client, "a");
-  MeteredNode::begin_set(metered.other, "b");
+  metered.begin_set(metered.client, "a");
+  metered.begin_set(metered.other, "b");
   metered.leave_free(4 * kMiB);
   metered.client.send("\r\n");
   metered.other.send("\r\nDBSIZE\r\n");
@@ -71,7 +75,7 @@ TEST_CASE("request memory: a MULTI loses a queue that does not fit", "[memory]")
     TestClient& client = metered.client;
     client.ask({"MULTI"});
     client.ask({"SET", "a", std::string(3 * kMiB, 'x')});
-    MeteredNode::begin_set(is_shed ? metered.other : client, "b");
+    metered.begin_set(is_shed ? metered.other : client, "b");
     metered.leave_free(kMiB);
     if (is_shed) {
       metered.other.send_all("\r\n");

@@ -79,13 +79,13 @@ TEST_CASE("transaction guard: a write without memory undoes everything", "[guard
   CHECK_THAT(worker.received(), Catch::Contains("jobs"));
 }
 
-TEST_CASE("transaction guard: other errors and a refusal that a script catches stop nothing",
+TEST_CASE("transaction guard: other errors stop nothing, but a script can't catch a refusal",
           "[guard]") {
   SmallNode small;
-  CHECK(small
-            .exec({"DECR balance", "LPOP balance",
-                   "EVAL \"redis.pcall('SETBIT', 'large', 4e8, 1)\" 0", "DECR balance"})
-            .starts_with("*4\r\n:99\r\n-WRONGTYPE"));
+  CHECK(small.exec({"DECR balance", "LPOP balance", "DECR balance"})
+            .starts_with("*3\r\n:99\r\n-WRONGTYPE"));
+  CHECK(small.exec({"DECR balance", "EVAL \"redis.pcall('SETBIT', 'large', 4e8, 1)\" 0"}) ==
+        kAborted);
   CHECK(small.has_balance("98"));
 }
 
