@@ -10,7 +10,9 @@ namespace {
 
 constexpr const char* kRunsAgain = "busy: an accused request runs again";
 constexpr const char* kScript = R"(EVAL "os.clock() return 7" 1 x)";
-constexpr const char* kTransaction = R"(EVAL "os.clock() return 7" 2 x y)";
+// Without a write, it would be answered in the turn in which the simulated stall begins.
+constexpr const char* kTransaction =
+    R"(EVAL "os.clock() redis.call('MSET', 'x', 1, 'y', 1) return 7" 2 x y)";
 constexpr uint64_t kBeyondTimeoutMs = 3'000;
 constexpr uint64_t kForeverMs = 60'000;
 
@@ -27,11 +29,13 @@ class Stage final : private Observer {
 
   ScriptedCluster cluster;
   Connection& client = cluster.connect();
+  int runs = 0;
 
  private:
   void on_cpu_clock(Machine& machine) override {
-    if (!damage_ || machine.member()->busy().running().id == 0) return;
-    std::exchange(damage_, nullptr)(cluster.world(), machine);
+    if (machine.member()->busy().running().id == 0) return;
+    ++runs;
+    if (damage_) std::exchange(damage_, nullptr)(cluster.world(), machine);
   }
 
   Damage damage_;
@@ -39,9 +43,9 @@ class Stage final : private Observer {
 
 void crash(World& /*world*/, Machine& machine) { machine.crash(); }
 
-Damage stall(uint64_t ms, uint64_t failover_ms = kForeverMs) {
+Damage stall(uint64_t ms) {
   return [=](World& world, Machine& machine) {
-    const uint64_t failover_us = world.now_us() + failover_ms * kUsPerMs;
+    const uint64_t failover_us = world.now_us() + kForeverMs * kUsPerMs;
     machine.run_long_script({.ends_us = world.now_us() + ms * kUsPerMs,
                              .threshold_us = failover_us,
                              .failover_us = failover_us,
@@ -83,9 +87,15 @@ TEST_CASE("harmful requests: passing the memory ceiling is evidence", "[sim][sto
 
 TEST_CASE("harmful requests: a transaction costs one sequencer", "[sim][stories]") {
   const bool crashes = GENERATE(true, false);
+  CAPTURE(crashes);
   tell(kRunsAgain, [crashes] {
-    Stage stage(crashes ? Damage(crash) : stall(2'000, 200));
-    return stage.client.ask(kTransaction) == "-UNCERTAIN";
+    Stage stage(crashes ? Damage(crash) : stall(kForeverMs));
+    stage.client.send(kTransaction);
+    if (!crashes) {
+      stage.cluster.run(kBeyondTimeoutMs);
+      stage.cluster.kill({kSequencer});
+    }
+    return stage.client.replies() == "-UNCERTAIN" && stage.runs == 1;
   });
 }
 

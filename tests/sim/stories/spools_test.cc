@@ -281,14 +281,19 @@ TEST_CASE("spools: the merge pauses while its partition is handed over", "[sim][
     constexpr PartitionIndex kFirst{0};
     Followed site;
     const member::Replication& owner = *site.node(kSequencer).runtime().replication();
+    const Hold& earlier = site.stall_round(kPrimaryY);
+    site.client.expect("SET x 1", "OK");
+    const Hold& round = site.cluster.hold<data::Request>(kSequencer, {kPrimaryX});
+    site.cluster.release(earlier);
+    site.cluster.await(round);
+    site.cluster.run();
     // Slow disks delay the map change that ends the handover.
     for (uint8_t node = 0; node < kRoles; ++node)
       site.cluster.set_disk_latency(Role{node}, 300'000);
     site.cluster.world().machine(kSequencer).stop_cleanly();
     site.cluster.run_until("the handover", [&] { return owner.is_handing_over(kFirst); });
     const member::Position before = owner.position(kFirst);
-    site.client.send("SET x 1");
-    site.cluster.run(200);
+    site.cluster.release(round);
     const bool has_paused = owner.position(kFirst) == before;
     for (uint8_t node = 0; node < kRoles; ++node) site.cluster.set_disk_latency(Role{node}, 100);
     return site.gets("1") && has_paused;
