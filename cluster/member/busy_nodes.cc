@@ -48,7 +48,7 @@ void BusyNodes::note_turn() {
 
 void BusyNodes::note_breath() {
   const uint64_t now = now_us();
-  if (running_.id != 0) watch_request(now);
+  if (running_request.id != 0) watch_request(now);
   if (std::exchange(is_turning_, false)) held_since_us_ = counted_us_ = now;
   if (held_since_us_ == 0 || now < held_since_us_ + timing().busy_notice_interval_us) return;
   busy_us_ += now - std::exchange(counted_us_, now);
@@ -106,12 +106,12 @@ void BusyNodes::end_script() {
 // --- harmful requests ---------------------------------------------------------------------------
 
 void BusyNodes::watch_request(uint64_t now) {
-  if (first_breath_us_ == 0) {
-    first_breath_us_ = now;
+  if (first_breath_us == 0) {
+    first_breath_us = now;
     first_excess_ = memory_excess_();
   } else if (harm_ != Harm::none) {
     if (now >= accused_us_ + timing().busy_notice_interval_us) accuse(harm_);
-  } else if (now > first_breath_us_ + timeouts_.request_us ||
+  } else if (now > first_breath_us + timeouts_.request_us ||
              memory_excess_() > first_excess_ + kHarmlessExcessBytes ||
              QUORIS_PLANTED("busy: every long request is accused")) {
     accuse(Harm::dangerous);
@@ -119,8 +119,8 @@ void BusyNodes::watch_request(uint64_t now) {
 }
 
 void BusyNodes::accuse_of_failure() {
-  if (running_.id == 0) return;
-  if (first_breath_us_ == 0) first_breath_us_ = now_us();
+  if (running_request.id == 0) return;
+  if (first_breath_us == 0) first_breath_us = now_us();
   accuse(Harm::fatal);
 }
 
@@ -129,16 +129,16 @@ void BusyNodes::end_long_request() {
     accuse(Harm::none);
   }
   harm_ = Harm::none;
-  first_breath_us_ = 0;
+  first_breath_us = 0;
 }
 
 void BusyNodes::accuse(Harm harm) {
   harm_ = harm;
   accused_us_ = now_us();
-  const NodeNumber to = running_.coordinator;
+  const NodeNumber to = running_request.coordinator;
   const Accusation accusation{.primary = control_.boot(),
-                              .request = running_.id,
-                              .command = running_.command,
+                              .request = running_request.id,
+                              .command = running_request.command,
                               .harm = harm};
   if (to == control_.number()) return on_accusation(to, accusation);
   const topology::Member* const member = control_.map().find(to);

@@ -146,11 +146,12 @@ TEST_CASE("transaction guard: a change whose undo does not fit aborts", "[guard]
                        "ZCARD zset", "XLEN stream", "JSON.TYPE json $[*]"});
   };
   const std::string before = state();
-  for (const char* change : {"LSET list 0 a", "HSET hash large a", "HDEL hash a large",
-                             "HPEXPIREAT hash 1 FIELDS 1 large", "ZREMRANGEBYRANK zset 0 1",
-                             "XADD stream MAXLEN 0 2 a b", "JSON.SET json $[*] null",
-                             R"lua(EVAL "repeat redis.pcall('XDEL', 'stream', 1) )lua"
-                             R"lua(until redis.pcall('XLEN', 'stream') == 0" 0)lua"}) {
+  constexpr const char* kRetryingScript = R"lua(EVAL "repeat redis.pcall('XDEL', 'stream', 1) )lua"
+                                          R"lua(until redis.pcall('XLEN', 'stream') == 0" 0)lua";
+  for (const char* change :
+       {"LSET list 0 a", "HSET hash large a", "HDEL hash a large",
+        "HPEXPIREAT hash 1 FIELDS 1 large", "ZREMRANGEBYRANK zset 0 1",
+        "XADD stream MAXLEN 0 2 a b", "JSON.SET json $[*] null", kRetryingScript}) {
     CAPTURE(change);
     small.exhaust();
     REQUIRE(small.exec({"DECR balance", change, "APPEND k v"}) == kAborted);

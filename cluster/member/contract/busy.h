@@ -86,21 +86,21 @@ class BusyPeers {
   virtual void withdraw(NodeNumber primary, const Withdrawal& withdrawal) = 0;
 
   // These enclose each request that this node runs as a primary or as the sequencer.
-  void begin_request(const RunningRequest& request) { running_ = request; }
+  void begin_request(const RunningRequest& request) { running_request = request; }
 
   void end_request() {
-    if (first_breath_us_ != 0) [[unlikely]]
+    if (first_breath_us != 0) [[unlikely]]
       end_long_request();
-    running_.id = 0;
+    running_request.id = 0;
   }
 
-  [[nodiscard]] RunningRequest& running() { return running_; }
+  [[nodiscard]] RunningRequest& running() { return running_request; }
 
  protected:
   virtual void end_long_request() = 0;
 
-  RunningRequest running_;
-  uint64_t first_breath_us_ = 0;  // of the running request; 0 if it has not yielded
+  RunningRequest running_request;
+  uint64_t first_breath_us = 0;  // of the running request; 0 if it has not yielded
 };
 
 }  // namespace quoris::member

@@ -35,7 +35,7 @@ MemoryPriority priority_of_session(const Session& session) {
 
 // Calls `close` for the largest sessions of the lowest priority, until they add up to `bytes`.
 template <class Size, class Close>
-void close_largest(std::vector<Session*> sessions, uint64_t bytes, const Size& size,
+void close_largest(std::vector<Session*>&& sessions, uint64_t bytes, const Size& size,
                    const Close& close) {
   std::ranges::stable_sort(sessions, std::less(), [&size](const Session* session) {
     return std::pair(priority_of_session(*session), SIZE_MAX - std::invoke(size, session));
