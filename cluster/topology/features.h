@@ -29,6 +29,7 @@ enum class Feature : uint8_t {
   search,          // store::DataFormat::search, and the requests of queries
   lasting_locks,   // a primary continues a batch of transactions in its next epoch
   client_limits,   // members tell each other of their memory, and of requests that endanger them
+  safe_healing,    // moves are checked by size; losses and outdated directories are detected
 };
 
 // Is set, for good, once a member has stored a rename mutation. This release doesn't read it, but
