@@ -16,7 +16,9 @@ constexpr size_t kUnlinkedVectorsMax = 4096;
 
 LiveIndex::LiveIndex(std::shared_ptr<const Schema> schema, uint64_t serial, store::Store& store,
                      const Tally::Sum& dead_memory, Breather* breather, MemoryAccount& account)
-    : keys_(store), index_(std::move(schema), breather, &account), serial_(serial) {
+    : keys_(store),
+      index_(std::move(schema), breather, &account, store.db(DbIndex{0}).secret()),
+      serial_(serial) {
   if (!QUORIS_PLANTED("search: indexes don't count against maxmemory")) {
     store.count_memory_of(memory_);
   }
