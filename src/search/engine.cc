@@ -69,6 +69,8 @@ bool Engine::has_work() const {
   return state_->marks.size() > 0 || state_->marks.has_replacements() || state_->indexes.has_work();
 }
 
+bool Engine::is_building() const { return !state_->indexes.workload().building.empty(); }
+
 size_t Engine::run_removals(const std::function<void()>& remove) {
   return state_->marks.run_removals(remove);
 }

@@ -118,6 +118,7 @@ class Engine {
   // Also builds indexes, links vectors and frees dropped indexes.
   void work(Work& work);
   [[nodiscard]] bool has_work() const;
+  [[nodiscard]] bool is_building() const;
 
   // Calls `remove`, and takes the documents of the keys that it changes out at once, so that
   // eviction and expiry see their memory and their time. Returns the bytes of those documents.

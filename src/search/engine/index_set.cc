@@ -1,8 +1,10 @@
 #include "search/engine/index_set.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
+#include "search/engine/scan.h"
 #include "search/schema/catalog.h"
 
 namespace quoris::search {
@@ -59,7 +61,7 @@ void IndexSet::follow(const Catalog& catalog) {
 
 void IndexSet::start(const std::shared_ptr<const Schema>& schema) {
   live_[schema->name] =
-      std::make_unique<LiveIndex>(schema, ++builds_, store_, dead_memory_, breather_, account_);
+      std::make_unique<LiveIndex>(schema, ++builds_, store_, workload_, breather_, account_);
 }
 
 IndexSet::Live::iterator IndexSet::drop(Live::iterator index) {
@@ -176,47 +178,79 @@ bool IndexSet::cache_altered_graphs(Work& work) {
 
 bool IndexSet::run_build(LiveIndex& index, Work& work) {
   if (index.build().is_done() || !cache_altered_graphs(work)) return true;
-  const size_t before = index.memory();
-  index.run_build(work);
-  if (index.index().refusal()) {
-    fail_refused();
-    return false;
+  const size_t before = store_.memory();
+  const std::shared_ptr<const Schema> schema = index.index().shared_schema();
+  index.sweep(work);
+  while (index.build().next_scan() && !work.is_spent() && !index.index().refusal()) {
+    scan_alone(IndexedKeys(store_), index, work);
   }
-  if (index.build().is_done()) {
-    index.restore_graphs(cache_);
-    drop_unused_graphs();
-    return true;
+  check_builds(std::array{&index}, before);
+  return find(*schema) != nullptr;
+}
+
+void IndexSet::run_shared_build(LiveIndex& index, Work& work) {
+  if (workload_.building.members().size() == 1 || !index.build().next_scan()) {
+    run_build(index, work);
+    return;
   }
-  const bool has_grown = index.memory() > std::max(before, kFailingIndexBytesMin);
-  if (!has_grown || owner_.has_room_for({})) return true;
-  fail(live_.find(index.index().schema().name));
-  return false;
+  const size_t before = store_.memory();
+  check_builds(scan_together(IndexedKeys(store_), *this, index, work), before);
+}
+
+void IndexSet::check_builds(std::span<LiveIndex* const> builds, size_t before) {
+  bool is_refused = false;
+  size_t unfinished_bytes = 0;
+  const LiveIndex* largest = nullptr;
+  for (LiveIndex* const index : builds) {
+    if (index->index().refusal()) {
+      is_refused = true;
+    } else if (index->build().is_done()) {
+      index->restore_graphs(cache_);
+    } else {
+      unfinished_bytes += index->memory();
+      if (largest == nullptr || index->memory() > largest->memory()) largest = index;
+    }
+  }
+  if (is_refused) return fail_refused();
+  if (largest == nullptr) return drop_unused_graphs();
+  if (store_.memory() > before && unfinished_bytes > kFailingIndexBytesMin &&
+      !owner_.has_room_for({})) {
+    fail(live_.find(largest->index().schema().name));
+  }
 }
 
 void IndexSet::work(Work& work) {
   const Use use(*this);
-  cache_altered_graphs(work);
+  if (!cache_altered_graphs(work)) return;
   while (!dropped_.empty() && dropped_.back()->release(work)) dropped_.pop_back();
-  for (size_t left = live_.size(); left > 0 && !work.is_spent(); --left) {
-    auto next = live_.upper_bound(last_served_);
-    if (next == live_.end()) next = live_.begin();
-    last_served_ = next->first;
-    LiveIndex& index = *next->second;
-    if (!run_build(index, work)) continue;
-    index.maintain(work);
-    if (index.index().refusal()) fail_refused();
+  Rotation& building = workload_.building;
+  while (!work.is_spent() && !(building.empty() && workload_.linking.empty())) {
+    // The build that is furthest behind gets extra rounds, so that it joins the others.
+    const uint64_t round = rounds_++ % 3;
+    if (round == 0) {
+      link_vectors(work);
+    } else if (!building.empty()) {
+      run_shared_build(round == 1 ? building.next() : last_in_scan(building), work);
+    }
   }
 }
 
+void IndexSet::link_vectors(Work& work) {
+  if (workload_.linking.empty()) return;
+  const Use use(*this);
+  LiveIndex& index = workload_.linking.next();
+  index.maintain(work);
+  if (index.index().refusal()) fail_refused();
+}
+
 bool IndexSet::has_work() const {
-  return !dropped_.empty() || !altered_.empty() ||
-         std::ranges::any_of(live_, [](const auto& one) { return one.second->has_work(); });
+  return !dropped_.empty() || !altered_.empty() || !workload_.building.empty() ||
+         !workload_.linking.empty();
 }
 
 void IndexSet::on_second() {
   if (!cache_.empty() && ++cache_age_s_ > kUnclaimedCacheSecondsMax) drop_unused_graphs();
-  const auto is_building = [](const auto& one) { return !one.second->build().is_done(); };
-  if (failed_.empty() || !dropped_.empty() || std::ranges::any_of(live_, is_building)) return;
+  if (failed_.empty() || !dropped_.empty() || !workload_.building.empty()) return;
   size_t started_bytes = 0;
   for (auto at = failed_.begin(); at != failed_.end();) {
     Failure& failure = at->second;
@@ -245,8 +279,7 @@ DocumentCost IndexSet::cost_of_retry(const Failure& failure) const {
 }
 
 void IndexSet::drop_unused_graphs() {
-  const auto is_built = [](const auto& one) { return one.second->build().is_done(); };
-  if (!cache_.empty() && std::ranges::all_of(live_, is_built)) cache_.clear();
+  if (workload_.building.empty()) cache_.clear();
 }
 
 std::optional<std::vector<NamedGraph>> IndexSet::graphs() const {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,6 +55,8 @@ class IndexSet {
 
   [[nodiscard]] const Live& live() const { return live_; }
 
+  [[nodiscard]] const Workload& workload() const { return workload_; }
+
   // Returns null if the index has another definition, or has failed.
   [[nodiscard]] LiveIndex* find(const Schema& schema) const;
   // Returns null unless the index has failed.
@@ -74,10 +77,11 @@ class IndexSet {
     }
   }
 
-  // Continues a build. Returns false if it does not fit into memory, and the index was dropped.
+  // Continues only this build. Returns false if it does not fit, and the index was dropped.
   bool run_build(LiveIndex& index, Work& work);
   // Frees dropped indexes, continues builds, and links vectors.
   void work(Work& work);
+  void link_vectors(Work& work);
   [[nodiscard]] bool has_work() const;
   void on_second();
 
@@ -85,7 +89,7 @@ class IndexSet {
 
   [[nodiscard]] std::optional<std::vector<NamedGraph>> graphs() const;
 
-  [[nodiscard]] size_t dead_memory() const { return *dead_memory_; }
+  [[nodiscard]] size_t dead_memory() const { return *workload_.dead_memory; }
 
   [[nodiscard]] EngineStatus status() const;
 
@@ -99,6 +103,9 @@ class IndexSet {
 
   // Returns true when no altered index is left.
   bool cache_altered_graphs(Work& work);
+  void run_shared_build(LiveIndex& index, Work& work);
+  // Fails or completes the builds that have just advanced. `before` was the store's memory.
+  void check_builds(std::span<LiveIndex* const> builds, size_t before);
   void start(const std::shared_ptr<const Schema>& schema);
   Live::iterator drop(Live::iterator index);
   Live::iterator fail(Live::iterator at);
@@ -112,14 +119,14 @@ class IndexSet {
   Breather* breather_;
   MemoryAccount account_{std::bind_front(&EngineOwner::take_memory, &owner_, MemoryUse::indexing)};
   size_t uses_ = 0;
-  Tally::Sum dead_memory_ = Tally::make_sum();
+  Workload workload_;
   Live live_;
   std::map<std::string, Failure, std::less<>> failed_;
   std::vector<Altered> altered_;
   std::vector<std::unique_ptr<LiveIndex>> dropped_;
   std::map<std::string, std::vector<LiveIndex*>, std::less<>> by_prefix_;
   std::vector<size_t> prefix_lengths_;  // ascending
-  std::string last_served_;
+  uint64_t rounds_ = 0;                 // of work()
   GraphCache cache_;
   size_t cache_age_s_ = 0;
   uint64_t builds_ = 0;

@@ -15,17 +15,16 @@ constexpr size_t kUnlinkedVectorsMax = 4096;
 }  // namespace
 
 LiveIndex::LiveIndex(std::shared_ptr<const Schema> schema, uint64_t serial, store::Store& store,
-                     const Tally::Sum& dead_memory, Breather* breather, MemoryAccount& account)
+                     Workload& workload, Breather* breather, MemoryAccount& account)
     : keys_(store),
+      workload_(workload),
       index_(std::move(schema), breather, &account, store.db(DbIndex{0}).secret()),
       serial_(serial) {
   if (!QUORIS_PLANTED("search: indexes don't count against maxmemory")) {
     store.count_memory_of(memory_);
   }
-  dead_memory_.attach(dead_memory);
+  dead_memory_.attach(workload.dead_memory);
   rebuild_all();
-  was_built_ = build_.is_done();
-  count_memory();
 }
 
 void LiveIndex::update(std::string_view key, const store::Entry* entry, Work& work) {
@@ -34,7 +33,7 @@ void LiveIndex::update(std::string_view key, const store::Entry* entry, Work& wo
   const bool has_changed = entry != nullptr ? index_.put(*entry, work) : index_.remove(key, work);
   if (!has_changed) return;
   if (is_backlogged()) added_to_backlog_ += std::max(index_.pending_vectors(), pending) - pending;
-  count_memory();
+  note_change();
 }
 
 void LiveIndex::rebuild(size_t partition) {
@@ -42,18 +41,34 @@ void LiveIndex::rebuild(size_t partition) {
     return keys_.partition_of(key_slot::slot_of(key)) == partition;
   });
   build_.add(partition, index_, keys_);
+  workload_.building.set(serial_, *this, !build_.is_done());
 }
 
 void LiveIndex::rebuild_all() {
   build_ = Build();
   trimmed_.clear();
   for (size_t i = 0; i < keys_.partitions(); ++i) rebuild(i);
+  note_build();
 }
 
-void LiveIndex::run_build(Work& work) {
-  build_.run(index_, keys_, work);
+void LiveIndex::sweep(Work& work) {
+  build_.sweep(index_, keys_, work);
+  note_build();
+}
+
+void LiveIndex::put_scanned(const store::Entry& entry, Work& work) {
+  has_scanned_ = index_.put(entry, work) || has_scanned_;
+}
+
+void LiveIndex::advance_build(uint64_t cursor) {
+  build_.advance(cursor);
+  if (std::exchange(has_scanned_, false) || build_.is_done()) note_build();
+}
+
+void LiveIndex::note_build() {
+  if (build_.is_done()) workload_.building.set(serial_, *this, false);
   was_built_ = was_built_ || (build_.is_done() && !index_.refusal());
-  count_memory();
+  note_change();
 }
 
 bool LiveIndex::hide_expired_fields(int64_t now_ms, Work& work) {
@@ -74,7 +89,7 @@ bool LiveIndex::hide_expired_fields(int64_t now_ms, Work& work) {
     } else {
       index_.remove(key, work);
     }
-    count_memory();
+    note_change();
   }
   return true;
 }
@@ -94,11 +109,9 @@ void LiveIndex::keep_pace(Work& work) {
   }
 }
 
-// A graph takes cached links only while it has none of its own.
 void LiveIndex::maintain(Work& work) {
-  if (!was_built_ || !index_.needs_maintenance()) return;
   index_.maintain(work);
-  count_memory();
+  note_change();
 }
 
 std::string LiveIndex::graph_name(const Field& field) const {
@@ -122,9 +135,12 @@ void LiveIndex::restore_graphs(GraphCache& cache) {
     auto cached = cache.extract(graph_name(fields[i]));
     if (!cached.empty()) vectors->restore(std::move(cached.mapped()));
   }
+  note_change();
 }
 
 void LiveIndex::retire() {
+  workload_.building.set(serial_, *this, false);
+  workload_.linking.set(serial_, *this, false);
   memory_.set(0);
   dead_memory_.set(index_.memory());
 }
@@ -135,7 +151,9 @@ bool LiveIndex::release(Work& work) {
   return is_empty;
 }
 
-void LiveIndex::count_memory() {
+void LiveIndex::note_change() {
+  // A graph takes cached links only while it has none of its own.
+  workload_.linking.set(serial_, *this, was_built_ && index_.needs_maintenance());
   dead_memory_.set(index_.dead_memory());
   memory_.set(index_.memory() - dead_memory_.value());
 }

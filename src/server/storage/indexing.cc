@@ -83,8 +83,7 @@ void Indexing::on_second(uint64_t now_ns) {
 
 void Indexing::await_builds() {
   engine_.refresh();
-  const search::EngineStatus status = engine_.status();
-  is_starting_ = std::ranges::any_of(status.indexes, &search::IndexStatus::is_building);
+  is_starting_ = engine_.is_building();
 }
 
 bool Indexing::wants_turn() const {

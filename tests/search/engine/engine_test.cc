@@ -162,6 +162,29 @@ TEST_CASE("engine: keys may come and go during a build", "[search]") {
   CHECK(member.difference().empty());
 }
 
+TEST_CASE("engine: builds share one scan, also if they begin at different times", "[search]") {
+  Member member;
+  if (GENERATE(true, false)) member.split();
+  member.fill(1000, 3000);
+  member.define();
+  const size_t alone = member.finish();
+  Catalog catalog;
+  size_t together = 0;
+  for (int tenant = 100; tenant < 300; ++tenant) {
+    Schema schema = *member.schema;
+    schema.name = schema.prefixes[0] = fmt::format("d:{}", tenant);
+    catalog.put(std::make_shared<const Schema>(schema));
+    if (tenant % 50 != 49) continue;
+    member.engine.adopt(std::make_shared<const Catalog>(catalog));
+    do {
+      together += member.work(1000);
+    } while (member.engine.dead_memory() > 0);
+  }
+  CHECK(together + member.finish() < 2 * alone);
+  const EngineStatus status = member.engine.status();
+  CHECK(std::ranges::count(status.indexes, size_t{10}, &IndexStatus::documents) == 200);
+}
+
 TEST_CASE("engine: beyond the limit of marks, the keys are scanned", "[search]") {
   Member member;
   member.define();
