@@ -24,7 +24,7 @@ Status load_contents(const Manifest& manifest, const KeySource& keys, Filler& fi
   filler.expect(manifest.keys);
   if (Status filled = filler.fill(keys, "restored"); !filled) return filled;
   for (const std::string& line : manifest.unsupported_indexes) print("WARNING: " + line);
-  const Status indexed = load_indexes(filler, manifest.catalog, print);
+  const Status indexed = load_indexes(filler, keys, manifest.catalog, print);
   const Status loaded = load_libraries(filler, manifest.libraries, print);
   return indexed ? loaded : indexed;
 }
