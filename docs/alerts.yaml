@@ -148,6 +148,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: a search index does not fit into memory, so its queries fail. Add memory or delete keys, and the build starts again. Or drop the index.
+      - alert: QuorisIndexChangeWithdrawn
+        expr: >-
+          quoris_condition{name="index-change-withdrawn"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: an FT.ALTER was withdrawn in the last hour, because its fields did not fit. Add memory or delete keys, and send the command again.
       - alert: QuorisNewcomerWaiting
         expr: >-
           quoris_condition{name="newcomer-waiting"}

@@ -51,10 +51,12 @@ class Host {
   [[nodiscard]] virtual std::unique_ptr<PausedCommand>& paused() = 0;
 };
 
-// Both return false after an error reply. The second estimates a new index from a sample of keys.
+// Both return false after an error reply. The second estimates a new index from a sample of keys,
+// or the fields from `first_field` on that are added to an index.
 [[nodiscard]] bool require_access(command::DataContext& context, const Schema& schema,
                                   KeyAccess access);
 [[nodiscard]] bool require_index_memory(command::DataContext& context,
-                                        const std::shared_ptr<const Schema>& schema);
+                                        const std::shared_ptr<const Schema>& schema,
+                                        size_t first_field = 0);
 
 }  // namespace quoris::search

@@ -301,6 +301,25 @@ TEST_CASE("indexing: a build that does not fit fails, and returns with the memor
   CHECK_THAT(run("INFO conditions"), !Contains("index-failed"));
 }
 
+TEST_CASE("indexing: an FT.ALTER that does not fit is refused or withdrawn", "[server]") {
+  fails_with("search: a failed FT.ALTER stays");
+  Searcher run;
+  run.fill(800);
+  const size_t keys = run.memory();
+  run("FT.CREATE i SCHEMA n TAG\nFT.ALIASADD a i\nFT.SEARCH i *");
+  const std::string catalog = run("FT._LIST CATALOG");
+  REQUIRE(run.node.set("maxmemory-policy", "noeviction"));
+  REQUIRE(run.node.set("maxmemory", std::to_string(run.memory() + keys / 4)));
+  CHECK_THAT(run("FT.ALTER i SCHEMA ADD t TEXT"), StartsWith("-OOM the index"));
+  REQUIRE(run.node.set("maxmemory", std::to_string(run.memory() + 2 * keys)));
+  REQUIRE(run("FT.ALTER i SCHEMA ADD t TEXT") == "+OK");
+  run.wait_ms(2500);
+  CHECK(run("FT.SEARCH a * LIMIT 0 0") == "*1 :800");
+  CHECK(run("FT._LIST CATALOG") == catalog);
+  CHECK_THAT(run("INFO conditions"),
+             Contains("index-change-withdrawn") && !Contains("index-failed"));
+}
+
 TEST_CASE("indexing: a document that does not fit fails its index until it changes", "[server]") {
   fails_with("search: indexing asks for no memory");
   Searcher run;

@@ -208,7 +208,9 @@ void handle_ft_alter(command::DataContext& context, IfDone if_done) {
   if (!parsed) return context.reply().error(parsed.error().message);
   const DefinitionCommands commands = schema_commands(*parsed, old->fields.size());
   if (commands.empty()) return context.reply().ok();
-  catalog.put(std::make_shared<const Schema>(std::move(*parsed)));
+  const auto schema = std::make_shared<const Schema>(std::move(*parsed));
+  if (!require_index_memory(context, schema, old->fields.size())) return;
+  catalog.put(schema);
   commit_catalog(context, catalog, commands);
 }
 

@@ -30,8 +30,11 @@ bool is_same_definition(const Schema& a, const Schema& b) { return &a == &b || a
 
 bool has_more_fields_in(const Catalog& catalog, const Schema& schema) {
   const auto found = catalog.indexes().find(schema.name);
-  return found != catalog.indexes().end() && found->second->fields.size() > schema.fields.size() &&
-         std::equal(schema.fields.begin(), schema.fields.end(), found->second->fields.begin());
+  if (found == catalog.indexes().end() || found->second->fields.size() <= schema.fields.size())
+    return false;
+  Schema shortened = *found->second;
+  shortened.fields.resize(schema.fields.size());
+  return shortened == schema;
 }
 
 }  // namespace
@@ -43,7 +46,9 @@ void IndexSet::follow(const Catalog& catalog) {
   };
   for (auto at = live_.begin(); at != live_.end();) {
     LiveIndex& index = *at->second;
-    if (index.build().is_done() && has_more_fields_in(catalog, index.index().schema())) {
+    const bool is_altered = has_more_fields_in(catalog, index.index().schema());
+    if (is_altered && index.was_built()) fallbacks_[at->first] = index.index().shared_schema();
+    if (is_altered && index.build().is_done()) {
       index.retire();
       altered_.push_back({.index = std::move(at->second)});
       at = live_.erase(at);
@@ -51,6 +56,8 @@ void IndexSet::follow(const Catalog& catalog) {
       at = is_defined(index.index().schema()) ? std::next(at) : drop(at);
     }
   }
+  std::erase_if(fallbacks_,
+                [&](const auto& one) { return !has_more_fields_in(catalog, *one.second); });
   std::erase_if(failed_, [&](const auto& one) { return !is_defined(*one.second.schema); });
   for (const auto& [name, schema] : catalog.indexes()) {
     if (!live_.contains(name) && !failed_.contains(name)) start(schema);
@@ -98,6 +105,7 @@ const IndexSet::Failure* IndexSet::failure_of(const Schema& schema) const {
 IndexSet::Live::iterator IndexSet::fail(Live::iterator at) {
   const LiveIndex& index = *at->second;
   const IndexedKeys keys(store_);
+  if (index.was_built()) fallbacks_.erase(at->first);
   const IndexRefusal refusal = index.index().refusal().value_or(IndexRefusal());
   size_t bytes = net_growth(index.memory(), refusal.kept_bytes);
   if (!index.was_built()) {
@@ -266,6 +274,17 @@ void IndexSet::on_second() {
     at = failed_.erase(at);
   }
   list_prefixes();
+}
+
+std::vector<std::shared_ptr<const Schema>> IndexSet::take_fallbacks() {
+  std::vector<std::shared_ptr<const Schema>> taken;
+  std::erase_if(fallbacks_, [&](const auto& one) {
+    if (const auto index = live_.find(one.first); index != live_.end())
+      return index->second->was_built();
+    taken.push_back(one.second);
+    return true;
+  });
+  return taken;
 }
 
 // It is optimistic about deleted keys, because a build that does not fit only fails again.

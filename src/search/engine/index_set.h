@@ -85,6 +85,10 @@ class IndexSet {
   [[nodiscard]] bool has_work() const;
   void on_second();
 
+  // Returns the previous definitions of the indexes whose first build after FT.ALTER has failed,
+  // and forgets them.
+  [[nodiscard]] std::vector<std::shared_ptr<const Schema>> take_fallbacks();
+
   void load(GraphCache cache) { cache_ = std::move(cache); }
 
   [[nodiscard]] std::optional<std::vector<NamedGraph>> graphs() const;
@@ -123,6 +127,8 @@ class IndexSet {
   Live live_;
   std::map<std::string, Failure, std::less<>> failed_;
   std::vector<Altered> altered_;
+  // The last definitions that were built, of the altered indexes that are not built yet.
+  std::map<std::string, std::shared_ptr<const Schema>, std::less<>> fallbacks_;
   std::vector<std::unique_ptr<LiveIndex>> dropped_;
   std::map<std::string, std::vector<LiveIndex*>, std::less<>> by_prefix_;
   std::vector<size_t> prefix_lengths_;  // ascending

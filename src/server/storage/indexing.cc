@@ -5,9 +5,12 @@
 #include "base/fault_point.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "cluster/member/replication.h"
+#include "search/engine/withdrawal.h"
 #include "search/index/document_cost.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/storage.h"
+#include "store/catalog_key.h"
 
 namespace quoris::server {
 namespace {
@@ -24,6 +27,8 @@ constexpr size_t kQuerySliceStepsMin = kStepsPerMs / 10;
 constexpr size_t kIndexingRoundSteps = kStepsPerMs / 4;
 constexpr size_t kIndexingRoundsMax = 60;
 constexpr uint64_t kIndexingPauseUs = 10;
+
+constexpr size_t kLoggedNameBytesMax = 256;
 
 bool has_tiny_search_slices() { return QUORIS_LIMIT("search: tiny slices", false, true); }
 
@@ -77,8 +82,39 @@ void Indexing::end_turn() {
 
 void Indexing::on_second(uint64_t now_ns) {
   if (storage_.is_loading()) return;
+  if (is_used()) withdraw_failed_changes(now_ns);
   engine_.tick(static_cast<int64_t>(now_ns / kNsPerMs));
   schedule_work();
+}
+
+void Indexing::withdraw_failed_changes(uint64_t now_ns) {
+  constexpr uint64_t kWithdrawalNoticeNs = 3600 * kNsPerSecond;
+  if (now_ns > withdrawn_ns_ + kWithdrawalNoticeNs) withdrawn_.reset();
+  const WriteGate& gate = runtime_.gate();
+  const member::Replication* const replication = runtime_.replication();
+  if (replication != nullptr && !replication->has_begun()) return;
+  if (gate.has(GateReason::following) || !storage_.owns(DbIndex{0})) {
+    search::withdraw_failed_changes(engine_, nullptr);
+    return;
+  }
+  if (!gate.allows(GateAction::expire) || !gate.allows(GateAction::write) ||
+      storage_.is_locked(DbIndex{0}, store::kCatalogKey)) {
+    return;
+  }
+  store::Outbox& outbox = storage_.outbox();
+  outbox.begin();
+  store::Writer writer =
+      storage_.writer(DbIndex{0}, {.sink = outbox.sink()}, store::ExpiredKeys::remove);
+  const std::vector<std::string> names = search::withdraw_failed_changes(engine_, &writer);
+  outbox.end();
+  for (const std::string& name : names) {
+    withdrawn_ = name;
+    withdrawn_ns_ = now_ns;
+    runtime_.log().write(
+        LogLevel::warning,
+        "FT.ALTER of the search index {} was withdrawn, because its new fields do not fit",
+        quote_for_display(name.substr(0, kLoggedNameBytesMax)));
+  }
 }
 
 void Indexing::await_builds() {
@@ -156,13 +192,12 @@ void Indexing::promise_memory(search::PendingIndexBytes bytes) {
 }
 
 void Indexing::note_failure(std::string_view index, const std::optional<std::string>& key) {
-  constexpr size_t kLoggedBytesMax = 256;
   has_news_ = true;
   runtime_.log().write(
       LogLevel::warning,
       "the search index {} ran out of memory{}; its queries fail until it fits and is built again",
-      quote_for_display(index.substr(0, kLoggedBytesMax)),
-      key ? " at the key " + quote_for_display(key->substr(0, kLoggedBytesMax)) : "");
+      quote_for_display(index.substr(0, kLoggedNameBytesMax)),
+      key ? " at the key " + quote_for_display(key->substr(0, kLoggedNameBytesMax)) : "");
 }
 
 void Indexing::list_holders(std::vector<MemoryHolder>& holders) {

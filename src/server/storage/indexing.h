@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "base/time_share.h"
@@ -49,6 +51,9 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
 
   [[nodiscard]] bool is_starting() const { return is_starting_; }
 
+  // The index whose FT.ALTER this node has withdrawn within the last hour, if any.
+  [[nodiscard]] const std::optional<std::string>& withdrawn() const { return withdrawn_; }
+
  private:
   void note_deferred(size_t steps) override;
   [[nodiscard]] bool take_memory(search::MemoryUse use, size_t bytes, size_t held) override;
@@ -59,6 +64,7 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
   void note_failure(std::string_view index, const std::optional<std::string>& key) override;
   void list_holders(std::vector<MemoryHolder>& holders) override;
 
+  void withdraw_failed_changes(uint64_t now_ns);
   void schedule_work();
   void work(const TimeShare& share);
 
@@ -69,6 +75,8 @@ class Indexing final : private search::EngineOwner, private MemoryHolders {
   search::Engine engine_;
   std::function<void(uint64_t)> charge_;
   size_t query_steps_ = 0;  // in this turn
+  std::optional<std::string> withdrawn_;
+  uint64_t withdrawn_ns_ = 0;
   bool is_scheduled_ = false;
   bool has_news_ = false;  // the engine may have new work
   bool has_had_news_ = false;

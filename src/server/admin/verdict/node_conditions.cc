@@ -107,12 +107,17 @@ void find_limits(Modules& node, RaisedConditions& found) {
 }
 
 void find_index_faults(Indexing& indexing, RaisedConditions& found) {
+  constexpr size_t kShownNameBytesMax = 64;
+  if (const auto& name = indexing.withdrawn()) {
+    found.raise(Condition::index_change_withdrawn,
+                fmt::format("FT.ALTER of the search index {} was withdrawn for lack of memory",
+                            quote_for_display(name->substr(0, kShownNameBytesMax))));
+  }
   if (indexing.is_starting()) found.raise(Condition::indexes_loading);
   const search::EngineStatus status = indexing.engine().status();
   const auto failed =
       std::ranges::find_if(status.indexes, [](const auto& one) { return one.index == nullptr; });
   if (failed == status.indexes.end()) return;
-  constexpr size_t kShownNameBytesMax = 64;
   found.raise(Condition::index_failed,
               fmt::format("the search index {} does not fit into memory, so its queries fail",
                           quote_for_display(failed->name.substr(0, kShownNameBytesMax))));
