@@ -148,6 +148,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: a search index does not fit into memory, so its queries fail. Add memory or delete keys, and the build starts again. Or drop the index.
+      - alert: QuorisIndexCatalogDamaged
+        expr: >-
+          quoris_condition{name="index-catalog-damaged"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: the definitions of the search indexes can't be read, so all queries fail. If other nodes can read them, upgrade or replace this node. Otherwise reset the definitions, as the manual of search describes.
       - alert: QuorisIndexChangeWithdrawn
         expr: >-
           quoris_condition{name="index-change-withdrawn"}

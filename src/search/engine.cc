@@ -116,6 +116,7 @@ void Engine::tick(int64_t monotonic_ms) {
 EngineStatus Engine::status() const {
   EngineStatus all = state_->indexes.status();
   all.marked_keys = state_->marks.size();
+  all.is_catalog_damaged = state_->catalog->is_damaged();
   all.cursors = state_->cursors.size();
   return all;
 }

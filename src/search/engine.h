@@ -94,6 +94,7 @@ struct EngineStatus {
   size_t marked_keys = 0;
   size_t cursors = 0;
   uint64_t builds = 0;  // that have begun since the start
+  bool is_catalog_damaged = false;
 };
 
 class Engine {

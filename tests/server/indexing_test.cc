@@ -128,9 +128,11 @@ TEST_CASE("indexing: a damaged catalog is an error, and only a flush replaces it
   }
   CHECK(run("HSET d:1 t common") == ":1");
   CHECK(std::string(store::stored_catalog(storage.store(), false).bytes) == damaged);
-  run("FLUSHALL");
+  CHECK_THAT(run("INFO conditions"), Contains("index-catalog-damaged"));
+  run("MULTI\nSWAPDB 0 15\nFLUSHDB\nSWAPDB 0 15\nEXEC");
   CHECK(run(kCreate) == "+OK");
-  CHECK(run(kCount) == "*1 :0");
+  CHECK(run(kCount) == "*1 :1");
+  CHECK_THAT(run("INFO conditions"), !Contains("index-catalog-damaged"));
 }
 
 TEST_CASE("indexing: FT.INFO says why a key is not indexed", "[server]") {

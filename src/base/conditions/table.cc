@@ -155,6 +155,12 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .severity = Severity::critical,
      .cause = "a search index does not fit into memory, so its queries fail",
      .remedy = "Add memory or delete keys, and the build starts again. Or drop the index."},
+    {.id = Condition::index_catalog_damaged,
+     .name = "index-catalog-damaged",
+     .severity = Severity::critical,
+     .cause = "the definitions of the search indexes can't be read, so all queries fail",
+     .remedy = "If other nodes can read them, upgrade or replace this node. Otherwise reset the "
+               "definitions, as the manual of search describes."},
     {.id = Condition::index_change_withdrawn,
      .name = "index-change-withdrawn",
      .severity = Severity::warning,

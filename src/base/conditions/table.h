@@ -38,6 +38,7 @@ enum class Condition : uint8_t {
   replicas_not_in_sync,
   indexes_loading,
   index_failed,
+  index_catalog_damaged,
   index_change_withdrawn,
 
   newcomer_waiting,

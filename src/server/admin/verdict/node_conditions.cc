@@ -115,6 +115,7 @@ void find_index_faults(Indexing& indexing, RaisedConditions& found) {
   }
   if (indexing.is_starting()) found.raise(Condition::indexes_loading);
   const search::EngineStatus status = indexing.engine().status();
+  if (status.is_catalog_damaged) found.raise(Condition::index_catalog_damaged);
   const auto failed =
       std::ranges::find_if(status.indexes, [](const auto& one) { return one.index == nullptr; });
   if (failed == status.indexes.end()) return;
