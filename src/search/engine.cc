@@ -9,14 +9,11 @@
 namespace quoris::search {
 namespace {
 
-// The most that one turn spends on the links of vectors that writers add to a backlog.
-constexpr size_t kPacingStepsMax = 15 * kStepsPerMs;
-
 void use_catalog(EngineState& state, std::shared_ptr<const Catalog> catalog) {
   state.catalog = std::move(catalog);
   state.indexes.follow(*state.catalog);
   state.marks.set_watching(!state.catalog->indexes().empty());
-  state.owner.note_deferred(0);
+  state.owner.note_deferred();
 }
 
 }  // namespace
@@ -52,17 +49,26 @@ void Engine::adopt(std::shared_ptr<const Catalog> catalog) {
 
 void Engine::follow_writes(Work& work) {
   refresh();
-  if (state_->marks.size() == 0) return state_->marks.end_promise();
   state_->marks.apply(work);
-  Work pacing(kPacingStepsMax);
-  const IndexSet::Use use(state_->indexes);
-  for (const auto& [name, index] : state_->indexes.live()) index->keep_pace(pacing);
-  state_->indexes.fail_refused();
+  if (!work.is_spent() && has_throttled_writers()) state_->indexes.link_vectors(work);
 }
 
+// Marks have a budget of their own, so that steady writes don't starve builds.
 void Engine::work(Work& work) {
-  follow_writes(work);
+  refresh();
+  Work of_marks = work;
+  state_->marks.apply(of_marks);
+  const size_t steps = of_marks.spent() - work.spent();
   state_->indexes.work(work);
+  work.spend(steps);
+}
+
+bool Engine::is_throttled(WriterId writer) const {
+  return state_->indexes.workload().backlogs.throttled.contains(writer);
+}
+
+bool Engine::has_throttled_writers() const {
+  return !state_->indexes.workload().backlogs.throttled.empty();
 }
 
 bool Engine::has_work() const {
@@ -95,7 +101,7 @@ bool Engine::with_ready_index(const Schema& schema,
                               const std::function<void(const Index&)>& visit) {
   refresh();
   Work all = Work::unlimited();
-  state_->marks.apply(all);
+  state_->marks.apply(schema, all);
   LiveIndex* const index = state_->indexes.find(schema);
   if (index == nullptr || !index->build().is_done()) return false;
   const IndexSet::Use use(state_->indexes);

@@ -98,6 +98,18 @@ TEST_CASE("indexing: a query waits for the keys of a burst", "[server]") {
   CHECK(run(kCount) == "*1 :5000");
 }
 
+TEST_CASE("indexing: a burst delays only its writer and its index", "[server]") {
+  fails_with("search: a local writer is not throttled");
+  Searcher run;
+  run(fmt::format("{}\nFT.CREATE j PREFIX 1 e: SCHEMA t TAG", kCreate));
+  run("EVAL \"for i=1,5000 do redis.call('HSET','d:'..i,'t','common') end\" 0");
+  CHECK(Searcher::ask(run.other, "HSET e:1 t x\nFT.SEARCH j * LIMIT 0 0") == ":1 *1 :1");
+  CHECK(run("EXISTS d:1") == ":1");
+  CHECK(run.indexing().engine().status().marked_keys > 0);
+  CHECK(run("MULTI\nDEL d:1\nEXEC") == "+OK +QUEUED *1 :1");
+  CHECK(run.indexing().engine().status().marked_keys == 0);
+}
+
 TEST_CASE("indexing: only database 0 is indexed, also after SWAPDB", "[server]") {
   fails_with("search: keys that arrive by a swap are not indexed");
   Searcher run;

@@ -57,6 +57,8 @@ class IndexSet {
 
   [[nodiscard]] const Workload& workload() const { return workload_; }
 
+  [[nodiscard]] Workload& workload() { return workload_; }
+
   // Returns null if the index has another definition, or has failed.
   [[nodiscard]] LiveIndex* find(const Schema& schema) const;
   // Returns null unless the index has failed.

@@ -27,13 +27,34 @@ LiveIndex::LiveIndex(std::shared_ptr<const Schema> schema, uint64_t serial, stor
   rebuild_all();
 }
 
+void LiveIndex::mark(std::string_view key, WriterId writer) {
+  if (backlog_.size() == 0) workload_.marked.set(serial_, *this, true);
+  backlog_.push(key, writer);
+}
+
+const store::Entry* LiveIndex::apply_mark(Work& work) {
+  constexpr size_t kStepsPerMark = 20;
+  const size_t spent = work.spent();
+  const size_t documents = index_.documents().size();
+  const size_t bytes = memory();
+  const size_t pending = index_.pending_vectors();
+  work.spend(kStepsPerMark);
+  const store::Entry* const entry = keys_.find(backlog_.front());
+  update(backlog_.front(), entry, work);
+  const bool is_new = entry != nullptr && index_.documents().size() > documents;
+  backlog_.pop(
+      {.steps = work.spent() - spent,
+       .key_bytes = is_new ? entry->memory() : 0,
+       .index_bytes = is_new ? net_growth(memory(), bytes) : 0,
+       .owed_links = has_many_unlinked() ? net_growth(index_.pending_vectors(), pending) : 0});
+  if (backlog_.size() == 0) workload_.marked.set(serial_, *this, false);
+  return entry;
+}
+
 void LiveIndex::update(std::string_view key, const store::Entry* entry, Work& work) {
   if (const auto found = trimmed_.find(key); found != trimmed_.end()) trimmed_.erase(found);
-  const size_t pending = index_.pending_vectors();
   const bool has_changed = entry != nullptr ? index_.put(*entry, work) : index_.remove(key, work);
-  if (!has_changed) return;
-  if (is_backlogged()) added_to_backlog_ += std::max(index_.pending_vectors(), pending) - pending;
-  note_change();
+  if (has_changed) note_change();
 }
 
 void LiveIndex::rebuild(size_t partition) {
@@ -94,23 +115,14 @@ bool LiveIndex::hide_expired_fields(int64_t now_ms, Work& work) {
   return true;
 }
 
-bool LiveIndex::is_backlogged() const {
+bool LiveIndex::has_many_unlinked() const {
   return was_built_ && !index_.refusal() && index_.pending_vectors() > kUnlinkedVectorsMax;
 }
 
-void LiveIndex::keep_pace(Work& work) {
-  if (added_to_backlog_ == 0) return;
-  const size_t added = std::exchange(added_to_backlog_, 0);
-  const size_t pending = index_.pending_vectors();
-  while (is_backlogged() && index_.pending_vectors() + added > pending && !work.is_spent()) {
-    Work step(kStepsPerMs / 10);
-    maintain(step);
-    work.spend(step.spent() + 1);
-  }
-}
-
 void LiveIndex::maintain(Work& work) {
+  const size_t pending = index_.pending_vectors();
   index_.maintain(work);
+  backlog_.note_linked(net_growth(pending, index_.pending_vectors()));
   note_change();
 }
 
@@ -139,6 +151,8 @@ void LiveIndex::restore_graphs(GraphCache& cache) {
 }
 
 void LiveIndex::retire() {
+  backlog_.clear();
+  workload_.marked.set(serial_, *this, false);
   workload_.building.set(serial_, *this, false);
   workload_.linking.set(serial_, *this, false);
   memory_.set(0);
@@ -152,6 +166,7 @@ bool LiveIndex::release(Work& work) {
 }
 
 void LiveIndex::note_change() {
+  if (!has_many_unlinked()) backlog_.note_linked(SIZE_MAX);
   // A graph takes cached links only while it has none of its own.
   workload_.linking.set(serial_, *this, was_built_ && index_.needs_maintenance());
   dead_memory_.set(index_.dead_memory());

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "base/tally.h"
+#include "search/engine/backlog.h"
 #include "search/engine/build.h"
 #include "search/engine/rotation.h"
 #include "search/vector/graph_cache.h"
@@ -18,6 +19,8 @@ namespace quoris::search {
 
 // The outstanding work of all indexes of a node. Each index keeps its own part up to date.
 struct Workload {
+  BacklogTotals backlogs{};
+  Rotation marked{};
   Rotation building{};
   Rotation linking{};
   Tally::Sum dead_memory = Tally::make_sum();
@@ -42,6 +45,12 @@ class LiveIndex {
 
   [[nodiscard]] size_t memory() const { return memory_.value(); }
 
+  [[nodiscard]] Backlog& backlog() { return backlog_; }
+
+  void mark(std::string_view key, WriterId writer);
+  // Indexes the oldest marked key, and returns its entry, or null.
+  const store::Entry* apply_mark(Work& work);
+
   // `entry` is null if the key is gone.
   void update(std::string_view key, const store::Entry* entry, Work& work);
   void rebuild(size_t partition);
@@ -57,10 +66,6 @@ class LiveIndex {
   // The keys whose documents lack such a field.
   [[nodiscard]] const std::set<std::string, std::less<>>& trimmed_keys() const { return trimmed_; }
 
-  // Returns true if so many vectors wait for their links that writers must slow down.
-  [[nodiscard]] bool is_backlogged() const;
-  // Links as many vectors as writes have added to a backlog since the last call.
-  void keep_pace(Work& work);
   void maintain(Work& work);
 
   void add_graphs(std::vector<NamedGraph>& graphs) const;
@@ -76,6 +81,7 @@ class LiveIndex {
   [[nodiscard]] std::string graph_name(const Field& field) const;
   void note_change();
   void note_build();
+  [[nodiscard]] bool has_many_unlinked() const;
 
   IndexedKeys keys_;
   Workload& workload_;
@@ -86,7 +92,7 @@ class LiveIndex {
   bool has_scanned_ = false;  // a key was put since the memory was counted
   std::set<std::string, std::less<>> trimmed_;
   int64_t trimmed_until_ms_ = 0;  // no hidden field expires later
-  size_t added_to_backlog_ = 0;
+  Backlog backlog_{workload_.backlogs};
   Tally memory_;
   Tally dead_memory_;
 };

@@ -81,8 +81,8 @@ Node::Node(const Parts& parts)
   modules_.recorder = recorder_.get();
   storage_.outbox().open_text().set_size_check(
       [this](size_t bytes) { return has_room_for_text(runtime_, storage_, bytes); });
-  storage_.indexing().set_cost_listener(
-      [this](uint64_t ns) { exec_.command_batches().charge(ns); });
+  storage_.indexing().set_session_source(
+      [this] { return exec_.command_batches().running_session(); });
   modules_.followers = followers_.get();
   runtime_.identify(parts.directory != nullptr ? &parts.directory->identity().node_id : nullptr);
   if (parts.cluster != nullptr) {
@@ -105,7 +105,7 @@ Node::Node(const Parts& parts)
 
 // Jobs and the link to a source have sessions, and sessions refer to all other modules.
 Node::~Node() {
-  storage_.indexing().set_cost_listener({});
+  storage_.indexing().set_session_source({});
   final_sync_.reset();
   jobs_.reset();
   followers_.reset();

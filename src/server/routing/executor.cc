@@ -26,6 +26,7 @@
 #include "server/routing/tracing/tracer.h"
 #include "server/routing/turns/request_turn.h"
 #include "server/runtime/runtime.h"
+#include "server/storage/indexing.h"
 #include "server/storage/local_journal.h"
 #include "server/storage/storage.h"
 
@@ -216,12 +217,21 @@ bool Executor::awaits_memory(size_t bytes) {
   return exec_.request_memory().awaits_log(kUsualCopiesMax * bytes);
 }
 
+bool Executor::awaits_indexing(std::string_view content, bool is_read) {
+  Indexing& indexing = storage_.indexing();
+  if (!indexing.is_used()) [[likely]]
+    return false;
+  RemoteRequestReader request(content);
+  return !is_read && indexing.is_throttled(request.address());
+}
+
 void Executor::execute_admitted(PartitionIndex partition, std::string_view content,
                                 std::string& reply) {
   breathe();
   const store::Outbox::Loan loan(storage_.outbox(), content);
   RemoteRequestReader request(content);
   const RemoteClientRuns client(exec_.tracking(), {.node = origin_, .client = request.client()});
+  const Indexing::RemoteWriter writer(storage_.indexing(), request.address());
   const member::Replication& replication = *runtime_.replication();
   const bool reports_position = request.asks_for_position() && exec_.sequenced() == nullptr;
   const uint64_t before = reports_position ? replication.position(partition).count : 0;

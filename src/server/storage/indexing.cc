@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/fault_point.h"
+#include "base/hash.h"
+#include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
 #include "cluster/member/replication.h"
@@ -22,6 +24,9 @@ constexpr size_t kQuerySliceSteps = kStepsPerMs;
 constexpr size_t kQueryStepsPerTurn = 2 * kStepsPerMs;
 // A short query needs no more, so it does not wait behind long ones.
 constexpr size_t kQuerySliceStepsMin = kStepsPerMs / 10;
+
+// More than one writer's share, so that an ordinary turn leaves no key marked.
+constexpr size_t kMarkStepsPerTurn = 3 * kStepsPerMs / 2;
 
 // Background work looks at the clock after each round.
 constexpr size_t kIndexingRoundSteps = kStepsPerMs / 4;
@@ -44,6 +49,10 @@ MemoryPriority priority_of_search_holder(search::EngineHolder::Kind kind) {
   using Kind = search::EngineHolder::Kind;
   if (kind == Kind::index) return MemoryPriority::index;
   return kind == Kind::build ? MemoryPriority::index_build : MemoryPriority::client;
+}
+
+search::WriterId writer_at(std::string_view address) {
+  return search::WriterId{hash_bytes(address, {})};
 }
 
 }  // namespace
@@ -72,11 +81,12 @@ bool Indexing::is_turn_spent() const { return query_steps_ >= kQueryStepsPerTurn
 
 void Indexing::end_turn() {
   query_steps_ = 0;
-  if (!has_news_ && !storage_.store().has_needed(store::DataFormat::search)) [[likely]]
+  if (!is_used()) [[likely]]
     return;
   if (storage_.is_loading()) return;
-  search::Work slice(kStepsPerMs);
+  search::Work slice = search_slice(kMarkStepsPerTurn);
   engine_.follow_writes(slice);
+  backlog_bytes_ = guessed_.bytes();
   if (std::exchange(has_news_, false)) schedule_work();
 }
 
@@ -126,9 +136,21 @@ bool Indexing::wants_turn() const {
   return query_steps_ > 0 || (has_news_ && !storage_.is_loading());
 }
 
-void Indexing::note_deferred(size_t steps) {
-  has_news_ = has_had_news_ = true;
-  if (charge_) charge_(steps * (kNsPerMs / kStepsPerMs));
+void Indexing::note_deferred() { has_news_ = has_had_news_ = true; }
+
+search::WriterId Indexing::current_writer() {
+  if (!remote_writer_.empty()) return writer_at(remote_writer_);
+  return running_session_ ? search::WriterId{raw(running_session_())} : search::kNoWriter;
+}
+
+bool Indexing::is_throttled(SessionId session) const {
+  return engine_.is_throttled(search::WriterId{raw(session)}) && !storage_.is_loading() &&
+         !QUORIS_PLANTED("search: a local writer is not throttled");
+}
+
+bool Indexing::is_throttled(std::string_view address) const {
+  return engine_.has_throttled_writers() && engine_.is_throttled(writer_at(address)) &&
+         !storage_.is_loading() && !QUORIS_PLANTED("search: a remote writer is not throttled");
 }
 
 bool Indexing::take_memory(search::MemoryUse use, size_t bytes, size_t held) {
@@ -219,6 +241,8 @@ void Indexing::schedule_work() {
 void Indexing::work(const TimeShare& share) {
   is_scheduled_ = false;
   if (storage_.is_loading() || !runtime_.gate().allows(GateAction::run_requests)) return;
+  // Forwarded requests may wait for this work, and only a turn looks at them.
+  if (engine_.has_throttled_writers() || engine_.is_building()) has_news_ = true;
   Clock& clock = runtime_.env().clock;
   const uint64_t began_ns = clock.monotonic_ns();
   for (size_t round = 0; round < kIndexingRoundsMax; ++round) {

@@ -231,7 +231,7 @@ uint64_t Storage::data_memory() const {
 uint64_t Storage::measure_excess() const {
   const bool is_following = runtime_.gate().has(GateReason::following);
   uint64_t limit = is_following ? budget_.data_limit_with_margin() : budget_.data_limit();
-  limit -= std::min(limit / 2, resident_memory_.reserve());
+  limit -= std::min(limit / 2, resident_memory_.reserve() + indexing_->backlog_bytes());
   if (runtime_.values().maxmemory == 0 && !is_following) return net_growth(data_memory(), limit);
   return used_memory() <= limit ? 0 : net_growth(counted_memory(), limit);
 }

@@ -13,6 +13,7 @@
 #include "command/table.h"
 #include "search/host.h"
 #include "server/connection/transaction.h"
+#include "server/exec/search/index_waits.h"
 
 namespace quoris::server {
 
@@ -52,6 +53,8 @@ class SearchCalls {
 
   [[nodiscard]] size_t paused() const { return paused_.size(); }
 
+  [[nodiscard]] IndexWaits& waits() { return waits_; }
+
  private:
   class Call;
 
@@ -71,6 +74,7 @@ class SearchCalls {
   Storage& storage_;
   Connections& connections_;
   Exec& exec_;
+  IndexWaits waits_{runtime_, storage_};
   std::map<SessionId, Paused> paused_;
   SessionId last_resumed_{};
 };
