@@ -45,6 +45,8 @@ class Host {
 
   // False in MULTI, in a script, under TRACE and at the primary of a partition.
   [[nodiscard]] virtual bool may_pause() const = 0;
+  // True in an EXEC that has waited for a build in vain. Its queries don't continue that build.
+  [[nodiscard]] virtual bool has_timed_out() = 0;
   // The budget of this call if the command may pause. It may be spent already.
   [[nodiscard]] virtual Work& slice() = 0;
   // A handler that leaves a value here writes no reply, and is called again in a later turn.

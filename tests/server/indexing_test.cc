@@ -241,6 +241,25 @@ TEST_CASE("indexing: MULTI and scripts use an index that they have just created"
             "return redis.call('FT.SEARCH','j','common')[1]\" 0") == ":199");
 }
 
+TEST_CASE("indexing: EXEC waits for a build before it starts, up to its TIMEOUT", "[server]") {
+  fails_with("search: EXEC runs a build");
+  for (const bool is_late : {false, true}) {
+    Searcher run;
+    run.fill(300);
+    run(fmt::format("{}\nMULTI\nINCR n\n{} TIMEOUT 500", kCreate, kCount));
+    run.client.send("EXEC\n");
+    run.node.node().run_turn();
+    run.other.send("INCR n\n");
+    run.node.node().run_turn();
+    CHECK(Searcher::take(run.other) == ":1");
+    if (is_late) run.node.edge().sleep_us(600'000);
+    run.node.turn();
+    CHECK_THAT(Searcher::take(run.client),
+               StartsWith(is_late ? "*2 :2 -LOADING" : "*2 :2 *1 :300"));
+    CHECK_THAT(run(fmt::format("MULTI\n{}\nEXEC", kCount)), Catch::EndsWith(":300"));
+  }
+}
+
 TEST_CASE("indexing: the reply of a long query precedes its trace", "[server]") {
   Searcher run;
   run.fill(200);

@@ -47,7 +47,8 @@ class QueryCommand final : public PausedCommand {
   }
 
   void run_to_end(DataContext& context) {
-    for (size_t steps = 0; steps < kAtomicStepsMax;) {
+    const bool has_timed_out = context.search()->has_timed_out();
+    for (size_t steps = 0; steps < kAtomicStepsMax && !(has_timed_out && is_building_);) {
       Work slice(kStepsPerMs);
       if (advance(context, slice)) return;
       steps += slice.spent() + 1;

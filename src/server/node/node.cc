@@ -339,6 +339,7 @@ void Node::tick() {
     function_journal_->update();
     storage_.journal().on_second();
     storage_.indexing().on_second(now_ns);
+    exec_.search().waits().on_second();
     storage_.durability().tick();
     exec_.rights().rates().prune(now_ns);
     exec_.absent_watches().age();

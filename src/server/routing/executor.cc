@@ -16,6 +16,8 @@
 #include "server/exec/exec.h"
 #include "server/exec/expiring_reads.h"
 #include "server/exec/link_gate.h"
+#include "server/exec/search/search_calls.h"
+#include "server/exec/search/search_commands.h"
 #include "server/exec/wait_table.h"
 #include "server/exec/watching.h"
 #include "server/routing/inline_scripts.h"
@@ -113,6 +115,25 @@ std::string encode_transaction_answer(ByteChain&& bytes, const std::vector<size_
   append_fields(out, !ends.empty());
   append_fields(out, replies);
   return answer;
+}
+
+// Returns the commands of a forwarded EXEC that use indexes.
+Transaction search_commands_in(const command::CommandTable& table, RemoteRequestReader request) {
+  Transaction found;
+  std::vector<std::string_view> words;
+  for (request.skip_watched(); request.is_good() && !request.at_end();) {
+    request.words(words);
+    if (words.empty()) {
+      static_cast<void>(request.database_number());
+      request.skip_watched();
+      continue;
+    }
+    const command::Command* const command = table.find_original(words[0]);
+    if (command != nullptr && uses_indexes(*command) && command->arity_fits(words.size())) {
+      found.add_borrowed(*command, words, command->flags);
+    }
+  }
+  return found;
 }
 
 bool is_stamped(RemoteRequestKind kind) {
@@ -222,7 +243,12 @@ bool Executor::awaits_indexing(std::string_view content, bool is_read) {
   if (!indexing.is_used()) [[likely]]
     return false;
   RemoteRequestReader request(content);
-  return !is_read && indexing.is_throttled(request.address());
+  if (!is_read && indexing.is_throttled(request.address())) return true;
+  if (request.kind() != RemoteRequestKind::transaction || !indexing.engine().is_building() ||
+      runtime_.partitions() > 1)
+    return false;
+  return exec_.search().waits().awaited_build(
+             request.address(), search_commands_in(runtime_.commands(), request)) != nullptr;
 }
 
 void Executor::execute_admitted(PartitionIndex partition, std::string_view content,

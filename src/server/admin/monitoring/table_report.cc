@@ -59,6 +59,7 @@ TableSizes table_sizes(Modules& node) {
   tables.add("export_bytes", node.exec.exports().memory());
   tables.add("subscriptions", node.exec.pubsub().size());
   tables.add("held_message_bytes", node.exec.pubsub().held_memory());
+  tables.add("search_waits", node.exec.search().waits().size());
   const search::EngineStatus indexing = node.storage.indexing().engine().status();
   tables.add("search_cursors", indexing.cursors);
   tables.add("search_marked_keys", indexing.marked_keys);

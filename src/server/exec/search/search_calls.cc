@@ -66,6 +66,8 @@ class SearchCalls::Call final : public search::Host {
     return session->last_command == nullptr || !session->last_command->has(command::traces);
   }
 
+  bool has_timed_out() override { return calls_.waits_.has_timed_out(caller_.address()); }
+
   search::Work& slice() override {
     if (!slice_) slice_ = calls_.storage_.indexing().begin_slice();
     return *slice_;
