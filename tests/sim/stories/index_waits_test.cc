@@ -2,7 +2,6 @@
 #include <catch2/catch.hpp>
 
 #include "server/storage/indexing.h"
-#include "tests/fails_with.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
 namespace quoris::sim::stories::index_waits_test {
@@ -14,19 +13,28 @@ constexpr const char* kFill =
 
 TEST_CASE("index waits: a forwarded write waits for its client's earlier ones", "[sim][stories]") {
   tell("search: a remote writer is not throttled", [] {
-    ScriptedCluster cluster({.is_unsplit = true, .tiny_limit = "search: tiny slices"});
+    ScriptedCluster cluster({.tiny_limit = "search: tiny slices", .is_unsplit = true});
     Connection& loader = cluster.connect(kCoordinator);
     loader.expect(kCreate, "OK");
     loader.expect(kFill, "nil");
     loader.expect("SET a 1", "OK");
-    return cluster.world()
-               .machine(kSequencer)
-               .node()
-               .storage()
-               .indexing()
-               .engine()
-               .status()
-               .marked_keys == 0;
+    server::Storage& primary = cluster.world().machine(kSequencer).node()->storage();
+    return primary.indexing().engine().status().marked_keys == 0;
+  });
+}
+
+TEST_CASE("index waits: a forwarded EXEC outlasts the request timeout", "[sim][stories]") {
+  tell("search: a request times out while it waits for an index", [] {
+    ScriptedCluster cluster({.settings = {{"request-timeout", "1000"}},
+                             .tiny_limit = "search: tiny slices",
+                             .is_unsplit = true});
+    Connection& client = cluster.connect(kCoordinator);
+    Connection& other = cluster.connect(kCoordinator);
+    other.expect(kFill, "nil");
+    other.expect(kCreate, "OK");
+    client.send_pipeline({"MULTI", "INCR n", "FT.SEARCH i * LIMIT 0 0", "EXEC"});
+    other.expect("INCR n", "1");
+    return client.replies() == "OK, QUEUED, QUEUED, 2 2000";
   });
 }
 

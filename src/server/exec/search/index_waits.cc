@@ -30,7 +30,11 @@ bool IndexWaits::must_wait(const Planned& planned) {
   indexing.engine().refresh();
   if (!indexing.engine().is_building() || !runs_on_own_indexes(transaction)) return false;
   search::LiveIndex* const index = awaited_build(session.address(), transaction);
-  if (index == nullptr) return false;
+  if (index == nullptr) {
+    // The sequencer runs the queries, so nobody asks here whether the wait has timed out.
+    if (runtime_.partitions() > 1) waits_.erase(std::string(session.address()));
+    return false;
+  }
   search::IndexSet& indexes = indexing.engine().state().indexes;
   const search::IndexSet::Use use(indexes);
   search::Work slice = indexing.begin_slice();
