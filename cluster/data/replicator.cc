@@ -308,6 +308,8 @@ bool Replicator::on(NodeNumber from, Message& message, Item& item) {
   } else {
     const PartitionIndex partition = message.where.partition;
     if (raw(partition) >= count()) return false;
+    if constexpr (std::is_same_v<Message, LeafValues>)
+      context_.peers().at(from).resync_bytes += message.batch.size();
     at(partition).on_item(from, item);
     context_.touched().add(partition);
   }
