@@ -60,6 +60,7 @@ struct Pair : store::BatchListener {
   }
 
   void on_turn_end() override {
+    ++turns;
     staging_peak = std::max(staging_peak, receiver.replicator->staging_memory());
   }
 
@@ -123,6 +124,7 @@ struct Pair : store::BatchListener {
   size_t longest_message = 0;
   size_t staging_peak = 0;
   size_t keys_peak = 0;
+  size_t turns = 0;  // of the receiver
 };
 
 // Starts `bench` on a log, and lets it finish what it finds.
@@ -180,6 +182,20 @@ TEST_CASE("staging: old and new keys are not in memory together", "[data]") {
   const store::Entry* const list = copy.find(copy.hashed(key));
   REQUIRE(list != nullptr);
   CHECK(store::collection_size(*list) == kKeys);
+}
+
+TEST_CASE("staging: only applying a batch takes a whole turn", "[data]") {
+  fails_with("data: each access to an installation file takes a turn");
+  Pair pair(1);
+  pair.fill("new");
+  size_t first_turn = 0;
+  pair.after_batch = [&] {
+    if (first_turn == 0 && pair.receiver.replica().is_installing()) first_turn = pair.turns;
+  };
+  pair.finish();
+  // The search for later removals passes over all batches too.
+  constexpr size_t kBatches = kKeys * 1'000 / kBatchBytes;
+  CHECK(pair.turns - first_turn < kBatches * 3 / 2);
 }
 
 TEST_CASE("staging: a power cut leaves the old data or the new", "[data]") {
