@@ -226,6 +226,12 @@ bool Replication::is_handing_over(PartitionIndex partition) const {
   return replicator_->partition(partition).leadership().is_handing_over();
 }
 
+bool Replication::may_maintain(PartitionIndex partition) const {
+  return is_led_here(partition) &&
+         (!is_handing_over(partition) ||
+          QUORIS_PLANTED("member: background changes continue during a handover"));
+}
+
 bool Replication::supports(topology::Feature feature) const {
   const topology::ClusterMap& map = parts_.member.map();
   if (std::exchange(features_version_, map.version) != map.version) features_.clear();

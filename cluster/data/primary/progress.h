@@ -60,6 +60,8 @@ class Progress {
   // These return the partition's change count at the start of the epoch, and the time of the start.
   [[nodiscard]] uint64_t first() const { return first_; }
 
+  [[nodiscard]] uint64_t newest() const { return replica_.state().position.count; }
+
   [[nodiscard]] uint64_t began_us() const { return began_us_; }
 
   [[nodiscard]] bool has_acknowledged(NodeNumber node, uint64_t count) const {

@@ -96,6 +96,10 @@ store::CollectionLimits collection_limits_of(const SettingValues& values) {
   };
 }
 
+bool may_maintain_keyspace(const member::Replication* replication, DbIndex db) {
+  return replication == nullptr || replication->may_maintain(replication->partition_of(db));
+}
+
 }  // namespace
 
 Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirectory* directory)
@@ -108,7 +112,10 @@ Storage::Storage(Runtime& runtime, StorageOwner& owner, persistence::DataDirecto
            .store = store_,
            .stats = runtime.stats(),
            .outbox = outbox_,
-           .owns = [this](DbIndex db) { return owns(db); },
+           .owns =
+               [this](DbIndex db) {
+                 return owns(db) && may_maintain_keyspace(runtime_.replication(), db);
+               },
            .is_locked = [this](DbIndex db, std::string_view key) { return is_locked(db, key); }}),
       memory_limit_(runtime, *this),
       defragmentation_(runtime, *this),
