@@ -352,9 +352,13 @@ void Executor::run_from_link(RemoteRequestReader& request, PartitionIndex partit
   if (is_stamped(inner.kind())) return;
   const auto run_inner = [&](std::string& inner_reply) {
     run(inner, partition, inner_reply, true);
-    if (inner.kind() != RemoteRequestKind::transaction) return !is_passing_refusal(inner_reply);
+    if (inner.kind() != RemoteRequestKind::transaction) return link_outcome_of(inner_reply);
     const auto answer = decode_fields<TransactionAnswer>(inner_reply);
-    return answer && (answer->ran || !is_passing_refusal(answer->replies.front()));
+    if (!answer) return LinkOutcome::refused;
+    if (!answer->ran) return link_outcome_of(answer->replies.front());
+    const auto failures =
+        std::ranges::count(answer->replies, LinkOutcome::failed, &link_outcome_of);
+    return failures > 0 ? LinkOutcome::failed : LinkOutcome::applied;
   };
   SequencedRun* const sequenced = exec_.sequenced();
   if ((sequenced != nullptr) != (request.kind() == RemoteRequestKind::link_transaction)) return;
@@ -367,7 +371,7 @@ void Executor::run_from_link(RemoteRequestReader& request, PartitionIndex partit
   }
   const auto stamp = decode_fields<LinkStamp>(stamp_bytes);
   if (!stamp || stamp->generation == 0) return;
-  reply = encode_fields(
+  reply = store::encode_marked(
       admit_link_request(runtime_, storage_, DbIndex{raw(partition)}, *stamp, run_inner));
 }
 

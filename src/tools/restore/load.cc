@@ -82,10 +82,13 @@ std::string describe_contents(const Manifest& manifest) {
   std::string data = counted(manifest.keys, "key");
   const auto indexes = store::decode_catalog_records(manifest.catalog);
   if (indexes && !indexes->empty()) data += ", " + counted_indexes(indexes->size());
-  return fmt::format("{}, {} function {}, {} and {}", data, manifest.libraries.size(),
-                     manifest.libraries.size() == 1 ? "library" : "libraries",
-                     counted(manifest.users.size(), "user"),
-                     counted(manifest.settings.size(), "setting"));
+  std::string text = fmt::format("{}, {} function {}, {} and {}", data, manifest.libraries.size(),
+                                 manifest.libraries.size() == 1 ? "library" : "libraries",
+                                 counted(manifest.users.size(), "user"),
+                                 counted(manifest.settings.size(), "setting"));
+  for (const std::string& cause : manifest.missing_data)
+    text += ". WARNING: the source was a standby that lacked data: " + quote_for_display(cause);
+  return text;
 }
 
 Status check_archive(FileBytes file, const LineSink& print) {
