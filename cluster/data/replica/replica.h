@@ -66,6 +66,12 @@ class Replica {
   // Returns true while the replica is receiving or installing a resync.
   [[nodiscard]] bool is_resyncing() const { return resync_ != nullptr || installation_ != nullptr; }
 
+  // Returns the share of the primary's data that is known to be here, from 0 to 1.
+  [[nodiscard]] double received_share() const {
+    if (resync_ != nullptr) return resync_->covered.share();
+    return is_in_sync_ || installation_ != nullptr ? 1 : 0;
+  }
+
   // Returns true if the primary's changes are applied as they arrive: the replica is in sync, or a
   // resync writes to it directly instead of staging the data.
   [[nodiscard]] bool applies_changes() const {

@@ -52,6 +52,7 @@ enum class Condition : uint8_t {
   not_settled,
   no_failure_tolerated,
   placement_risk,
+  refilling,
   replica_lagging,
   clock_skew,
   mixed_versions,
