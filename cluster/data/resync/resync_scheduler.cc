@@ -13,7 +13,7 @@ namespace {
 // The most concurrent resyncs to one node. More would only compete for the same link.
 constexpr size_t kResyncsPerNodeMax = 4;
 
-// A request may have to wait for a whole slice, so slices are this much smaller if there are clients.
+// A request may wait for a whole slice, so slices are this much smaller if there are clients.
 constexpr size_t kClientSliceDivisor = 4;
 constexpr uint8_t kClientTicks = 2;
 

@@ -11,7 +11,6 @@
 #include "base/field_codec.h"
 #include "base/planted.h"
 #include "cluster/member/member.h"
-#include "cluster/topology/features.h"
 #include "command/errors.h"
 #include "resp/refusals.h"
 #include "server/runtime/runtime.h"
@@ -65,8 +64,7 @@ void mark_link_failure(Runtime& runtime, LinkOutcome outcome, LinkMarker& marker
   if (outcome != LinkOutcome::failed ||
       QUORIS_PLANTED("roles: only the holder learns of a failed command"))
     return;
-  marker.has_failure =
-      topology::supports(runtime.cluster()->map(), topology::Feature::safe_healing);
+  marker.has_failure = runtime.cluster()->supports(topology::Feature::safe_healing);
 }
 
 LinkAnswer::Verdict link_verdict(uint64_t generation, const LinkMarker& marker,

@@ -71,4 +71,13 @@ TEST_CASE("resync scheduler: a resync gets a quarter of a saturated node", "[dat
   }
 }
 
+TEST_CASE("resync scheduler: a resync that the quorum needs is not throttled", "[data]") {
+  const bool is_needed = GENERATE(false, true);
+  Sender sender;
+  sender.bench.link(kSecond, !is_needed);
+  sender.commands_left = 1'000;
+  sender.refill();
+  CHECK((sender.commands_left > 0) == is_needed);
+}
+
 }  // namespace quoris::data::testing::resync_scheduler_test

@@ -339,16 +339,4 @@ TEST_CASE("staging: a renamed value goes in parts, with its later changes", "[da
   CHECK((pair.receiver.value_of("to") == pair.sender.value_of("to")));
 }
 
-TEST_CASE("staging: a resync that the quorum needs is not throttled", "[data]") {
-  const bool is_needed = GENERATE(false, true);
-  Pair pair(0);
-  pair.fill("new", 2'000, 10);
-  pair.sender.link(kSecond, !is_needed);
-  for (uint64_t id = 1; id <= 6; ++id) {
-    pair.sender.ask(kThird, id, "GET a", Level::one);
-    pair.exchange();
-  }
-  CHECK(pair.receiver.replica().is_in_sync() == is_needed);
-}
-
 }  // namespace quoris::data::testing::staging_test
