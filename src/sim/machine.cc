@@ -83,7 +83,7 @@ Machine::~Machine() { end_life(); }
 
 void Machine::cache_parts() {
   parts_ = {};
-  if (!life_ || is_second_founder_) return;
+  if (!life_ || is_hidden_) return;
   parts_.node = &*life_->node;
   parts_.member = life_->member.get();
   if (parts_.member != nullptr) parts_.control = &parts_.member->control();
@@ -402,6 +402,7 @@ void Machine::wipe() {
   ++wipes_;
   installed_ = nullptr;
   is_second_founder_ = false;
+  is_hidden_ = false;
   cache_parts();
   is_leaving_ = false;
 }

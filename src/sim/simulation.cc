@@ -27,6 +27,7 @@
 #include "sim/check/map_checker.h"
 #include "sim/check/order_checker.h"
 #include "sim/check/progress_checker.h"
+#include "sim/check/quarantine_checker.h"
 #include "sim/check/raft_checker.h"
 #include "sim/check/register_checker.h"
 #include "sim/check/replication_checker.h"
@@ -169,6 +170,7 @@ class Run {
   MapChangeChecker map_changes_;
   LeaseChecker leases_;
   ClusterChecker cluster_;
+  QuarantineChecker quarantine_{world_};
   SpreadChecker spread_{world_};
   ReplicationChecker replication_;
   HealthChecker health_{world_, faults_.disturbances()};
@@ -248,8 +250,8 @@ void Run::add_checkers() {
                    {&losses_, &time_, &registers_, &order_, &convergence_, &idle_});
   if (options_.clients > 0) checkers_.push_back(&progress_);
   if (options_.is_cluster()) {
-    checkers_.insert(checkers_.end(),
-                     {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_, &health_});
+    checkers_.insert(checkers_.end(), {&raft_, &maps_, &map_changes_, &leases_, &cluster_, &spread_,
+                                       &health_, &quarantine_});
   }
   if (options_.shared) {
     checkers_.insert(checkers_.end(), {&replication_, &copies_, &stamps_});
@@ -280,7 +282,8 @@ void Run::add_clients() {
                                   .losses = losses_,
                                   .time = time_,
                                   .service = service_,
-                                  .fault_point_hits = fault_points_.hits()};
+                                  .fault_point_hits = fault_points_.hits(),
+                                  .fault_points = fault_points_};
   for (const std::string& name : options_.scenarios) {
     scenarios_.push_back(find_scenario(name)->make(context));
   }

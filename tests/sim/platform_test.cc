@@ -1,6 +1,8 @@
 // The scenarios of src/sim/scenarios/platform.
 #include <catch2/catch.hpp>
 
+#include "sim/scenarios/scenario.h"
+#include "sim/search/swarm.h"
 #include "tests/sim/runs.h"
 
 namespace quoris::sim::platform_test {
@@ -48,11 +50,31 @@ TEST_CASE("platform: it notices a lost write", "[sim]") {
                         one_round("outage", "4"), {.checker = "platform", .words = " 0 times"});
 }
 
-TEST_CASE("platform: it refuses further faults", "[sim]") {
+TEST_CASE("platform: the checkers of replication watch it", "[sim]") {
+  if (!kHasPlantedBugs) return;
+  SimOptions options = one_round("clone", "1");
+  options.plant = "data: a reply does not wait for a quorum";
+  CHECK(finds(options, 1, {.checker = "platform", .words = "replication at the first site"}));
+}
+
+TEST_CASE("platform: the search draws it with faults and memory limits", "[sim]") {
+  const SimOptions asked = parse_sim_options({}).value();
+  std::string drawn;
+  for (uint64_t seed = 1; seed <= 3'000; ++seed) {
+    const SimOptions options = draw_options(asked, seed);
+    if (scenario_owns_machines(options)) drawn += describe_options(options);
+  }
+  for (const char* part : {"power_cut", "fault points on", "memory-limit", "volatile-lru"}) {
+    CHECK_THAT(drawn, Catch::Contains(part));
+  }
+  CHECK_THAT(drawn, !Catch::Contains("remove_down"));
+}
+
+TEST_CASE("platform: it refuses a follower", "[sim]") {
   const Result<SimOptions> options = parse_sim_options(
-      std::vector<std::string>{"--search", "--scenario", "platform", "--faults", "kill"});
+      std::vector<std::string>{"--search", "--scenario", "platform", "--follower", "yes"});
   REQUIRE_FALSE(options);
-  CHECK_THAT(options.error().message, Catch::Contains("its own faults"));
+  CHECK_THAT(options.error().message, Catch::Contains("its own clients"));
 }
 
 }  // namespace quoris::sim::platform_test

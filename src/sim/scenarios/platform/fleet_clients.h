@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/check/losses.h"
 #include "sim/clients/scripted_client.h"
 #include "sim/scenarios/platform/fleet.h"
 
@@ -23,7 +24,7 @@ class FleetClients {
 
   // `complain` is called for each read that lacks an acknowledged value, or has a wrong one.
   // `source` is null unless the fleet is a standby.
-  FleetClients(World& world, Fleet& fleet, Report complain, FleetClients* source);
+  FleetClients(World& world, Fleet& fleet, Losses& losses, Report complain, FleetClients* source);
 
   // Keeps writing through random ready members, as behind a load balancer.
   void start();
@@ -32,10 +33,12 @@ class FleetClients {
   void fill_cache();
 
   // Reads or writes a key of each partition through every running member. `done` gets one of the
-  // errors, or an empty string. REQUIRES: a member runs.
+  // errors, or an empty string.
   void probe(Access access, const Report& done);
 
   [[nodiscard]] size_t acknowledged() const;
+
+  [[nodiscard]] const std::vector<std::string>& keys() const { return keys_; }
 
  private:
   struct Push {
@@ -56,6 +59,7 @@ class FleetClients {
 
   World& world_;
   Fleet& fleet_;
+  Losses& losses_;
   Report complain_;
   FleetClients* source_;
   SimRng rng_;
