@@ -268,7 +268,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The replicas of a dead member can't be moved. Start the member again, or add a node.
+            The replicas of a dead member can't be moved. Start the member again. If too few members or bytes remain, add a node, memory or disk space. If writes may be lost, only `CLUSTER REMOVE` with `FORCE` goes on without it.
+      - alert: QuorisRebalanceBlocked
+        expr: >-
+          max by (job) (quoris_condition{name="rebalance-blocked"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A node lacks the memory or disk space for its replicas, or for the split. Give that node more, lower its `weight`, or delete data.
       - alert: QuorisMemberDown
         expr: >-
           max by (job) (quoris_condition{name="member-down"})

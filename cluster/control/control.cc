@@ -227,11 +227,15 @@ Status Control::on_health_message(const bus::Sender& from, bus::Words words) {
 
 void Control::on_rejoin_query(const bus::Sender& from, const RejoinQuery& query) {
   if (phase_ != Phase::member) return;
+  const membership::Member* const seen = gossip_->find(query.number);
+  const uint64_t down_us =
+      seen != nullptr && seen->is_down() ? context_.now_us() - seen->since_us : 0;
   const RejoinVerdict verdict = judge_rejoin(map_,
                                              {.number = self_.number,
                                               .leader = leader(),
                                               .has_lease = leases_.left_us() > 0,
-                                              .behind = status_.counts().behind},
+                                              .behind = status_.counts().behind,
+                                              .down_us = down_us},
                                              query);
   if (verdict.change) propose(*verdict.change, [](const ProposalResult& /*result*/) {});
   static_cast<void>(bus::Channel<ControlMessages>(links_).send(from.peer, verdict.answer));

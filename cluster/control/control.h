@@ -96,6 +96,8 @@ class Control final : private raft::StorageOwner {
   // Returns 0 until the node has joined.
   [[nodiscard]] NodeNumber number() const { return self_.number; }
 
+  [[nodiscard]] const Self& self() const { return self_; }
+
   [[nodiscard]] BootNumber boot() const { return self_.file.boot; }
 
   [[nodiscard]] const std::string& program() const { return self_.program; }

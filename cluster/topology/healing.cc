@@ -11,6 +11,7 @@
 #include "base/planted.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "cluster/topology/closed_members.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/formation.h"
@@ -86,6 +87,14 @@ bool shares_its_place(const ClusterMap& map, NodeNumber node) {
   });
 }
 
+// The cluster had outgrown its partition with this member, so nobody has joined in its place.
+bool has_interrupted_split(const ClusterMap& map, const Member& member) {
+  const SplitState state = split_state(map);
+  return state.is_automatic && state.failures > 0 && state.since == member.changed &&
+         supports(map, Feature::safe_healing) &&
+         !QUORIS_PLANTED("split: a death cancels it for good");
+}
+
 }  // namespace
 
 uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting) {
@@ -97,6 +106,13 @@ uint64_t healing_delay_us(const ClusterMap& map, std::string_view setting) {
 bool holds_replicas(const ClusterMap& map, NodeNumber node) {
   return std::ranges::any_of(map.partitions, [node](const Partition& partition) {
     return contains(partition.replicas, node) || contains(partition.future, node);
+  });
+}
+
+bool has_replicas_to_vacate(const ClusterMap& map) {
+  return std::ranges::any_of(map.members, [&map](const Member& member) {
+    return (is_vacated(map, member) || is_excluded(map, member.number)) &&
+           holds_replicas(map, member.number);
   });
 }
 
@@ -140,8 +156,13 @@ bool is_surplus(const ClusterMap& map, NodeNumber node) {
 }
 
 std::vector<MapChange> vacate(const ClusterMap& map, const Member& member) {
-  std::vector<MapChange> changes{mark_vacated(map, member.number)};
-  if (is_unsplit(map)) changes.emplace_back(mark_surplus(member.number));
+  const bool is_down = member.state == MemberState::down;
+  std::vector<MapChange> changes{is_down ? mark_vacated(map, member.number)
+                                         : MapChange(mark_unfit(member.number, true))};
+  if (is_unsplit(map) && !has_interrupted_split(map, member)) {
+    changes.emplace_back(mark_surplus(member.number));
+  }
+  if (!is_down) return changes;
   changes.emplace_back(SetDeparting{
       .member = {.number = member.number, .boot = member.boot, .version = map.version}});
   return changes;
@@ -165,6 +186,7 @@ bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot) {
 std::vector<MapChange> obsolete_healing_records(const ClusterMap& map) {
   std::vector<MapChange> changes = forget_member_settings(map, kNewcomerPrefix);
   std::ranges::move(forget_member_settings(map, kSurplusPrefix), std::back_inserter(changes));
+  std::ranges::move(forget_closed_members(map), std::back_inserter(changes));
   for (const Member& member : map.members) {
     if (auto change = unmark_vacated(map, member)) changes.push_back(*std::move(change));
   }

@@ -24,6 +24,9 @@ inline constexpr int64_t kHealingDelayMaxSeconds = int64_t{365} * 24 * 3600;
 // The node has a replica, or is receiving one.
 [[nodiscard]] bool holds_replicas(const ClusterMap& map, NodeNumber node);
 
+// A vacated or excluded member still has replicas.
+[[nodiscard]] bool has_replicas_to_vacate(const ClusterMap& map);
+
 // --- newcomers ----------------------------------------------------------------------------------
 
 // The marks that a joining member needs before its state changes.
@@ -44,7 +47,7 @@ inline constexpr int64_t kHealingDelayMaxSeconds = int64_t{365} * 24 * 3600;
 // Another node has taken the member's place, so its return is no growth and causes no split.
 [[nodiscard]] bool is_surplus(const ClusterMap& map, NodeNumber node);
 
-// Starts the departure of a member that is down, and marks it as vacated and surplus.
+// Starts the departure of a member that is down, and marks a live one as unfit. Both become surplus.
 [[nodiscard]] std::vector<MapChange> vacate(const ClusterMap& map, const Member& member);
 
 // --- forgotten members --------------------------------------------------------------------------

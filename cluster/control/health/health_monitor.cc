@@ -124,6 +124,7 @@ void HealthMonitor::send_probes(const membership::Gossip& gossip) {
 void HealthMonitor::report() {
   HealthReport own = load_.report();
   own.conditions = conditions_;
+  own.room = room_;
   if (round_ <= syncs_.round + sync_sample_rounds(context_, syncs_.last_us)) {
     own.sync_us = static_cast<uint32_t>(std::min<uint64_t>(syncs_.last_us, kUnreachableUs));
     own.awaits_syncs = syncs_.are_awaited;
@@ -285,6 +286,9 @@ Result<std::optional<HealthMonitor::Delivery>> HealthMonitor::on_message(
     if (std::max(received.links.size(), received.stuck_nodes.size()) > topology::kNodeNumberMax ||
         !std::ranges::is_sorted(received.links, {}, &LinkReport::peer)) {
       return Error{Errc::corrupt, "HEALTH has an invalid list of nodes"};
+    }
+    if (received.room && received.room->unusual.size() > topology::kUnusualReplicasMax) {
+      return Error{Errc::corrupt, "HEALTH lists too many replicas"};
     }
     received.conditions.resize(std::min(received.conditions.size(), kReportedConditionsMax));
     peer->second.report_round = round_;

@@ -4,11 +4,13 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/conditions/reported.h"
 #include "base/fields.h"
 #include "base/ids.h"
+#include "cluster/topology/room_report.h"
 
 namespace quoris::control {
 
@@ -43,6 +45,7 @@ struct HealthReport {
   // that have told the author so. Such a node's control link to the leader may be blocked too.
   std::vector<NodeNumber> stuck_nodes{};
   std::vector<ReportedCondition> conditions{};  // the author's own; none before 0.5.0
+  std::optional<topology::RoomReport> room{};   // once all members run 0.6.0
 
   [[nodiscard]] bool lists_as_stuck(NodeNumber node) const {
     return std::ranges::find(stuck_nodes, node) != stuck_nodes.end();
@@ -53,10 +56,10 @@ struct HealthReport {
     return found != links.end() && found->peer == peer ? *found : LinkReport{.peer = peer};
   }
 
-  static constexpr FieldList<&HealthReport::links, &HealthReport::cpu_permille,
-                             &HealthReport::is_lagging, &HealthReport::is_busy,
-                             &HealthReport::sync_us, &HealthReport::awaits_syncs,
-                             &HealthReport::stuck_nodes, &HealthReport::conditions>
+  static constexpr FieldList<
+      &HealthReport::links, &HealthReport::cpu_permille, &HealthReport::is_lagging,
+      &HealthReport::is_busy, &HealthReport::sync_us, &HealthReport::awaits_syncs,
+      &HealthReport::stuck_nodes, &HealthReport::conditions, &HealthReport::room>
       kFields{};
   static constexpr size_t kFieldsAtFirst = 7;
 };

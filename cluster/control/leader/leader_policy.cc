@@ -7,6 +7,7 @@
 #include "base/planted.h"
 #include "cluster/control/leader/voters.h"
 #include "cluster/topology/client_master.h"
+#include "cluster/topology/closed_members.h"
 #include "cluster/topology/cluster_views.h"
 #include "cluster/topology/declarations.h"
 #include "cluster/topology/degraded.h"
@@ -85,7 +86,11 @@ class Decider {
     if (orders_.changes.empty()) orders_.changes = healer.decide(healing_facts());
   }
 
-  void look_at_partitions(Planning& planning, Healer& healer) {
+  void look_at_room(MoveGuard& guard) {
+    if (orders_.changes.empty()) orders_.changes = guard.review(healing_facts());
+  }
+
+  void look_at_partitions(Planning& planning, const Healer& healer, MoveGuard& guard) {
     if (!orders_.changes.empty() || planning.planned == map_.version) return;
     std::vector<topology::PrimaryChoice> choices;
     for (const PartitionIndex partition : topology::without_primary(map_)) {
@@ -102,7 +107,7 @@ class Decider {
     if (topology::are_moves_paused(map_)) {
       orders_.changes = topology::changes_of(topology::make_pause(map_));
     } else if (map_.shares_data()) {
-      if (!plan_moves(planning, healer)) return;
+      if (!plan_moves(planning, healer, guard)) return;
     } else {
       const topology::Plan plan = topology::make_plan(map_);
       orders_.changes = topology::changes_without_data(plan);
@@ -113,14 +118,17 @@ class Decider {
                   [this](const topology::MapChange& change) { return !may_be_removed(change); });
   }
 
-  void look_at_split(SplitDriver& driver) {
+  void look_at_split(SplitDriver& driver, MoveGuard& guard) {
+    const bool has_room = guard.allows_split(healing_facts());
     if (!topology::is_unsplit(map_) || !orders_.changes.empty()) return;
     const bool are_ready = std::ranges::all_of(map_.members, [this](const Member& member) {
       const MemberView seen = view_.look(member.number);
-      return (member.number == self_ || seen.is_here(member)) && has_loaded(seen) &&
-             (seen.flags & membership::Notes::kDeclinesPartitions) == 0;
+      // A member that died just before the last join still looks alive, but lacks the map.
+      return (member.number == self_ || (seen.is_here(member) && !seen.lacks_map)) &&
+             has_loaded(seen) && (seen.flags & membership::Notes::kDeclinesPartitions) == 0;
     });
-    if (auto change = driver.decide(map_, are_ready && orders_.withhold.empty(), limits_.now_us)) {
+    const bool may_begin = are_ready && has_room && orders_.withhold.empty();
+    if (auto change = driver.decide(map_, may_begin, limits_.now_us)) {
       orders_.changes.push_back(*std::move(change));
     }
   }
@@ -149,7 +157,7 @@ class Decider {
   }
 
   // Returns false if all remaining moves wait for the rate limit, or for room on their receivers.
-  [[nodiscard]] bool plan_moves(Planning& planning, Healer& healer) {
+  [[nodiscard]] bool plan_moves(Planning& planning, const Healer& healer, MoveGuard& guard) {
     size_t at_once = moves_at_once();
     const uint32_t rate = at_once == topology::kAllAtOnce ? 0 : topology::moves_per_second(map_);
     // A rate limit already spaces the moves out.
@@ -159,14 +167,16 @@ class Decider {
     if (allowed == 0 && planning.waited == map_.version) return false;
     if (rate != 0) at_once = std::min(at_once, topology::moves_under_way(map_) + allowed);
     topology::Plan plan = topology::make_plan(map_, at_once);
-    planning.rate.take(plan.moves.size(), rate, limits_.now_us);
     if (!plan.moves.empty()) planning.next_us = limits_.now_us + limits_.between_plans_us;
     // Primaries transfer these partitions themselves, so that no request is interrupted.
     plan.handovers.clear();
-    const bool has_room = healer.allows_moves(healing_facts(), plan);
-    if (!has_room) plan.moves.clear();
+    const size_t wanted = plan.moves.size();
+    if (healer.expects_replacement(healing_facts())) plan.moves.clear();
+    orders_.changes = guard.admit(healing_facts(), plan.moves);
+    if (!orders_.changes.empty()) return true;
+    planning.rate.take(plan.moves.size(), rate, limits_.now_us);
     orders_.changes = topology::changes_of(plan);
-    if (!has_room) return !orders_.changes.empty();
+    if (plan.moves.size() < wanted) return !orders_.changes.empty();
     if (allowed > 0) {
       obsolete_placement_settings(plan);
     } else if (orders_.changes.empty()) {
@@ -274,7 +284,7 @@ class Decider {
     const MemberView seen = view_.look(self_);
     const bool is_stale = member.state == MemberState::stale;
     if (is_unfit(member, seen) || (is_stale && !is_fit(member, seen)) || member.departs ||
-        (seen.flags & membership::Notes::kLeaving) != 0) {
+        is_excluded(map_, self_) || (seen.flags & membership::Notes::kLeaving) != 0) {
       orders_.hand_over = true;
     }
     // The leader needs no liveness check.
@@ -440,8 +450,9 @@ Orders LeaderPolicy::decide(const topology::ClusterMap& map,
   decider.look_at_links();
   decider.look_at_voters();
   decider.look_at_healing(healer_);
-  decider.look_at_partitions(planning_, healer_);
-  decider.look_at_split(split_);
+  decider.look_at_room(guard_);
+  decider.look_at_partitions(planning_, healer_, guard_);
+  decider.look_at_split(split_, guard_);
   decider.record_client_master(master_);
   return decider.take();
 }

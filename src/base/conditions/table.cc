@@ -166,7 +166,15 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .severity = Severity::warning,
      .scope = ConditionScope::cluster,
      .cause = "the replicas of a dead member can't be moved",
-     .remedy = "Start the member again, or add a node."},
+     .remedy =
+         "Start the member again. If too few members or bytes remain, add a node, memory or disk "
+         "space. If writes may be lost, only `CLUSTER REMOVE` with `FORCE` goes on without it."},
+    {.id = Condition::rebalance_blocked,
+     .name = "rebalance-blocked",
+     .severity = Severity::warning,
+     .scope = ConditionScope::cluster,
+     .cause = "a node lacks the memory or disk space for its replicas, or for the split",
+     .remedy = "Give that node more, lower its `weight`, or delete data."},
     {.id = Condition::member_vacated,
      .name = "member-vacated",
      .severity = Severity::notice,

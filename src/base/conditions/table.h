@@ -41,6 +41,7 @@ enum class Condition : uint8_t {
 
   newcomer_waiting,
   heal_blocked,
+  rebalance_blocked,
   member_vacated,
   healing_off,
 

@@ -314,11 +314,8 @@ void Node::tick() {
   if (runtime_.cluster() != nullptr) {
     exec_.scripts().answer_blocked_nodes();
     runtime_.cluster()->set_draining(runtime_.drain().is_active());
-    const member::NodeLoad load = own_load(runtime_, storage_);
-    runtime_.cluster()->set_evicts(load.default_limit == 0 &&
-                                   evicts_any_key(runtime_.values().maxmemory_policy));
     runtime_.cluster()->set_keys(held_keys(modules_));
-    runtime_.cluster()->set_load(load);
+    room_reporter_.tick(modules_);
     if (const persistence::AppendLog* const log = storage_.durability().log()) {
       const persistence::LogFigures figures = log->figures();
       runtime_.cluster()->note_syncs(figures.syncs, figures.last_sync_us,

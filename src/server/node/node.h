@@ -20,6 +20,7 @@
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/modules.h"
 #include "server/admin/verdict/condition_reporter.h"
+#include "server/node/room_reporter.h"
 
 namespace quoris::server {
 
@@ -139,6 +140,7 @@ class Node final : public TurnHandler,
   Modules modules_;
   std::unique_ptr<Recorder> recorder_;
   ConditionReporter condition_reporter_;
+  RoomReporter room_reporter_;
   std::unique_ptr<Failover> failover_;
 
   uint64_t next_second_ns_ = 0;

@@ -14,7 +14,8 @@ constexpr SettingRow kHealingSettingRows[] = {
      .flags = not_in_redis | in_map,
      .kind =
          Integer{.field = &V::heal_after_s, .low = 0, .high = topology::kHealingDelayMaxSeconds},
-     .help = "Seconds that a member may be down before its replicas move to other nodes. 0: only "
+     .help = "Seconds that a member may be down or unfit before its replicas move to other nodes. "
+             "0: only "
              "when a new node joins. A cluster created before 0.5.0 starts with 0."},
     {.name = "forget-after",
      .group = SettingGroup::cluster,

@@ -8,6 +8,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/member/member.h"
+#include "cluster/topology/closed_members.h"
 #include "cluster/topology/degraded.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
@@ -160,6 +161,10 @@ void add_replication(Modules& node, const topology::ClusterMap& map, Verdict& ve
 
 void add_healing(const topology::ClusterMap& map, Verdict& verdict) {
   for (const topology::Member& member : map.members) {
+    if (!member.departs && is_excluded(map, member.number)) {
+      verdict.add(Condition::member_vacated,
+                  member.name + " gets no replicas until it has worked for `heal-after`");
+    }
     if (!is_vacated(map, member)) continue;
     verdict.add(Condition::member_vacated,
                 member.name + " is vacated, and blocks splits and FAILOVER while it is listed");

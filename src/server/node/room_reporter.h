@@ -1,0 +1,24 @@
+// RoomReporter: tells the cluster how much room this member has. If its disk is short, it first
+// gives up the files from before its last rejoin.
+#pragma once
+
+#include <cstdint>
+
+#include "base/ids.h"
+
+namespace quoris::server {
+
+struct Modules;
+
+class RoomReporter {
+ public:
+  // Called `hz` times a second. REQUIRES: the node is in cluster mode.
+  void tick(Modules& node);
+
+ private:
+  uint64_t due_ns_ = 0;
+  LogIndex measured_{0};  // the map version of the last report
+  bool has_deleted_old_files_ = false;
+};
+
+}  // namespace quoris::server

@@ -1,0 +1,128 @@
+#include "server/storage/room_meter.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/conditions/table.h"
+#include "base/memory_guard.h"
+#include "cluster/member/member.h"
+#include "server/runtime/runtime.h"
+#include "server/storage/disk_space.h"
+#include "server/storage/storage.h"
+
+namespace quoris::server {
+namespace {
+
+uint64_t in_proportion(uint64_t bytes, uint64_t part, uint64_t whole) {
+  if (whole == 0) return 0;
+  return static_cast<uint64_t>(static_cast<double>(bytes) * static_cast<double>(part) /
+                               static_cast<double>(whole));
+}
+
+// Keys are in hash order, so the first ones are a fair sample. A large key that the sample misses
+// counts as having no expiry.
+uint64_t bytes_with_expiry(store::Keyspace& keyspace, size_t slots) {
+  if (keyspace.expiring() == 0) return 0;
+  if (keyspace.expiring() == keyspace.size()) return keyspace.memory();
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+  keyspace.scan(0, slots, [&](const store::Entry& entry) {
+    if (!entry.has_expiry()) return;
+    ++keys;
+    bytes += entry.memory();
+  });
+  return std::min<uint64_t>(keyspace.memory(), in_proportion(bytes, keyspace.expiring(), keys));
+}
+
+bool writes_data_files(const SettingValues& values) {
+  return values.appendonly || !values.save.empty();
+}
+
+// Returns one entry per partition of the store.
+std::vector<topology::DataSize> measure_partitions(Runtime& runtime, Storage& storage) {
+  constexpr size_t kSampledSlots = 1024;
+  store::Store& store = storage.store();
+  const auto rule = storage.memory_limit().eviction_rule();
+  std::vector<topology::DataSize> sizes(raw(store.partitions()));
+  uint64_t keys = 0;
+  uint64_t indexes = store.memory();
+  for (const DbIndex db : store.created()) {
+    store::Keyspace& keyspace = store.db(db);
+    const uint64_t bytes = keyspace.memory();
+    indexes = net_growth(indexes, bytes);
+    if (keyspace.size() == 0 || !runtime.layout().holds_keys(db)) continue;
+    uint64_t evictable = rule ? bytes : 0;
+    if (rule && rule->expiring_only) {
+      evictable = bytes_with_expiry(keyspace, 8 + kSampledSlots / sizes.size());
+    }
+    const size_t partition = raw(runtime.layout().partition_of(db));
+    if (partition >= sizes.size()) continue;
+    sizes[partition] += {.memory = bytes, .unevictable = bytes - evictable};
+    keys += bytes;
+  }
+  const uint64_t snapshot =
+      writes_data_files(runtime.values()) ? storage.durability().space().estimate_snapshot() : keys;
+  for (topology::DataSize& size : sizes) {
+    size = {.memory = in_proportion(size.memory, keys + indexes, keys),
+            .unevictable = in_proportion(size.unevictable, keys + indexes, keys),
+            .snapshot = in_proportion(size.memory, snapshot, keys)};
+  }
+  return sizes;
+}
+
+void measure_limits(Runtime& runtime, Storage& storage, topology::RoomReport& report) {
+  const SettingValues& values = runtime.values();
+  // These leave out fragmentation, so that equal nodes report equal limits.
+  const HeapLimits limits = heap_limits(values);
+  const bool is_standby = runtime.gate().has(GateReason::following);
+  report.memory_limit =
+      std::min(report.memory_limit, is_standby ? limits.data_with_margin : limits.data);
+  report.evicts = storage.memory_limit().eviction_rule().has_value();
+  if (values.memory_limit != 0 && values.maxmemory + limits.working > values.memory_limit) {
+    // The node would be killed before it evicts.
+    report.memory_limit = net_growth(values.memory_limit, 2 * limits.working);
+    report.evicts = false;
+  }
+  const DiskSpace& space = storage.durability().space();
+  if (writes_data_files(values) && space.available_bytes() < topology::kUnlimitedRoom) {
+    report.disk_limit = space.volume_bytes();
+  }
+}
+
+}  // namespace
+
+topology::RoomReport measure_room(Runtime& runtime, Storage& storage) {
+  const member::Member& cluster = *runtime.cluster();
+  const std::vector<topology::DataSize> sizes = measure_partitions(runtime, storage);
+  topology::RoomReport report;
+  std::vector<topology::SizedReplica> replicas;
+  for (size_t i = 0; i < std::min(sizes.size(), cluster.map().partitions.size()); ++i) {
+    report.stored += sizes[i].memory;
+    if (!topology::contains(cluster.map().partitions[i].replicas, cluster.number())) continue;
+    replicas.push_back({.partition = static_cast<PartitionIndex>(i), .size = sizes[i]});
+  }
+  report.set_sizes(std::move(replicas));
+  report.partitions = static_cast<uint32_t>(sizes.size());
+  report.overhead = net_growth(storage.data_memory(), report.stored);
+  report.split_shortage = split_shortage(storage);
+  report.has_stopped_replicas = runtime.conditions().has(Condition::replica_memory_full);
+  measure_limits(runtime, storage, report);
+  return report;
+}
+
+uint64_t split_shortage(Storage& storage) {
+  // Smaller tables fit into the working memory.
+  constexpr uint64_t kUncheckedBytes = 256 << 10;
+  store::Store& store = storage.store();
+  if (!store.can_split()) return 0;
+  // The new tables take about as much as the present ones.
+  uint64_t tables = 0;
+  for (const DbIndex db : store.created()) tables += store.db(db).table_memory();
+  const uint64_t needed = net_growth(tables, store.split_memory());
+  if (needed < kUncheckedBytes) return 0;
+  const uint64_t for_clients = std::min(storage.budget().ceiling() / 64, 64 * kMiB);
+  return storage.budget().shortage(needed + for_clients);
+}
+
+}  // namespace quoris::server

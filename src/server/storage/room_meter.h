@@ -1,0 +1,19 @@
+// Measures a member's replicas and limits, by which the leader decides which moves fit.
+#pragma once
+
+#include <cstdint>
+
+#include "cluster/topology/room_report.h"
+
+namespace quoris::server {
+
+class Runtime;
+class Storage;
+
+// Takes time in proportion to the keyspaces. REQUIRES: this node is a member, and has loaded.
+[[nodiscard]] topology::RoomReport measure_room(Runtime& runtime, Storage& storage);
+
+// Returns the memory that this node lacks for the rest of a split's preparation.
+[[nodiscard]] uint64_t split_shortage(Storage& storage);
+
+}  // namespace quoris::server

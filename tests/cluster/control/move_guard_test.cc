@@ -1,0 +1,158 @@
+#include "cluster/topology/closed_members.h"
+#include "cluster/topology/split.h"
+#include "cluster/topology/split_policy.h"
+#include "tests/cluster/control/healing_cluster.h"
+#include "tests/fails_with.h"
+
+namespace quoris::control::healer_test {
+
+constexpr uint64_t kMb = 1'000'000;
+constexpr topology::DataSize kStored{.memory = kMb, .unevictable = kMb, .snapshot = kMb};
+constexpr topology::DataSize kCached{.memory = kMb};
+
+void fill_nodes(Healing& cluster, const topology::DataSize& each, uint64_t limit) {
+  cluster.sizes.assign(cluster.map.partitions.size(), each);
+  for (uint16_t number = 1; number <= 6; ++number) {
+    cluster.rooms[number] = {.memory_limit = limit, .evicts = each.unevictable == 0};
+  }
+}
+
+TEST_CASE("move guard: a large partition counts with its own size", "[control]") {
+  fails_with("healing: all partitions count as average");
+  Healing cluster("aaaa", 16);
+  fill_nodes(cluster, kStored, 200 * kMb);
+  const auto large =
+      std::ranges::find(cluster.map.partitions, nodes({1, 2, 3}), &topology::Partition::replicas);
+  cluster.sizes.at(static_cast<size_t>(large - cluster.map.partitions.begin())).memory = 75 * kMb;
+  cluster.rooms[4].memory_limit = 99 * kMb;
+  cluster.kill(3);
+  cluster.run(35);
+  CHECK_FALSE(cluster.vacated(3));
+  CHECK(cluster.obstacle() == "replacing node3: node4 lacks 1000000 bytes of memory");
+  cluster.rooms[4].memory_limit += kMb;
+  cluster.run(5);
+  CHECK_FALSE(cluster.holds(3));
+}
+
+TEST_CASE("move guard: a spare that is too small is passed over", "[control]") {
+  fails_with("healing: a cache may evict any amount");
+  fails_with("healing: disk space is not predicted");
+  Healing cluster("aaaa");
+  SECTION("memory") {
+    fill_nodes(cluster, kCached, kMb);
+    cluster.rooms[4].memory_limit = kMb / 2;
+  }
+  SECTION("disk") {
+    fill_nodes(cluster, kStored, 2 * kMb);
+    cluster.rooms[4].disk_limit = 2 * kMb;
+  }
+  cluster.kill(3);
+  cluster.run(35);
+  CHECK_THAT(cluster.obstacle(), Contains("node4 lacks"));
+  cluster.add();
+  cluster.run(5);
+  CHECK(cluster.map.partitions[0].replicas == nodes({1, 2, 5}));
+  CHECK(cluster.obstacle().empty());
+  CHECK_FALSE(is_closed(cluster.map, node(4)));
+}
+
+TEST_CASE("move guard: a move leaves a receiver whose disk fills up", "[control]") {
+  fails_with("healing: a move stays with a closed receiver");
+  Healing cluster("aaaaa");
+  fill_nodes(cluster, kStored, 2 * kMb);
+  cluster.do_moves_end = false;
+  cluster.kill(3);
+  cluster.run(35);
+  const uint16_t first = cluster.holds(4) ? 4 : 5;
+  cluster.views[first].has_unusable_disk = true;
+  cluster.run(3);
+  CHECK_FALSE(cluster.holds(first));
+  CHECK(cluster.count_moving() == 1);
+}
+
+TEST_CASE("move guard: an equal node replaces a full one", "[control]") {
+  fails_with("healing: a full member can't be replaced");
+  fails_with("healing: balancing precedes a replacement");
+  const bool is_sharded = GENERATE(false, true);
+  Healing cluster(is_sharded ? "aaaa" : "aaa", is_sharded ? 16 : 1);
+  fill_nodes(cluster, kStored, is_sharded ? 13 * kMb : kMb - 1);
+  cluster.kill(3);
+  cluster.run(1);
+  cluster.add();
+  const uint16_t added = is_sharded ? 5 : 4;
+  cluster.run(5);
+  CHECK_FALSE(cluster.holds(added));
+  cluster.run(10);
+  CHECK_FALSE(cluster.holds(3));
+  CHECK_FALSE(cluster.waits(added));
+  CHECK(cluster.obstacle().empty());
+}
+
+TEST_CASE("move guard: a member leaves a full cluster only if the others can evict", "[control]") {
+  const bool is_cache = GENERATE(false, true);
+  Healing cluster("aaaa", 16);
+  fill_nodes(cluster, is_cache ? kCached : kStored, 12 * kMb);
+  cluster.must(topology::SetDeparting{
+      .member = {.number = node(4), .boot = BootNumber{1}, .version = cluster.map.version}});
+  cluster.run(5);
+  CHECK(cluster.holds(4) != is_cache);
+  CHECK(cluster.obstacle().empty() == is_cache);
+  const LogIndex version = cluster.map.version;
+  cluster.policy.reset();
+  cluster.run(5);
+  CHECK(cluster.map.version == version);
+  fill_nodes(cluster, kStored, 18 * kMb);
+  cluster.run(5);
+  CHECK_FALSE(cluster.lists(4));
+}
+
+TEST_CASE("move guard: a newcomer that is too small stays empty and waits", "[control]") {
+  Healing cluster("aaa", 16);
+  fill_nodes(cluster, kCached, 16 * kMb);
+  cluster.rooms[4].memory_limit = 4 * kMb;
+  cluster.add();
+  cluster.run(5);
+  CHECK_FALSE(cluster.holds(4));
+  CHECK(cluster.waits(4));
+  CHECK_THAT(cluster.obstacle(), Contains("node4 lacks"));
+}
+
+TEST_CASE("move guard: a partition regains its majority even without room", "[control]") {
+  fails_with("healing: a partition without a majority waits for room");
+  Healing cluster("aaaaa");
+  fill_nodes(cluster, kStored, kMb / 2);
+  cluster.rooms[1].memory_limit = 2 * kMb;
+  for (const NodeNumber lost : nodes({2, 3})) {
+    cluster.kill(raw(lost));
+    cluster.run(1);
+    cluster.must(topology::SetDeparting{
+        .member = {.number = lost, .boot = BootNumber{1}, .version = cluster.map.version}});
+  }
+  cluster.run(5);
+  CHECK(cluster.map.partitions[0].replicas == nodes({1, 4, 5}));
+}
+
+TEST_CASE("move guard: a split waits for memory, and outlasts a death", "[control]") {
+  fails_with("split: it begins without memory");
+  fails_with("split: a death cancels it for good");
+  Healing cluster("aaa");
+  for (const auto& [name, value] : topology::growable_settings(16))
+    cluster.map.put_setting(name, value);
+  fill_nodes(cluster, kStored, 2 * kMb);
+  cluster.rooms[2].split_shortage = 500;
+  cluster.add();
+  cluster.run(3);
+  CHECK_FALSE(is_splitting(cluster.map));
+  CHECK(cluster.obstacle() == "for the split, node2 lacks 500 bytes of memory");
+  cluster.rooms[2].split_shortage = 0;
+  cluster.run(1);
+  REQUIRE(is_splitting(cluster.map));
+  cluster.kill(3);
+  cluster.run(15);
+  REQUIRE(cluster.vacated(3));
+  cluster.start(3);
+  cluster.run(3);
+  CHECK(is_splitting(cluster.map));
+}
+
+}  // namespace quoris::control::healer_test
