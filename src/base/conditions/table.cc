@@ -405,6 +405,13 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .cause = "a follower is more than 256 MiB behind",
      .remedy = "Let it catch up within `repl_backlog_disk_seconds`, or it needs a full sync.",
      .alert = "QuorisFollowerLagging"},
+    {.id = Condition::follower_lacks_indexes,
+     .name = "follower-lacks-indexes",
+     .severity = Severity::warning,
+     .scope = ConditionScope::cluster,
+     .cause = "a standby runs a release without search, and lacks the indexes",
+     .remedy =
+         "Upgrade the standby. Then drop each index here, without `DD`, and create it again."},
     {.id = Condition::setting_pending,
      .name = "setting-pending",
      .severity = Severity::warning,

@@ -79,6 +79,7 @@ enum class Condition : uint8_t {
   standby_has_subscribers,
   follower_silent,
   follower_lagging,
+  follower_lacks_indexes,
 
   setting_pending,
   setting_overridden,

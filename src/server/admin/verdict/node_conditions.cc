@@ -14,6 +14,7 @@
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/exec/min_replicas.h"
+#include "server/interop/followers/followers.h"
 #include "server/interop/replicaof/replicaof.h"
 #include "server/routing/shared_data.h"
 #include "server/storage/indexing.h"
@@ -155,6 +156,13 @@ void find_deaf_subscribers(Modules& node, RaisedConditions& found) {
                           counted(count, "subscriber")));
 }
 
+void find_older_standby(Modules& node, RaisedConditions& found) {
+  const std::optional<FollowerStatus> standby = node.followers->lacking_indexes();
+  if (!standby) return;
+  found.raise(Condition::follower_lacks_indexes,
+              fmt::format("the standby {} runs a release without search", standby->label()));
+}
+
 void find_source_faults(Modules& node, RaisedConditions& found) {
   const member::Member* const cluster = node.runtime.cluster();
   if (node.runtime.is_copying_source() ||
@@ -209,6 +217,7 @@ RaisedConditions node_conditions(Modules& node) {
     find_limits(node, found);
     find_index_faults(node.storage.indexing(), found);
     find_certificates(node, found);
+    if (node.followers != nullptr) find_older_standby(node, found);
     if (node.replicaof.is_active() && !node.storage.is_loading()) find_source_faults(node, found);
   });
   return found;
