@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "search/query_settings.h"
 #include "search/work.h"
 
 namespace quoris::command {
@@ -34,6 +35,7 @@ class Host {
   virtual ~Host() = default;
 
   [[nodiscard]] virtual Engine& engine() = 0;
+  [[nodiscard]] virtual QuerySettings query_settings() const = 0;
 
   // Returns an error unless the user has this access to all keys that the index can cover.
   [[nodiscard]] virtual std::string refusal(const Schema& schema, KeyAccess access) = 0;

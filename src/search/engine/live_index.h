@@ -11,6 +11,7 @@
 
 #include "base/tally.h"
 #include "search/engine/build.h"
+#include "search/index_usage.h"
 #include "search/vector/graph_cache.h"
 
 namespace quoris::search {
@@ -63,6 +64,8 @@ class LiveIndex {
   void retire();
   // Frees a slice of the index, which is unusable from then on. Returns true when nothing is left.
   bool release(Work& work);
+
+  IndexUsage usage;
 
  private:
   [[nodiscard]] std::string graph_name(const Field& field) const;

@@ -93,7 +93,7 @@ class QueryCommand final : public PausedCommand {
     words[0] = name_;  // the command may have been renamed
     const std::shared_ptr<const Schema> schema = readable_index(context, words);
     if (schema == nullptr) return true;
-    Result<Request> parsed = parse_request(words, schema);
+    Result<Request> parsed = parse_request(words, schema, context.search()->query_settings());
     if (!parsed) return fail(context, parsed.error().message);
     request_ = std::move(*parsed);
     // A primary returns all rows, because its cursor would be out of the client's reach.

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 
 #include "base/result.h"
 #include "resp/reply_writer.h"
+#include "search/index_usage.h"
 #include "search/memory_account.h"
 #include "search/results/request.h"
 
@@ -55,6 +57,8 @@ class CursorTable {
 
   [[nodiscard]] size_t size() const { return cursors_.size(); }
 
+  [[nodiscard]] CursorCounts counts(std::string_view index) const;
+
  private:
   struct Cursor {
     CursorRows rows{};
@@ -66,7 +70,9 @@ class CursorTable {
     size_t offset = 0;
   };
 
-  static void write_page(Cursor& cursor, uint64_t id, size_t total, resp::ReplyWriter& reply);
+  // Without a total, the page begins with the number of its own rows.
+  static void write_page(Cursor& cursor, uint64_t id, std::optional<size_t> total,
+                         resp::ReplyWriter& reply);
 
   std::map<uint64_t, Cursor> cursors_;
 };

@@ -20,8 +20,10 @@ namespace quoris::search {
 
 struct MergeOptions {
   resp::Protocol protocol = resp::Protocol::resp2;
-  HashSecret secret{};  // for the tables of GROUPBY
+  HashSecret secret{};  // for the tables of GROUPBY, and for RANDOM_SAMPLE
   MemoryAccount* memory = nullptr;
+  IndexUsage usage{};
+  CursorCounts cursors{};
 };
 
 class Merge {

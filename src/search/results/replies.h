@@ -7,6 +7,7 @@
 
 #include "resp/reply_writer.h"
 #include "search/aggregate/cell.h"
+#include "search/index_usage.h"
 #include "search/results/partial.h"
 #include "search/results/request.h"
 
@@ -19,6 +20,6 @@ void write_result_row(const Request& request, const CellRow& row, resp::ReplyWri
 void write_result_trailer(const Request& request, uint64_t total, resp::ReplyWriter& reply);
 
 void write_index_info(const Schema& schema, std::span<const Partial> partials,
-                      resp::ReplyWriter& reply);
+                      const IndexUsage& usage, CursorCounts cursors, resp::ReplyWriter& reply);
 
 }  // namespace quoris::search

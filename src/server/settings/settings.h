@@ -182,6 +182,10 @@ struct SettingValues {
   int64_t bf_initial_size = 100;
   double bf_error_rate = 0.01;
   int64_t bf_expansion_factor = 2;
+  int64_t search_default_dialect = 1;
+  int64_t search_timeout_ms = 10'000;
+  int64_t search_max_search_results = 1'000'000;
+  int64_t search_max_aggregate_results = 1'000'000;
   int64_t busy_reply_threshold_ms = 5000;   // 0 and less: never
   int64_t busy_failover_delay_ms = 10'000;  // 0: never
   int64_t script_time_limit_ms = 0;         // 0: none

@@ -162,6 +162,9 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
   if (row.name == topology::kPrimaryRackSetting && !is_usable_rack(cluster.map(), *value)) {
     return refuse("no member is in that rack");
   }
+  if (row.name.starts_with("search-") && !cluster.supports(topology::Feature::query_settings)) {
+    return refuse("it needs release 0.6.0 or later on every node of the cluster");
+  }
   change_map(context, steps_to(row, cluster.number(), *value), {}, std::move(then));
 }
 

@@ -38,6 +38,10 @@ class SearchCalls::Call final : public search::Host {
 
   search::Engine& engine() override { return calls_.storage_.indexing().engine(); }
 
+  [[nodiscard]] search::QuerySettings query_settings() const override {
+    return query_settings_of(calls_.runtime_.values());
+  }
+
   std::string refusal(const search::Schema& schema, search::KeyAccess use) override {
     if (QUORIS_PLANTED("search: a query ignores key patterns")) return {};
     return calls_.exec_.rights().prefix_refusal(
@@ -81,6 +85,13 @@ class SearchCalls::Call final : public search::Host {
   std::optional<search::Work> slice_;
   std::unique_ptr<search::PausedCommand> state_;
 };
+
+search::QuerySettings query_settings_of(const SettingValues& values) {
+  return {.dialect = values.search_default_dialect,
+          .timeout_ms = values.search_timeout_ms,
+          .search_results_max = values.search_max_search_results,
+          .aggregate_results_max = values.search_max_aggregate_results};
+}
 
 search::CursorCaller cursor_caller_of(Storage& storage, const Caller& caller,
                                       int64_t monotonic_ms) {

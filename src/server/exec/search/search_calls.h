@@ -22,8 +22,11 @@ class Exec;
 class Runtime;
 class Session;
 class Storage;
+struct SettingValues;
 
 inline constexpr std::string_view kSearchRefusalReason = "the query or its index does not fit";
+
+[[nodiscard]] search::QuerySettings query_settings_of(const SettingValues& values);
 
 // Users who may do everything share their cursors.
 [[nodiscard]] search::CursorCaller cursor_caller_of(Storage& storage, const Caller& caller,
