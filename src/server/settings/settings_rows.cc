@@ -255,7 +255,8 @@ constexpr SettingRow kRows[] = {
                     .allowed = "pairs of seconds and changes, or `\"\"`"},
      .help = "Writes a snapshot after the given seconds if at least the given number of changes "
              "were made. Any one pair triggers it; `\"\"` means never. If any pair is set, "
-             "SHUTDOWN writes a snapshot too."},
+             "SHUTDOWN writes a snapshot too. With `appendonly yes` and `save` not set, only the "
+             "hourly pair applies until the log reaches a quarter of the last snapshot's size."},
     {.name = "stop-writes-on-bgsave-error",
      .group = SettingGroup::data,
      .flags = protects,
