@@ -33,6 +33,15 @@ std::string_view why_no_answer(EndReason reason) {
   return "it does not speak the cluster protocol";
 }
 
+// A replacement causes these refusals until its predecessor is down, or is no longer a member.
+bool is_part_of_replacement(const Connection& connection, const LocalNode& local) {
+  const std::string_view peer_cluster = connection.handshake().peer_cluster_id();
+  const bool has_newcomer = local.cluster_id.empty() || peer_cluster.empty();
+  const Refusal reason = connection.notice().reason;
+  if (reason == Refusal::name_taken) return has_newcomer;
+  return reason == Refusal::other_identity && (has_newcomer || peer_cluster == local.cluster_id);
+}
+
 // Of clocks that may read anything.
 int64_t difference(int64_t a, int64_t b) {
   return static_cast<int64_t>(static_cast<uint64_t>(a) - static_cast<uint64_t>(b));
@@ -374,8 +383,9 @@ void Bus::report_refusal(const Connection& connection) {
                        .by_peer = connection.refused_by_peer(),
                        .proven = connection.refusal_is_proven(),
                        .began_here = connection.began_here()};
-  const std::string what =
-      fmt::format("{} {} {}", report.by_peer, report.node.identity, report.notice.text);
+  const bool is_routine = is_part_of_replacement(connection, local());
+  const std::string what = fmt::format("{} {} {} {}", is_routine, report.by_peer,
+                                       report.node.identity, report.notice.text);
   if (may_log(what)) {
     const std::string who = describe(report.node, connection.claimed_number(), report.address);
     const Refusal reason = report.notice.reason;
@@ -383,6 +393,10 @@ void Bus::report_refusal(const Connection& connection) {
     // may be among its own seeds.
     if (reason == Refusal::not_ready || (reason == Refusal::itself && !connection.peer())) {
       env_.log.write(LogLevel::verbose, "No link with {} for now: {}", who,
+                     quote_for_display(report.notice.text));
+    } else if (is_routine) {
+      env_.log.write(LogLevel::notice,
+                     "No link with {} for now: {}. This is normal while a node is replaced", who,
                      quote_for_display(report.notice.text));
     } else {
       // The owner logs its own removal.
@@ -404,9 +418,10 @@ void Bus::log_end(const Connection& connection, EndReason reason) {
         seeds_, [&](const Seed& each) { return each.connection.get() == &connection; });
     const bool is_told = reason == EndReason::refused || reason == EndReason::replaced ||
                          reason == EndReason::dropped;
+    // A restarted member also calls its seeds as peers, and they close one of the two connections.
+    const bool may_pass = reason == EndReason::unreachable || reason == EndReason::gone;
     const bool is_noted =
-        seed != seeds_.end() && !is_told &&
-        (reason != EndReason::unreachable || seed->backoff.attempts >= kQuietAttempts);
+        seed != seeds_.end() && !is_told && (!may_pass || seed->backoff.attempts >= kQuietAttempts);
     const std::string& address = connection.peer_address();
     if (is_noted && may_log("seed " + address)) {
       env_.log.write(LogLevel::warning,

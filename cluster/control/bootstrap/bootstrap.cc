@@ -247,6 +247,11 @@ Status Bootstrap::on_refused(const bus::RefusalReport& report, bool is_trusted) 
   if (context_.phase == Phase::joining && report.notice.reason == bus::Refusal::name_in_use) {
     joiner_.on_name_in_use(report.node.number);
   }
+  // Neither keeps a replacement from joining for long, and the bus has logged them.
+  if (report.notice.reason == bus::Refusal::other_identity ||
+      report.notice.reason == bus::Refusal::name_taken) {
+    return ok();
+  }
   if (context_.phase != Phase::joining || !joiner_.is_new_refusal(report.notice.text)) return ok();
   context_.log.write(LogLevel::warning, "cannot join the cluster: refused by {} at {}: {}", who,
                      report.address, report.notice.text);

@@ -194,6 +194,10 @@ void HealthMonitor::probe(NodeNumber member, Peer& peer, size_t bytes_min) {
 }
 
 void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
+  const auto is_busy = [this](NodeNumber node) {
+    const auto found = reports_.find(node);
+    return found != reports_.end() && found->second.is_busy;
+  };
   for (const auto& [member, peer] : peers_) {
     const bool was_bypassed = health_.bypassed().contains(member);
     const bool needs_relay = was_bypassed || health_.of(member).link != LinkState::responsive;
@@ -213,11 +217,13 @@ void HealthMonitor::choose_routes(const membership::Gossip& gossip) {
     health_.set_relaying(member, bypasses ? Relaying::all : Relaying::control,
                          {.via = via, .boot = seen->standing.boot});
     if (!bypasses || was_bypassed) continue;
+    const bool is_explained = is_busy(member) || is_busy(context_.self.number);
     context_.log.write(
-        LogLevel::warning,
+        is_explained ? LogLevel::notice : LogLevel::warning,
         "cluster: the replication connection to {} is open, but no data gets through; relaying its "
-        "traffic through another node. Check the network and its MTU",
-        name_for_log(context_.map, member));
+        "traffic through another node. {}",
+        name_for_log(context_.map, member),
+        is_explained ? "A long command is the likely cause" : "Check the network and its MTU");
   }
 }
 
