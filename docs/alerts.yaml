@@ -444,6 +444,22 @@ groups:
         annotations:
           summary: >-
             A declared setting is not in effect yet. Declare the same value on all nodes, or set it by command.
+      - alert: QuorisUserUndeclared
+        expr: >-
+          max by (job) (quoris_condition{name="user-undeclared"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A user that was deleted from the configuration still exists. Run `ACL DELUSER name`, or `ACL SETUSER name` to keep it.
+      - alert: QuorisPasswordsDiffer
+        expr: >-
+          max by (job) (quoris_condition{name="passwords-differ"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The members' passwords have differed for ten minutes. Give all nodes the same `requirepass`, and remove unknown members.
 
   - name: quoris-metrics
     rules:

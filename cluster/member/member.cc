@@ -210,6 +210,10 @@ void Member::set_slots_ports(const topology::SlotsPorts& ports) {
   control_->announcer().set_slots_ports(ports);
 }
 
+void Member::set_declaration(const std::vector<topology::Setting>& declaration) {
+  control().announcer().set_declaration(declaration);
+}
+
 void Member::set_slots_mode(bool has_mode) { control_->announcer().set_slots_mode(has_mode); }
 
 RaisedConditions& Member::conditions() { return control_->conditions(); }

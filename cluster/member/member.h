@@ -225,6 +225,8 @@ class Member final : public TurnHandler {
   void set_slots_ports(const topology::SlotsPorts& ports);
   // Announces whether this node has `cluster-client-mode slots`, which makes a split due.
   void set_slots_mode(bool has_mode);
+  // Replaces StartConfig::declaration.
+  void set_declaration(const std::vector<topology::Setting>& declaration);
 
   [[nodiscard]] const topology::SlotsPorts& slots_ports() const { return slots_ports_; }
 

@@ -342,6 +342,8 @@ class Decider {
     }
     if (member.state == MemberState::joining) {
       std::ranges::move(topology::mark_joiner(map_, member), std::back_inserter(orders_.changes));
+      std::ranges::move(topology::inherit_placement(map_, member),
+                        std::back_inserter(orders_.changes));
     }
     const Incarnation incarnation = seen.boot == member.boot
                                         ? std::max(member.incarnation, seen.incarnation)

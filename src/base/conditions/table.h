@@ -82,6 +82,11 @@ enum class Condition : uint8_t {
 
   setting_pending,
   setting_overridden,
+  setting_undeclared,
+  user_undeclared,
+  passwords_differ,
+  password_changing,
+  no_cluster_secret,
 
   certificate_expired,
   certificate_expiring,

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "cluster/topology/operator_settings.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
+#include "server/admin/declared/overrides.h"
 #include "server/admin/map/map_changes.h"
 #include "server/admin/map/map_users.h"
 #include "server/admin/modules.h"
@@ -162,7 +164,11 @@ void change_in_map(NodeContext& context, const Settings::Change& wanted, bool is
   if (row.name == topology::kPrimaryRackSetting && !is_usable_rack(cluster.map(), *value)) {
     return refuse("no member is in that rack");
   }
-  change_map(context, steps_to(row, cluster.number(), *value), {}, std::move(then));
+  std::vector<ChangeStep> steps = steps_to(row, cluster.number(), *value);
+  steps.insert(steps.begin(), [names = std::array{std::string(row.name)}](const ClusterMap& map) {
+    return record_override(map, names);
+  });
+  change_map(context, std::move(steps), {}, std::move(then));
 }
 
 std::vector<topology::Setting> settings_to_found_with(const Settings& settings) {

@@ -1,0 +1,30 @@
+// Keeps commands in force. A command records the members' present declarations of its settings as
+// adopted, so none of them undoes it by gaining agreement when another member leaves. Pure.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/topology/declarations.h"
+
+namespace quoris::server {
+
+// Is missing from the map while the commands of releases before 0.6.0 are still unrecorded.
+inline constexpr std::string_view kOverridesRecordedSetting = "overrides-recorded";
+
+// Returns the change, if any, that has to precede a command which sets these settings.
+[[nodiscard]] std::optional<topology::MapChange> record_override(
+    const topology::ClusterMap& map, std::span<const std::string> names);
+
+// Returns the changes that do the same for the commands of older releases, once.
+[[nodiscard]] std::vector<topology::MapChange> record_older_overrides(
+    const topology::ClusterMap& map, const topology::Adopted& adopted);
+
+// Forgets recorded values that all members have given up, so that a return to one is a change.
+[[nodiscard]] std::optional<topology::MapChange> forget_abandoned_values(
+    const topology::ClusterMap& map, const topology::Adopted& adopted);
+
+}  // namespace quoris::server
