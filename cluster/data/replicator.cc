@@ -505,6 +505,7 @@ void Replicator::tick() {
                                       return one->replica().may_shrink();
                                     }));
   context_.peers().tick();
+  context_.losses().tick();
   hint_delivery_.tick();
   batched_reads_.tick();
   sequencer_.tick();

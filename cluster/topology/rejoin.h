@@ -1,6 +1,6 @@
 // The map's part of a rejoin, in which a member gives up its files and joins as a new node.
 //
-// A successor that an operator starts accepts the loss of whatever only its predecessor held
+// A successor that an operator starts may accept the loss of whatever only its predecessor held
 // (departures.h). A rejoin is automatic and must not, so the predecessor is marked first. Pure.
 #pragma once
 

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
@@ -237,6 +238,10 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
     config.shares_data = world_.shares_data();
     if (config.shares_data && settings.is_given(topology::kBootstrapExpectSetting)) {
       config.settings = server::settings_to_found_with(settings);
+      // The operator who wipes a disk here never follows up with REMOVE FORCE.
+      std::erase_if(config.settings, [&settings](const topology::Setting& setting) {
+        return setting.name == topology::kOnDataLossSetting && !settings.is_given(setting.name);
+      });
       return config;
     }
     for (const auto name : {topology::kAutoSplitSetting, topology::kPrimaryRackSetting}) {

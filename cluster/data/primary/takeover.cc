@@ -22,7 +22,7 @@ constexpr unsigned kFetchDoublings = 5;
 // After this many failed fetches a result table is no longer a reason to fetch.
 constexpr unsigned kResultsFetchesMax = 2;
 
-// Returns true if the node was removed by force or replaced. A takeover doesn't wait for such a
+// Returns true if the node was given up. A takeover doesn't wait for such a
 // node, even if that loses writes.
 bool is_gone(const topology::ClusterMap& map, NodeNumber node) {
   const topology::Member* member = map.find(node);
@@ -158,7 +158,26 @@ bool Takeover::is_held_by_damage() const {
   return phase_ == Phase::gathering && choose(false).damaged > 0;
 }
 
-// Continues the takeover with the best replica, and logs that writes may be lost. This is the last
+topology::LossKind Takeover::loss_kind() const {
+  using topology::LossKind;
+  bool is_forced = false;
+  size_t partial = 0;
+  for (const NodeNumber node : entry_.replicas) {
+    const auto report = position_reports_.find(node);
+    if (node == context_.self() || report != position_reports_.end()) {
+      const ReplicaState& state = node == context_.self() ? replica_.state() : report->second.state;
+      if (state.completeness == Completeness::partial) ++partial;
+      continue;
+    }
+    const topology::Member* const member = context_.map().find(node);
+    is_forced = member != nullptr && is_removed_by_force(context_.map(), *member);
+    if (!is_forced) return LossKind::replicas;
+  }
+  if (is_forced) return LossKind::acknowledged;
+  return partial > entry_.replicas.size() / 2 ? LossKind::replicas : LossKind::log_tails;
+}
+
+// Continues the takeover with the best replica, and records that writes may be lost. This is the last
 // resort, when no majority surely has all acknowledged writes and no other replica will answer.
 void Takeover::choose_the_rest(size_t lacking) {
   if (replica_.state().claim != Position())
@@ -172,8 +191,8 @@ void Takeover::choose_the_rest(size_t lacking) {
       entry_.replicas, [this](NodeNumber node) { return is_gone(context_.map(), node); }));
   const bool is_lost = choice.best != NodeNumber{0} || had_data ||
                        replica_.state().claim != Position() || gone > entry_.replicas.size() / 2;
-  may_have_lost_ = may_have_lost_ || lacking > entry_.replicas.size() / 2;
   if (is_lost && lacking > entry_.replicas.size() / 2) {
+    if (!context_.losses().record(index_, {.epoch = entry_.epoch, .kind = loss_kind()})) return;
     ++context_.stats().losses;
     const bool is_partial =
         choice.best == NodeNumber{0} && context_.replica_store().size(index_) > 0;
@@ -186,6 +205,7 @@ void Takeover::choose_the_rest(size_t lacking) {
                     is_partial ? "a partial replica, which may hold only some keys of a transaction"
                                : "the most up-to-date remaining replica"));
   }
+  may_have_lost_ = may_have_lost_ || lacking > entry_.replicas.size() / 2;
   if (choice.best != NodeNumber{0}) return take(choice);
   // No replica has ever had data, or all data is gone.
   phase_ = Phase::complete;

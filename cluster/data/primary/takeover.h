@@ -14,6 +14,7 @@
 #include <optional>
 
 #include "cluster/data/replica/replica.h"
+#include "cluster/topology/losses.h"
 
 namespace quoris::data {
 
@@ -73,6 +74,7 @@ class Takeover {
   [[nodiscard]] bool may_get_results() const;
   void take_with_results(const Choice& own);
   [[nodiscard]] bool can_skip_removed(const Choice& choice) const;
+  [[nodiscard]] topology::LossKind loss_kind() const;
   void choose_the_rest(size_t lacking);
   void take(const Choice& choice);
 

@@ -39,6 +39,11 @@ enum class Condition : uint8_t {
   indexes_loading,
   index_failed,
 
+  second_cluster,
+  possible_loss,
+  possible_loss_tolerated,
+  loss_consent_off,
+
   newcomer_waiting,
   heal_blocked,
   member_vacated,

@@ -358,6 +358,7 @@ void Node::tick() {
   followers_->tick();
   if (final_sync_) final_sync_->tick();
   condition_reporter_.tick(modules_, now_ns);
+  cache_losses_.tick(modules_, now_ns);
   exec_.exports().tick();
   const uint64_t period_us = 1'000'000 / static_cast<uint64_t>(runtime_.values().hz);
   static_cast<void>(runtime_.env().timers.schedule(period_us, [this] { tick(); }));

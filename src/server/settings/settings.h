@@ -50,6 +50,8 @@ enum class AtomicCommands : uint8_t { no, writes, yes };
 // The service manager that started the process and waits to hear of it.
 enum class Supervised : uint8_t { upstart, systemd, automatic, no };
 
+enum class OnDataLoss : uint8_t { automatic, wait, proceed };
+
 enum class AppendFsync : uint8_t { everysec, always, no };
 
 // acl-pubsub-default: what a user may do with channels before a rule says so.
@@ -249,6 +251,7 @@ struct SettingValues {
   bool spread_replicas = true;
   int64_t heal_after_s = 300;
   int64_t forget_after_s = 3'600;
+  OnDataLoss on_data_loss = OnDataLoss::automatic;
   bool auto_split = true;
   std::string primary_rack;
   int64_t weight = 0;

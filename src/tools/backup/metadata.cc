@@ -77,8 +77,9 @@ Status read_users_and_settings(Client& server, std::span<const std::string_view>
     if (!reply->items.empty()) values[std::string(name)] = field_of(*reply, name).text;
   }
   // A backup fits a cluster of any shape, so it has no settings of the topology.
-  for (const char* name : {"auto-split", "bootstrap-expect", "forget-after", "heal-after",
-                           "primary-rack", "rack", "replication-factor", "spread-replicas"}) {
+  for (const char* name :
+       {"auto-split", "bootstrap-expect", "forget-after", "heal-after", "on-data-loss",
+        "primary-rack", "rack", "replication-factor", "spread-replicas"}) {
     values.erase(name);
   }
   for (const auto& [name, value] : values) {

@@ -1,4 +1,4 @@
-// CLUSTER JOIN, LEAVE, REMOVE and FAILOVER: changes of membership and of the Raft leader.
+// CLUSTER JOIN, LEAVE, REMOVE, ACKNOWLEDGE and FAILOVER: members, their loss, and the Raft leader.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -10,6 +10,7 @@
 #include "cluster/member/member.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/healing.h"
+#include "cluster/topology/losses.h"
 #include "command/args.h"
 #include "command/errors.h"
 #include "server/admin/cluster/change_costs.h"
@@ -194,6 +195,10 @@ void handle_cluster_remove(NodeContext& context) {
   }
   change_map(context, removal_steps(cluster->map(), number, is_forced),
              [&node, number](resp::ReplyWriter& reply) { reply_to_removal(node, number, reply); });
+}
+
+void handle_cluster_acknowledge(NodeContext& context) {
+  if (as_member(context) != nullptr) change_map(context, {&topology::acknowledge_losses});
 }
 
 void handle_cluster_failover(NodeContext& context) {

@@ -10,6 +10,7 @@
 
 #include "cluster/member/member.h"
 #include "cluster/topology/degraded.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/failure_domains.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/healing.h"
@@ -46,6 +47,7 @@ std::string_view name_in_map(const SettingRow& row) {
 // Some defaults apply only to new clusters, which record them. Returns what older clusters use.
 std::optional<std::string> value_after_upgrade(const SettingRow& row) {
   if (row.name == topology::kSpreadReplicasSetting) return "no";
+  if (row.name == topology::kOnDataLossSetting) return std::string(topology::kContinueOnDataLoss);
   if (row.name == topology::kHealAfterSetting || row.name == topology::kForgetAfterSetting)
     return "0";
   return std::nullopt;
@@ -133,7 +135,11 @@ bool set_in_map(NodeContext& context, std::span<const Settings::Change> changes)
   size_t count = 0;
   for (const Settings::Change& change : changes) {
     const SettingRow* row = find_setting(change.name);
-    if (row != nullptr && change.value == format_setting(*row, node.runtime.values())) continue;
+    // Confirming the value that an upgrade has implied ends the notice loss-consent-off.
+    const bool confirms = row != nullptr && row->name == topology::kOnDataLossSetting &&
+                          changes.size() == 1 && cluster->map().find_setting(row->name) == nullptr;
+    if (row != nullptr && change.value == format_setting(*row, node.runtime.values()) && !confirms)
+      continue;
     ++count;
     if (row != nullptr && row->has(in_map)) shared = &change;
   }

@@ -17,6 +17,7 @@
 #include "server/admin/map/map_watch.h"
 #include "server/admin/modules.h"
 #include "server/admin/monitoring/node_figures.h"
+#include "server/admin/verdict/loss_conditions.h"
 #include "server/admin/verdict/node_conditions.h"
 #include "server/routing/shared_data.h"
 
@@ -188,6 +189,7 @@ void add_cluster_conditions(Modules& node, Verdict& verdict) {
   PlanStatus shown = present_plan(node, view);
   if (node.map_watch->moves.unchanged_us() > kGossipDelayMaxUs) infer_replicas_in_sync(map, shown);
   add_members(node, view, shown, verdict);
+  add_loss_conditions(map, node.runtime.values(), verdict);
   add_availability(view, shown, verdict);
   add_redundancy(map, shown, verdict);
   add_plan(map, shown, verdict);
