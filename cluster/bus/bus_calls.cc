@@ -75,7 +75,9 @@ void Bus::call(Seed& seed) {
   if (peer != nullptr && peer->link(LinkKind::control).out != nullptr) return;
   seed.peer.reset();
   seed.connection = make_connection(stranger_counters_);
-  seed.connection->call(env_.transport, {.address = seed.address});
+  seed.connection->call(
+      env_.transport,
+      {.address = seed.address, .identity = std::string(seed.is_vacant ? kNobodysIdentity : "")});
 }
 
 void Bus::call(Peer& peer, LinkKind kind) {

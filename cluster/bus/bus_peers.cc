@@ -119,8 +119,13 @@ void Bus::drop(PeerId id) {
   if (peer != nullptr && !peer->member) close_links(*peer, EndReason::dropped);
 }
 
-void Bus::set_seeds(const std::vector<HostPort>& seeds) {
+void Bus::set_seeds(const std::vector<HostPort>& seeds) { replace_seeds(seeds, false); }
+
+void Bus::set_vacant_seeds(const std::vector<HostPort>& seeds) { replace_seeds(seeds, true); }
+
+void Bus::replace_seeds(const std::vector<HostPort>& seeds, bool are_vacant) {
   std::erase_if(seeds_, [&](Seed& seed) {
+    if (seed.is_vacant != are_vacant) return false;
     if (std::ranges::find(seeds, seed.address) != seeds.end()) return false;
     if (seed.connection != nullptr) {
       // Its end finds no seed, so nothing is called again.
@@ -131,8 +136,12 @@ void Bus::set_seeds(const std::vector<HostPort>& seeds) {
     return true;
   });
   for (const HostPort& address : seeds) {
-    if (std::ranges::find(seeds_, address, &Seed::address) != seeds_.end()) continue;
+    const auto is_same = [&](const Seed& seed) {
+      return seed.address == address && seed.is_vacant == are_vacant;
+    };
+    if (std::ranges::any_of(seeds_, is_same)) continue;
     seeds_.emplace_back().address = address;
+    seeds_.back().is_vacant = are_vacant;
   }
   call_all();
 }
@@ -284,7 +293,7 @@ void Bus::settle(Peer& peer, ConnectionPtr connection) {
   ConnectionPtr& place = connection->began_here() ? link.out : link.in;
   if (connection->began_here()) {
     for (Seed& seed : seeds_) {
-      if (seed.address == connection->target().address) seed.peer = peer.id;
+      if (seed.address == connection->target().address && !seed.is_vacant) seed.peer = peer.id;
     }
     if (place != nullptr && place->is_open()) {
       // Two seeds lead to the same node.
@@ -376,7 +385,7 @@ void Bus::report_refusal(const Connection& connection) {
                        .began_here = connection.began_here()};
   const std::string what =
       fmt::format("{} {} {}", report.by_peer, report.node.identity, report.notice.text);
-  if (may_log(what)) {
+  if (expected_identity(report.notice) != kNobodysIdentity && may_log(what)) {
     const std::string who = describe(report.node, connection.claimed_number(), report.address);
     const Refusal reason = report.notice.reason;
     // Both are part of a healthy start: a node is called before it has learned the members, and it
@@ -405,7 +414,7 @@ void Bus::log_end(const Connection& connection, EndReason reason) {
     const bool is_told = reason == EndReason::refused || reason == EndReason::replaced ||
                          reason == EndReason::dropped;
     const bool is_noted =
-        seed != seeds_.end() && !is_told &&
+        seed != seeds_.end() && !seed->is_vacant && !is_told &&
         (reason != EndReason::unreachable || seed->backoff.attempts >= kQuietAttempts);
     const std::string& address = connection.peer_address();
     if (is_noted && may_log("seed " + address)) {

@@ -159,6 +159,7 @@ enum class Refusal : uint8_t {
   outdated,     // its directory lacks the member's last start
   forgotten,    // the cluster removed it without an operator, so it may rejoin
   name_in_use,  // the holder of its node id is connected
+  recovered,    // its cluster has been recovered under a new id
 };
 
 [[nodiscard]] std::string_view name_of(Refusal refusal);

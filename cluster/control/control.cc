@@ -148,6 +148,7 @@ void Control::advance_bootstrap(const std::function<Bootstrap::Progress()>& step
 // --- events of the bus --------------------------------------------------------------------------
 
 std::optional<bus::Notice> Control::admit(const bus::PeerFacts& peer) {
+  if (auto former = second_cluster_.refuse_former_member(peer)) return former;
   std::optional<bus::Notice> refusal = admission_.admit(peer);
   if (!refusal) bootstrap_.seeds().on_admitted(peer);
   return refusal;
@@ -173,6 +174,10 @@ void Control::on_refused(const bus::RefusalReport& report) {
       return restart(StartMode::Kind::outdated, report.notice.text);
     }
   }
+  if (is_answer && second_cluster_.on_refused(report) && !leases_.first_map()) {
+    return restart(StartMode::Kind::diverged, report.notice.text);
+  }
+  peers_.on_refused(report);
   fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
 }
 
@@ -341,6 +346,7 @@ void Control::do_what_is_due() {
     adjust_time();
     leases_.renew(*raft_);
     forming_.count_listening_time();
+    second_cluster_.expire();
     if (storage_->has_failed() && storage_due_us_ <= now) {
       storage_due_us_ = now + kStorageRetryUs;
       storage_->retry();

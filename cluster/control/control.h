@@ -21,6 +21,7 @@
 #include "cluster/control/bootstrap/admission.h"
 #include "cluster/control/bootstrap/announcer.h"
 #include "cluster/control/bootstrap/bootstrap.h"
+#include "cluster/control/identity/second_cluster.h"
 #include "cluster/control/leader/leader_loop.h"
 #include "cluster/control/leases/lease_keeper.h"
 #include "cluster/control/local_status.h"
@@ -266,6 +267,7 @@ class Control final : private raft::StorageOwner {
   // Each part refers only to parts above it.
   PeerDirectory peers_{context_, links_};
   Timekeeper time_{context_};
+  SecondCluster second_cluster_{context_, peers_};
   Admission admission_{context_, links_, peers_, time_};
   LocalStatus status_{context_, time_};
   LeaseKeeper leases_{context_, peers_, time_, status_};

@@ -162,6 +162,10 @@ bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot) {
   });
 }
 
+bool has_forgotten_members(const ClusterMap& map) {
+  return map.find_setting(kForgottenSetting) != nullptr;
+}
+
 std::vector<MapChange> obsolete_healing_records(const ClusterMap& map) {
   std::vector<MapChange> changes = forget_member_settings(map, kNewcomerPrefix);
   std::ranges::move(forget_member_settings(map, kSurplusPrefix), std::back_inserter(changes));

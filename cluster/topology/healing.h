@@ -58,6 +58,8 @@ inline constexpr size_t kForgottenMax = 48;
 // The former member was removed by `forget-after`, and no node has joined under its name since.
 [[nodiscard]] bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot);
 
+[[nodiscard]] bool has_forgotten_members(const ClusterMap& map);
+
 // Removes the records above that no longer apply.
 [[nodiscard]] std::vector<MapChange> obsolete_healing_records(const ClusterMap& map);
 

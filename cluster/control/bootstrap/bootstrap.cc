@@ -165,6 +165,7 @@ Bootstrap::Progress Bootstrap::load(raft::StorageOwner& owner,
   if (Status status = check_backup_marker(disk, self_.directory, has_others); !status)
     return status.error();
   if (decision->kind == Kind::resume) peers_.call_seeds(config_.seeds);
+  peers_.watch_seeds(config_.seeds);
   raft::SnapshotPtr first;
   if (decision->kind == Kind::bootstrap) {
     Result<raft::SnapshotPtr> made = bootstrap_cluster(self_, config_, context_.env.rng, map_);

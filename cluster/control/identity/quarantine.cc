@@ -133,7 +133,7 @@ void Quarantine::on_answer(const bus::Sender& from, const RejoinAnswer& answer) 
 void Quarantine::on_refused(const bus::RefusalReport& report) {
   if (report.began_here || !report.by_peer) return;
   const std::string_view expected = bus::expected_identity(report.notice);
-  if (expected.empty()) return;
+  if (expected.empty() || expected == bus::kNobodysIdentity) return;
   // A copy may have announced its own address before it turned out to be unusable.
   if (!has_moved_) query_.expected_identity = expected;
   const bus::Address& caller = report.node.cluster_address;

@@ -10,6 +10,7 @@
 #include "cluster/control/bootstrap/backup_marker.h"
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/bootstrap/node_file.h"
+#include "cluster/control/identity/second_cluster.h"
 #include "cluster/control/offline/kept_map.h"
 #include "cluster/raft/configuration.h"
 #include "cluster/raft/raft_files.h"
@@ -153,6 +154,11 @@ class Rebuilder {
     return holdings;
   }
 
+  void replace_id(std::string id) {
+    apply(retire_cluster_id(map_));
+    map_.id = std::move(id);
+  }
+
   // The operator knows of the loss. The first takeover has the epoch that the next start begins.
   void accept_losses() {
     topology::NewLosses losses;
@@ -286,7 +292,7 @@ Status recover_as_new_cluster(Disk& disk, Rng& rng, const std::string& directory
   const Holdings holdings = rebuilder.take_all_partitions();
   if (Status enough = check_holdings(holdings, required); !enough) return enough;
   rebuilder.accept_losses();
-  map->id = draw_cluster_id(rng);
+  rebuilder.replace_id(draw_cluster_id(rng));
   if (Status sound = topology::check(*map); !sound) return sound;
 
   const raft::Snapshot snapshot{.index = map->version,
