@@ -16,6 +16,7 @@
 #include "cluster/topology/formation.h"
 #include "cluster/topology/member_settings.h"
 #include "cluster/topology/node_numbers.h"
+#include "cluster/topology/rejoin.h"
 #include "cluster/topology/split.h"
 
 namespace quoris::topology {
@@ -40,6 +41,11 @@ std::vector<ForgottenMember> forgotten_members(const ClusterMap& map) {
   if (value == nullptr) return {};
   return decode_fields<std::vector<ForgottenMember>>(*value).value_or(
       std::vector<ForgottenMember>());
+}
+
+void add_forgotten(std::vector<ForgottenMember>& forgotten, const Member& member) {
+  if (forgotten.size() >= kForgottenMax) forgotten.erase(forgotten.begin());
+  forgotten.push_back({.number = member.number, .boot = member.boot, .name = member.name});
 }
 
 SetSetting store_forgotten(const std::vector<ForgottenMember>& members) {
@@ -149,11 +155,25 @@ std::vector<MapChange> vacate(const ClusterMap& map, const Member& member) {
 
 std::vector<MapChange> forget(const ClusterMap& map, const Member& member) {
   std::vector<ForgottenMember> forgotten = forgotten_members(map);
-  if (forgotten.size() >= kForgottenMax) forgotten.erase(forgotten.begin());
-  forgotten.push_back({.number = member.number, .boot = member.boot, .name = member.name});
+  add_forgotten(forgotten, member);
   return {store_forgotten(forgotten),
           RemoveMember{
               .member = {.number = member.number, .boot = member.boot, .version = map.version}}};
+}
+
+void forget_blocked_rejoiners(const ClusterMap& map, std::vector<MapChange>& changes) {
+  if (QUORIS_PLANTED("loss: FORCE bans a node that waits to rejoin")) return;
+  std::vector<ForgottenMember> forgotten;
+  for (const MapChange& change : changes) {
+    const auto* const removal = std::get_if<RemoveMember>(&change);
+    if (removal == nullptr) continue;
+    const Member& member = *map.find(removal->member.number);
+    if (!is_removed_by_force(map, member) || !is_rejoin_blocked(map, member)) continue;
+    if (successor_of(map, member) != nullptr) continue;
+    if (forgotten.empty()) forgotten = forgotten_members(map);
+    add_forgotten(forgotten, member);
+  }
+  if (!forgotten.empty()) changes.insert(changes.begin(), store_forgotten(forgotten));
 }
 
 bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot) {

@@ -55,7 +55,11 @@ inline constexpr size_t kForgottenMax = 48;
 // Removes a vacated member that holds nothing, and records that it may rejoin.
 [[nodiscard]] std::vector<MapChange> forget(const ClusterMap& map, const Member& member);
 
-// The former member was removed by `forget-after`, and no node has joined under its name since.
+// If `changes` complete the REMOVE FORCE of members whose rejoin was blocked (rejoin.h), adds the
+// record that they may rejoin.
+void forget_blocked_rejoiners(const ClusterMap& map, std::vector<MapChange>& changes);
+
+// The former member was forgotten, and no node has joined under its name since.
 [[nodiscard]] bool was_forgotten(const ClusterMap& map, NodeNumber number, BootNumber boot);
 
 [[nodiscard]] bool has_forgotten_members(const ClusterMap& map);

@@ -15,4 +15,10 @@ inline constexpr std::string_view kRejoinOf = "rejoin-of-";
 [[nodiscard]] bool is_rejoining(const ClusterMap& map, const Member& member);
 [[nodiscard]] SetSetting mark_rejoining(const Member& member);
 
+// The member has asked to rejoin while a partition lacked its majority. REMOVE FORCE is the way out
+// of that, so it doesn't ban this member. mark_rejoining() replaces the mark.
+[[nodiscard]] bool is_rejoin_blocked(const ClusterMap& map, const Member& member);
+[[nodiscard]] std::optional<SetSetting> mark_rejoin_blocked(const ClusterMap& map,
+                                                            const Member& member);
+
 }  // namespace quoris::topology

@@ -79,8 +79,12 @@ RejoinVerdict judge_rejoin(const topology::ClusterMap& map, const RejoinWitness&
   };
   if (!std::ranges::all_of(map.members, is_current)) obstacle = "a member runs an older release";
   if (obstacle.empty()) obstacle = membership_obstacle(map, query);
-  if (obstacle.empty()) obstacle = data_obstacle(map, witness);
+  if (!obstacle.empty()) return verdict;
+  obstacle = data_obstacle(map, witness);
   const topology::Member* const member = map.find_name(query.name);
+  if (member != nullptr && witness.number == witness.leader && !has_live_majorities(map)) {
+    verdict.change = topology::mark_rejoin_blocked(map, *member);
+  }
   if (!obstacle.empty() || member == nullptr || topology::is_rejoining(map, *member) ||
       QUORIS_PLANTED("identity: a rejoin gives up its predecessor")) {
     return verdict;

@@ -111,6 +111,7 @@ class Decider {
     if (orders_.changes.empty()) planning.planned = map_.version;
     std::erase_if(orders_.changes,
                   [this](const topology::MapChange& change) { return !may_be_removed(change); });
+    topology::forget_blocked_rejoiners(map_, orders_.changes);
   }
 
   void look_at_split(SplitDriver& driver) {
