@@ -41,6 +41,7 @@ MARKS = {
         "test_metrics.*",
         "test_older_release.*",
         "test_oversized_data.*",
+        "test_replacement.*",
         "test_observability.*",
         "test_outages.*",
         "test_script_libraries.ScriptTime.*",
@@ -174,7 +175,6 @@ ABOVE_MEMORY_LIMIT = (
     # maxmemory leaves no room for the program.
     "test_memory_limits.*.test_maxmemory_may_equal_*",
     "test_memory_limits.*.test_the_link_does_not_wait_*",
-    "test_cluster_value_copies.*_near_the_memory_limit",
     # Its data is larger than the limit.
     "test_oversized_data.*",
 )
