@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
+#include "cluster/topology/departures.h"
 #include "cluster/topology/formation.h"
 #include "cluster/topology/primary_rack.h"
 #include "cluster/topology/split_policy.h"
@@ -83,7 +84,7 @@ Machine::~Machine() { end_life(); }
 
 void Machine::cache_parts() {
   parts_ = {};
-  if (!life_ || is_second_founder_) return;
+  if (!life_ || is_hidden_) return;
   parts_.node = &*life_->node;
   parts_.member = life_->member.get();
   if (parts_.member != nullptr) parts_.control = &parts_.member->control();
@@ -237,6 +238,10 @@ member::StartConfig Machine::start_config(const server::Settings& settings) {
     config.shares_data = world_.shares_data();
     if (config.shares_data && settings.is_given(topology::kBootstrapExpectSetting)) {
       config.settings = server::settings_to_found_with(settings);
+      // The operator who wipes a disk here never follows up with REMOVE FORCE.
+      std::erase_if(config.settings, [&settings](const topology::Setting& setting) {
+        return setting.name == topology::kOnDataLossSetting && !settings.is_given(setting.name);
+      });
       return config;
     }
     for (const auto name : {topology::kAutoSplitSetting, topology::kPrimaryRackSetting}) {
@@ -402,6 +407,7 @@ void Machine::wipe() {
   ++wipes_;
   installed_ = nullptr;
   is_second_founder_ = false;
+  is_hidden_ = false;
   cache_parts();
   is_leaving_ = false;
 }

@@ -111,6 +111,7 @@ class Decider {
     if (orders_.changes.empty()) planning.planned = map_.version;
     std::erase_if(orders_.changes,
                   [this](const topology::MapChange& change) { return !may_be_removed(change); });
+    topology::forget_blocked_rejoiners(map_, orders_.changes);
   }
 
   void look_at_split(SplitDriver& driver) {
@@ -342,6 +343,8 @@ class Decider {
     }
     if (member.state == MemberState::joining) {
       std::ranges::move(topology::mark_joiner(map_, member), std::back_inserter(orders_.changes));
+      std::ranges::move(topology::inherit_placement(map_, member),
+                        std::back_inserter(orders_.changes));
     }
     const Incarnation incarnation = seen.boot == member.boot
                                         ? std::max(member.incarnation, seen.incarnation)

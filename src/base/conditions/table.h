@@ -39,6 +39,11 @@ enum class Condition : uint8_t {
   indexes_loading,
   index_failed,
 
+  second_cluster,
+  possible_loss,
+  possible_loss_tolerated,
+  loss_consent_off,
+
   newcomer_waiting,
   heal_blocked,
   member_vacated,
@@ -83,6 +88,11 @@ enum class Condition : uint8_t {
 
   setting_pending,
   setting_overridden,
+  setting_undeclared,
+  user_undeclared,
+  passwords_differ,
+  password_changing,
+  no_cluster_secret,
 
   certificate_expired,
   certificate_expiring,

@@ -94,6 +94,11 @@ class SplitPlan final : public Plan {
     if (whole_.empty()) return merge(responses);  // it is never sent again
     const auto harmful = std::ranges::find(responses, member::Outcome::harmful, &Response::outcome);
     if (harmful != responses.end()) return step::Reply{harmful->reply};
+    // Such an error may have a stamp or not, and a repeat would meet it again.
+    if (const auto part = std::ranges::find_if(responses, &Response::is_memory_error);
+        part != responses.end()) {
+      return step::Reply{part->reply.substr(0, part->reply.find('\n') + 1)};
+    }
     const auto failed = std::ranges::find_if(responses, is_failed_part);
     const bool has_failed = failed != responses.end();
     const bool is_outdated = responses.empty() || (!has_failed && !is_valid(responses));
@@ -149,7 +154,10 @@ class SplitPlan final : public Plan {
 
   // Takes the stamps off the responses, and returns the requests that check them.
   std::vector<Request> validation_of(std::span<Response> responses) {
-    if (std::ranges::any_of(responses, is_failed_part)) return {};
+    if (std::ranges::any_of(responses, is_failed_part) ||
+        std::ranges::any_of(responses, &Response::is_memory_error)) {
+      return {};
+    }
     for (size_t i = 0; i < responses.size(); ++i) {
       member::Command& check = checks_[i].command;
       stamp_request(check.content, take_stamp(responses[i].reply));
