@@ -3,7 +3,9 @@
 
 #include <cstdint>
 
-#include "cluster/topology/room_report.h"
+namespace quoris::topology {
+struct RoomReport;
+}
 
 namespace quoris::server {
 
