@@ -115,6 +115,8 @@ class Control final : private raft::StorageOwner {
 
   [[nodiscard]] bool is_quarantined() const { return quarantine_ != nullptr; }
 
+  [[nodiscard]] bool has_outrun_tokens() const { return self_.has_outrun_tokens; }
+
   // Returns the applied map. Its is_founded() is false until this node has learned of a cluster.
   [[nodiscard]] const topology::ClusterMap& map() const { return map_; }
 

@@ -10,6 +10,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/bus/channel.h"
+#include "cluster/control/control.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/busy_nodes.h"
@@ -128,6 +129,7 @@ void Replication::begin(const Loaded& loaded) {
     found.is_forgotten = !is_sure && topology::start_count(parts_.member.boot()) > 1;
   } else if (recovery_ != nullptr) {
     found = recovery_->take(*loaded.directory, *loaded.recovered, parts_.member.boot());
+    if (parts_.member.control().has_outrun_tokens()) found.is_truncated = true;
   }
   recovery_.reset();
   const bool skips_states =

@@ -250,7 +250,7 @@ class Replica {
   void note_repaired();
   void leave_resync();
   void give_up_installation();
-  void go_on_installing(bool is_truncated);
+  void go_on_installing();
   void resume_installation(const ReplicaState& target);
   void arrive();
   [[nodiscard]] bool install(const InSync& message, const std::vector<std::string>& first_batches);
