@@ -12,6 +12,7 @@
 #include "cluster/control/identity/copy_check.h"
 #include "cluster/control/identity/quarantine.h"
 #include "cluster/control/identity/rejoin_judge.h"
+#include "cluster/control/identity/roll_call.h"
 #include "cluster/control/identity/second_process.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/control/newcomer_wait.h"
@@ -63,6 +64,7 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
       forming_(context_, peers_, status_, config.shares_data),
       bootstrap_(context_, self_, map_, links_, peers_, forming_, config),
       copy_check_(std::make_unique<CopyCheck>(context_, config.bind_host)),
+      roll_call_(std::make_unique<RollCall>(context_, links_, peers_, config.is_doubtful)),
       outdated_(std::make_unique<OutdatedRefusals>()) {
   announcer_.set_host_identity(config.host);
   announcer_.set_declaration(config.declaration);
@@ -116,7 +118,10 @@ void Control::start() {
 }
 
 void Control::check_for_original(Transport& transport, std::function<void()> start_bus) {
-  copy_check_->run(transport, peers_.known_map(), std::move(start_bus));
+  copy_check_->run(transport, peers_.known_map(), [this, call = std::move(start_bus)] {
+    roll_call_->begin();
+    call();
+  });
 }
 
 Status Control::add_seed(const HostPort& seed) {
@@ -173,6 +178,7 @@ void Control::on_refused(const bus::RefusalReport& report) {
       return restart(StartMode::Kind::outdated, report.notice.text);
     }
   }
+  roll_call_->on_refused(report);
   fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
 }
 
@@ -251,6 +257,8 @@ void Control::dispatch(const bus::Sender& from, const Message& message) {
     on_rejoin_query(from, message);
   } else if constexpr (std::same_as<Message, RejoinAnswer>) {
     if (is_quarantined()) quarantine_->on_answer(from, message);
+  } else if constexpr (std::same_as<Message, RollCallMessage>) {
+    if (raft_ != nullptr) roll_call_->on_message(peers_.number_of(from), message, *raft_);
   } else if constexpr (std::same_as<Message, Propose>) {
     if (raft_ != nullptr) proposals_.on_propose(from, message, *raft_);
   } else if constexpr (std::same_as<Message, ProposeAnswer>) {
@@ -327,6 +335,7 @@ void Control::pump() {
 
 void Control::do_what_is_due() {
   const uint64_t now = now_us();
+  if (raft_ != nullptr) roll_call_->run(*raft_, leases_.first_map().has_value());
   if (raft_ != nullptr && raft_->wake_at_us() <= now) raft_->tick(now);
   if (gossip_ != nullptr && gossip_->next_due_us() <= now) gossip_->tick(time_.moment());
   if (phase_ == Phase::joining && joining_due_us() <= now) {

@@ -37,6 +37,7 @@ namespace quoris::control {
 class CopyCheck;
 class OutdatedRefusals;
 class Quarantine;
+class RollCall;
 
 class Control final : private raft::StorageOwner {
  public:
@@ -158,6 +159,8 @@ class Control final : private raft::StorageOwner {
   [[nodiscard]] const LeaseKeeper& leases() const { return leases_; }
 
   [[nodiscard]] const PeerDirectory& peers() const { return peers_; }
+
+  [[nodiscard]] const RollCall& roll_call() const { return *roll_call_; }
 
   [[nodiscard]] const Timekeeper& timekeeper() const { return time_; }
 
@@ -282,6 +285,7 @@ class Control final : private raft::StorageOwner {
   Announcer announcer_{context_, self_, links_, peers_, std::bind_front(&Control::propose, this)};
 
   std::unique_ptr<CopyCheck> copy_check_;
+  std::unique_ptr<RollCall> roll_call_;
   std::unique_ptr<OutdatedRefusals> outdated_;
   std::unique_ptr<Quarantine> quarantine_;  // if set, it runs instead of bootstrap_
   std::optional<StartMode> next_start_;

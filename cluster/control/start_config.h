@@ -56,6 +56,7 @@ struct StartConfig {
   bool serves_slots = false;  // this node has a slots port or `cluster-client-mode slots`
   uint64_t token = 0;  // unique to this start (topology/starts.h); 0 acts like an older release
   StartMode mode{};
+  bool is_doubtful = false;  // see is_doubtful_directory()
 };
 
 }  // namespace quoris::control

@@ -146,6 +146,10 @@ class Raft {
   [[nodiscard]] Result<Done, Refusal> hand_over(uint64_t now_us, NodeNumber target);
   // `data` is the state after `index`: the log up to there may go. Refused: senseless, too_large.
   [[nodiscard]] Result<Done, Refusal> compact(LogIndex index, std::string data);
+
+  // This node votes only for logs that reach `floor`, its own included.
+  void set_vote_floor(LogBase floor) { vote_floor_ = floor; }
+
   // Makes the next output persist hard state, snapshot and log in full.
   void persist_all();
 
@@ -173,6 +177,9 @@ class Raft {
   [[nodiscard]] bool is_settled_leader() const;
 
   [[nodiscard]] LogIndex commit_index() const { return commit_; }
+
+  // The last entry that is committed and durable here.
+  [[nodiscard]] LogBase committed_entry() const;
 
   [[nodiscard]] LogIndex applied_index() const { return applied_; }
 
@@ -250,6 +257,7 @@ class Raft {
 
   // election.cc
   [[nodiscard]] bool is_quiet() const;
+  [[nodiscard]] bool reaches_vote_floor(LogIndex index, Term term) const;
   void restart_election_timer();
   void become_follower(Term term, NodeNumber leader);
   void wait_for_leader();
@@ -314,6 +322,7 @@ class Raft {
   bool disk_fails_ = false;
   uint64_t quiet_until_us_ = 0;
   uint64_t election_at_us_ = 0;
+  LogBase vote_floor_;
   std::map<NodeNumber, bool> votes_;  // in the running election, pre-vote or not
 
   // Used while this node leads.

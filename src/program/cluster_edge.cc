@@ -11,6 +11,7 @@
 #include "cluster/control/bootstrap/departure_marker.h"
 #include "cluster/control/bootstrap/node_file.h"
 #include "cluster/control/control.h"
+#include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/options.h"
 #include "net/files.h"
 #include "persistence/identity.h"
@@ -287,6 +288,7 @@ Status ClusterEdge::open_member() {
   member::StartConfig config = start_config();
   context_.rng.secret_bytes(std::as_writable_bytes(std::span(&config.token, 1)));
   config.mode = context_.mode;
+  config.is_doubtful = control::is_doubtful_directory(*disk_, context_.directory);
   auto member = member::Member::open(parts, control::Options(), config);
   if (!member) return member.error();
   member_ = std::move(member).value();

@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/assert.h"
+#include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/topology/formation.h"
@@ -181,6 +182,8 @@ Status Machine::open_member(Life& life) {
   member::StartConfig config = start_config(life.settings);
   if (installed_ == nullptr) config.token = (uint64_t{options_.index} << 32U) + lives_;
   config.mode = life.mode;
+  config.is_doubtful =
+      world_.shares_data() && control::is_doubtful_directory(disk_, *life.directory);
   auto opened =
       member::Member::open({.env = {.clock = clock_, .rng = rng_, .timers = timers_, .disk = disk_},
                             .transport = world_.network().transport(host_),

@@ -1,0 +1,13 @@
+// What a data directory shows of its own reliability, before the node loads it.
+#pragma once
+
+#include "cluster/control/start_config.h"
+#include "persistence/data_directory.h"
+
+namespace quoris::control {
+
+// Returns true if the last run ended in a way that a disk snapshot imitates: a power cut that may
+// have lost acknowledged writes, or a kill after which the files were copied.
+[[nodiscard]] bool is_doubtful_directory(Disk& disk, const persistence::DataDirectory& directory);
+
+}  // namespace quoris::control

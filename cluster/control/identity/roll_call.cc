@@ -1,0 +1,127 @@
+#include "cluster/control/identity/roll_call.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/planted.h"
+#include "cluster/topology/departures.h"
+#include "cluster/topology/features.h"
+#include "cluster/topology/node_numbers.h"
+
+namespace quoris::control {
+
+namespace {
+
+// Longer: a start beside a dead voter takes longer. Shorter: an intact voter is missed, and needs
+// an operator when it returns.
+constexpr uint64_t kRollCallUs = 1'000'000;
+constexpr uint64_t kDoubtfulRollCallUs = 30'000'000;
+
+// Before and between calls. A leader is usually heard sooner, and no election begins that soon.
+constexpr uint64_t kRollCallPauseUs = 250'000;
+// Limited, because a voter that was just downgraded drops its link at each call.
+constexpr unsigned kRollCallsMax = 4;
+
+constexpr raft::LogBase kAboveAllLogs{.index = LogIndex{UINT64_MAX}, .term = Term{UINT64_MAX}};
+
+}  // namespace
+
+void RollCall::run(raft::Raft& raft, bool has_had_lease) {
+  if (state_ == State::over) return;
+  if (has_had_lease || topology::start_count(context_.self.file.boot) <= 1 ||
+      !topology::release_supports(context_.self.program, topology::Feature::safe_healing) ||
+      !topology::supports(peers_.known_map(), topology::Feature::safe_healing)) {
+    state_ = State::over;
+    voters_.clear();
+  } else if (raft.leader() != raft::kNobody) {
+    state_ = State::voting;
+  } else if (elapsed_us() >= kRollCallPauseUs) {
+    for (const NodeNumber voter : raft.configuration().voters) call(voter, raft);
+  }
+  if (is_waiting()) end_wait_if_due(raft);
+  raft.set_vote_floor(vote_floor());
+}
+
+uint64_t RollCall::elapsed_us() const { return began_us_ ? context_.now_us() - *began_us_ : 0; }
+
+void RollCall::call(NodeNumber number, const raft::Raft& raft) {
+  const std::optional<bus::PeerId> peer = links_.find(number);
+  if (!peer || !links_.is_up(number, bus::LinkKind::control)) return;
+  Voter& voter = voters_[number];
+  if (const BootNumber boot = links_.facts(*peer)->boot; voter.boot != boot) {
+    voter = {.boot = boot, .calls_left = kRollCallsMax, .committed = voter.committed};
+  }
+  const uint64_t now_us = context_.now_us();
+  if (voter.calls_left == 0 || now_us < voter.call_due_us) return;
+  voter.call_due_us = now_us + (kRollCallPauseUs << (kRollCallsMax - voter.calls_left));
+  --voter.calls_left;
+  send(number, raft, true);
+}
+
+void RollCall::send(NodeNumber to, const raft::Raft& raft, bool wants_answer) {
+  const raft::LogBase own = raft.committed_entry();
+  peers_.send(to,
+              RollCallMessage{.index = own.index, .term = own.term, .wants_answer = wants_answer});
+}
+
+void RollCall::on_message(NodeNumber from, const RollCallMessage& message, raft::Raft& raft) {
+  if (message.wants_answer) send(from, raft, false);
+  if (state_ == State::over || !raft.configuration().is_voter(from)) return;
+  Voter& voter = voters_[from];
+  voter.committed = raft::LogBase{.index = message.index, .term = message.term};
+  if (!message.wants_answer) voter.calls_left = 0;
+  raft.set_vote_floor(vote_floor());
+}
+
+// A non-member at a voter's address shows that the voter was emptied or is in quarantine.
+void RollCall::on_refused(const bus::RefusalReport& report) {
+  const topology::ClusterMap& map = peers_.known_map();
+  if (!is_waiting() || report.by_peer || map.find_identity(report.node.identity) != nullptr) return;
+  if (const topology::Member* const gone =
+          map.find_identity(bus::expected_identity(report.notice))) {
+    voters_[gone->number].committed.emplace();
+  }
+}
+
+bool RollCall::is_missing(NodeNumber voter) const {
+  const topology::ClusterMap& map = peers_.known_map();
+  const topology::Member* const member = map.find(voter);
+  if (voter == context_.self.number || member == nullptr || topology::is_removed(map, *member)) {
+    return false;
+  }
+  const auto known = voters_.find(voter);
+  return known == voters_.end() || !known->second.committed;
+}
+
+void RollCall::end_wait_if_due(const raft::Raft& raft) {
+  const bool is_doubtful = (is_doubtful_ || context_.self.has_outrun_tokens) &&
+                           !QUORIS_PLANTED("restore: a doubtful node votes after a second");
+  const std::vector<NodeNumber>& voters = raft.configuration().voters;
+  const auto missing =
+      std::ranges::find_if(voters, [this](NodeNumber one) { return is_missing(one); });
+  if (missing == voters.end() ||
+      elapsed_us() >= (is_doubtful ? kDoubtfulRollCallUs : kRollCallUs)) {
+    state_ = State::voting;
+  } else if (is_doubtful && elapsed_us() >= kRollCallUs && !std::exchange(has_logged_, true)) {
+    context_.log.write(LogLevel::notice,
+                       "cluster: this node has lost power or was restored, so it waits up to {} s "
+                       "for node {} before it votes",
+                       kDoubtfulRollCallUs / kUsPerSecond, raw(*missing));
+  }
+}
+
+raft::LogBase RollCall::vote_floor() const {
+  if (is_waiting()) return kAboveAllLogs;
+  raft::LogBase highest;
+  if (QUORIS_PLANTED("restore: a vote ignores what others have committed")) return highest;
+  for (const auto& [number, voter] : voters_) {
+    const raft::LogBase entry = voter.committed.value_or(raft::LogBase());
+    if (links_.is_up(number, bus::LinkKind::control) &&
+        std::pair(entry.term, entry.index) > std::pair(highest.term, highest.index)) {
+      highest = entry;
+    }
+  }
+  return highest;
+}
+
+}  // namespace quoris::control

@@ -1,0 +1,107 @@
+// Voters whose directories go back in time: docs/internals/restores.md.
+#include <catch2/catch.hpp>
+#include <map>
+
+#include "persistence/paths.h"
+#include "tests/cluster/control/control_world.h"
+#include "tests/fails_with.h"
+
+namespace quoris::control::testing::restores_test {
+namespace {
+
+// Two of three voters have snapshots that lack the setting "newer".
+struct SnapshottedVoters {
+  ControlWorld world{3};
+  TestNode& intact = world.node(2);
+  std::map<size_t, std::map<std::string, std::string>> snapshots;
+
+  SnapshottedVoters() {
+    world.program = "0.6.0";
+    world.start_all();
+    settle();
+    world.advance_ms(2'000);
+    for (const size_t i : {0U, 1U}) {
+      sim::SimDisk& disk = world.node(i).disk();
+      const std::vector<std::string> names = disk.list(kDirectory).value();
+      for (const std::string& name : names) {
+        const std::string path = persistence::join(kDirectory, name);
+        snapshots[i][path] = disk.content(path).value();
+      }
+    }
+    intact.control().propose(topology::SetSetting{.name = "newer", .value = "yes"},
+                             [](const ProposalResult& /*result*/) {});
+    world.until([this] { return has_newer(2); }, 1'000, "the change");
+  }
+
+  void settle() {
+    world.until([this] { return world.is_settled() && world.voters() == 3; }, 10'000, "settled");
+  }
+
+  bool has_newer(size_t node) { return world.control(node).map().find_setting("newer") != nullptr; }
+
+  [[nodiscard]] bool has_leader() const { return world.leader() < world.size(); }
+
+  void restart(size_t index) {
+    TestNode& node = world.node(index);
+    node.kill();
+    REQUIRE(node.start());
+    world.until([&] { return node.member().has_lease(); }, 5'000, "a lease");
+  }
+
+  void restore(bool is_doubtful = false) {
+    for (const auto& [index, files] : snapshots) {
+      TestNode& node = world.node(index);
+      node.kill();
+      for (const auto& [path, content] : files) node.disk().put(path, content);
+      node.config.is_doubtful = is_doubtful;
+      REQUIRE(node.start());
+    }
+  }
+};
+
+TEST_CASE("restores: doubtful voters wait for the intact one", "[control]") {
+  fails_with("restore: a doubtful node votes after a second");
+  SnapshottedVoters cluster;
+  cluster.world.advance_ms(1'500);
+  cluster.intact.kill();
+  cluster.restore(true);
+  cluster.world.advance_ms(20'000);
+  REQUIRE_FALSE(cluster.has_leader());
+  REQUIRE(cluster.intact.start());
+  cluster.world.until([&] { return cluster.has_newer(0); }, 3'000, "the intact log wins");
+}
+
+TEST_CASE("restores: the wait for a dead voter ends", "[control]") {
+  const bool is_doubtful = GENERATE(false, true);
+  SnapshottedVoters cluster;
+  cluster.intact.kill();
+  cluster.restore(is_doubtful);
+  cluster.world.advance_ms(is_doubtful ? 29'900 : 990);
+  CHECK_FALSE(cluster.has_leader());
+  cluster.world.until([&] { return cluster.has_leader(); }, 1'000, "a leader");
+}
+
+TEST_CASE("restores: an emptied voter is not awaited", "[control]") {
+  SnapshottedVoters cluster;
+  cluster.intact.kill();
+  cluster.intact.wipe();
+  REQUIRE(cluster.intact.start());
+  cluster.restore(true);
+  cluster.world.until([&] { return cluster.has_leader(); }, 3'000, "a leader");
+}
+
+TEST_CASE("restores: a restored majority does not outvote a connected voter", "[control]") {
+  fails_with("restore: a vote ignores what others have committed");
+  SnapshottedVoters cluster;
+  cluster.restore();
+  // The intact voter answers the roll call, but is too slow to campaign first.
+  cluster.world.advance_ms(390);
+  cluster.intact.pause();
+  cluster.world.advance_ms(1'200);
+  REQUIRE_FALSE(cluster.has_leader());
+  cluster.intact.resume();
+  cluster.world.until([&] { return cluster.has_newer(0); }, 3'000, "the intact log wins");
+}
+
+}  // namespace
+}  // namespace quoris::control::testing::restores_test
