@@ -348,7 +348,7 @@ void Control::do_what_is_due() {
   }
   if (raft_ != nullptr && leases_.renewal_due_us() <= now) {
     adjust_time();
-    leases_.renew(*raft_);
+    leases_.renew(*raft_, announcer_.awaits_token());
     forming_.count_listening_time();
     if (storage_->has_failed() && storage_due_us_ <= now) {
       storage_due_us_ = now + kStorageRetryUs;

@@ -103,5 +103,17 @@ TEST_CASE("restores: a restored majority does not outvote a connected voter", "[
   cluster.world.until([&] { return cluster.has_newer(0); }, 3'000, "the intact log wins");
 }
 
+TEST_CASE("restores: the first lease waits for the start token", "[control]") {
+  fails_with("restore: a lease precedes the token");
+  SnapshottedVoters cluster;
+  cluster.intact.kill();
+  REQUIRE(cluster.intact.start());
+  // A long command defers the callback that proposes the token, and slow disks delay its commit.
+  cluster.intact.control().begin_breath();
+  for (const size_t i : {0U, 1U}) cluster.world.node(i).disk().set_latency_us(400'000);
+  cluster.world.until([&] { return cluster.intact.member().has_lease(); }, 10'000, "a lease");
+  CHECK_FALSE(cluster.intact.control().announcer().awaits_token());
+}
+
 }  // namespace
 }  // namespace quoris::control::testing::restores_test
