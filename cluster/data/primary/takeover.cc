@@ -11,6 +11,7 @@
 #include "base/planted.h"
 #include "cluster/member/contract/timing.h"
 #include "cluster/topology/departures.h"
+#include "cluster/topology/features.h"
 
 namespace quoris::data {
 
@@ -95,6 +96,7 @@ void Takeover::decide() {
                             ? majority
                             : entry_.replicas.size();
   if (choice.best != NodeNumber{0} && choice.counted >= majority) {
+    if (awaits_restarted()) return;
     if (choice.best == context_.self() && !has_results(choice.best))
       return take_with_results(choice);
     take(choice);
@@ -117,10 +119,7 @@ void Takeover::take_with_results(const Choice& own) {
     QUORIS_REACHED("data: a restarted primary discards changes to get a result table");
     return take(others);
   }
-  if (may_get_results()) {
-    if (!wait_until_us_) wait_until_us_ = context_.now_us() + member::timing().result_table_wait_us;
-    if (context_.now_us() < *wait_until_us_) return;
-  }
+  if (has_any_results() && waits_for_missing()) return;
   take(own);
 }
 
@@ -134,17 +133,29 @@ bool Takeover::may_discard_own(const Choice& others) const {
          others.position.synced == own.position.synced;
 }
 
-// Returns true if a replica that has not reported yet may have a result table, and so is worth
-// waiting for. After a restart of the whole cluster no replica has a table, so none is awaited.
-bool Takeover::may_get_results() const {
+bool Takeover::has_any_results() const {
+  return std::ranges::any_of(entry_.replicas,
+                             [this](NodeNumber node) { return has_results(node); });
+}
+
+// If all replicas that have reported come from files, they may all be on restored volumes.
+bool Takeover::awaits_restarted() {
+  return !has_any_results() &&
+         topology::supports(context_.map(), topology::Feature::safe_healing) &&
+         !QUORIS_PLANTED("restore: restarted replicas decide a takeover at once") &&
+         waits_for_missing();
+}
+
+// Returns true, for a limited time, while a replica that is not down has yet to report.
+bool Takeover::waits_for_missing() {
   const auto is_missing = [this](NodeNumber node) {
     const topology::Member* const member = context_.map().find(node);
     return node != context_.self() && !position_reports_.contains(node) && member != nullptr &&
            member->state != topology::MemberState::down;
   };
-  return std::ranges::any_of(entry_.replicas, is_missing) &&
-         std::ranges::any_of(entry_.replicas,
-                             [this](NodeNumber node) { return has_results(node); });
+  if (std::ranges::none_of(entry_.replicas, is_missing)) return false;
+  if (!wait_until_us_) wait_until_us_ = context_.now_us() + member::timing().result_table_wait_us;
+  return context_.now_us() < *wait_until_us_;
 }
 
 // Returns true if only removed nodes have not answered, and at least half of the replicas are known

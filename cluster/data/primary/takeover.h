@@ -70,7 +70,9 @@ class Takeover {
   [[nodiscard]] Choice choose(bool with_truncated, bool with_own = true) const;
   [[nodiscard]] bool has_results(NodeNumber node) const;
   [[nodiscard]] bool may_discard_own(const Choice& others) const;
-  [[nodiscard]] bool may_get_results() const;
+  [[nodiscard]] bool has_any_results() const;
+  [[nodiscard]] bool awaits_restarted();
+  [[nodiscard]] bool waits_for_missing();
   void take_with_results(const Choice& own);
   [[nodiscard]] bool can_skip_removed(const Choice& choice) const;
   void choose_the_rest(size_t lacking);
@@ -85,7 +87,7 @@ class Takeover {
   NodeNumber source_{0};  // the node whose replica is being copied
   bool may_have_lost_ = false;
   unsigned failed_fetches_ = 0;
-  std::optional<uint64_t> wait_until_us_;  // ends the wait for a replica with a result table
+  std::optional<uint64_t> wait_until_us_;  // see waits_for_missing()
 };
 
 }  // namespace quoris::data
