@@ -12,6 +12,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: the data directory is a copy of another member's. Stop this node. To make a separate cluster from the copy, run `quoris recover --new-cluster`.
+      - alert: QuorisHistoryDiverged
+        expr: >-
+          quoris_condition{name="history-diverged"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: nodes disagree on what was committed, because some run on restored or copied directories. Copy all data directories, and choose the side to keep. Empty the other nodes, after `quoris recover --new-cluster` if that side is no majority.
       - alert: QuorisFilesDamaged
         expr: >-
           quoris_condition{name="files-damaged"}

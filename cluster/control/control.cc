@@ -10,6 +10,8 @@
 #include "base/planted.h"
 #include "cluster/control/event_log.h"
 #include "cluster/control/identity/copy_check.h"
+#include "cluster/control/identity/directory_trust.h"
+#include "cluster/control/identity/fork_alarm.h"
 #include "cluster/control/identity/quarantine.h"
 #include "cluster/control/identity/rejoin_judge.h"
 #include "cluster/control/identity/roll_call.h"
@@ -65,7 +67,7 @@ Control::Control(const Parts& parts, const Options& options, const StartConfig& 
       bootstrap_(context_, self_, map_, links_, peers_, forming_, config),
       copy_check_(std::make_unique<CopyCheck>(context_, config.bind_host)),
       roll_call_(std::make_unique<RollCall>(context_, links_, peers_, config.is_doubtful)),
-      outdated_(std::make_unique<OutdatedRefusals>()) {
+      fork_alarm_(std::make_unique<ForkAlarm>(context_)) {
   announcer_.set_host_identity(config.host);
   announcer_.set_declaration(config.declaration);
 }
@@ -173,11 +175,12 @@ void Control::on_refused(const bus::RefusalReport& report) {
     if (report.notice.reason == bus::Refusal::forgotten) {
       return restart(StartMode::Kind::forgotten, report.notice.text);
     }
-    if (report.notice.reason == bus::Refusal::outdated &&
-        outdated_->add(report.node.number, raft_->configuration(), now_us())) {
+    if (report.notice.reason == bus::Refusal::outdated && !leases_.first_map() &&
+        !QUORIS_PLANTED("restore: one refusal is ignored")) {
       return restart(StartMode::Kind::outdated, report.notice.text);
     }
   }
+  if (is_trusted) fork_alarm_->on_refused(report);
   roll_call_->on_refused(report);
   fatal_if_failed(bootstrap_.on_refused(report, is_trusted));
 }
@@ -350,6 +353,7 @@ void Control::do_what_is_due() {
     adjust_time();
     leases_.renew(*raft_, announcer_.awaits_token());
     forming_.count_listening_time();
+    fork_alarm_->run();
     if (storage_->has_failed() && storage_due_us_ <= now) {
       storage_due_us_ = now + kStorageRetryUs;
       storage_->retry();
@@ -675,6 +679,7 @@ void Control::fatal(std::string why) {
 
 void Control::restart(StartMode::Kind kind, const std::string& why) {
   if (phase_ == Phase::over) return;
+  mark_quarantine(context_, kind);
   next_start_ = StartMode{.kind = kind, .cause = why};
   fatal(why);
 }

@@ -35,7 +35,7 @@
 namespace quoris::control {
 
 class CopyCheck;
-class OutdatedRefusals;
+class ForkAlarm;
 class Quarantine;
 class RollCall;
 
@@ -286,7 +286,7 @@ class Control final : private raft::StorageOwner {
 
   std::unique_ptr<CopyCheck> copy_check_;
   std::unique_ptr<RollCall> roll_call_;
-  std::unique_ptr<OutdatedRefusals> outdated_;
+  std::unique_ptr<ForkAlarm> fork_alarm_;
   std::unique_ptr<Quarantine> quarantine_;  // if set, it runs instead of bootstrap_
   std::optional<StartMode> next_start_;
 

@@ -135,7 +135,7 @@ void Machine::start() {
                                                  .where = "--" + name});
     QUORIS_ASSERT(applied.has_value());
   }
-  life->mode = std::exchange(next_start_, {});
+  life->mode = control::marked_start_mode(disk_, kDirectory, std::exchange(next_start_, {}));
   auto directory =
       control::open_data_directory(disk_, rng_, kDirectory, life->mode.is_quarantine());
   if (state_ == State::off) return;

@@ -1,9 +1,19 @@
 #include "cluster/control/identity/directory_trust.h"
 
+#include "base/planted.h"
+#include "cluster/control/bootstrap/departure_marker.h"
 #include "persistence/end_mark.h"
 #include "persistence/paths.h"
 
 namespace quoris::control {
+
+namespace {
+
+constexpr std::array kQuarantineMarkers = {
+    std::pair(StartMode::Kind::diverged, DepartureMarker::diverged),
+    std::pair(StartMode::Kind::outdated, DepartureMarker::outdated)};
+
+}  // namespace
 
 bool is_doubtful_directory(Disk& disk, const persistence::DataDirectory& directory) {
   const persistence::Identity& last_run = directory.identity();
@@ -12,6 +22,31 @@ bool is_doubtful_directory(Disk& disk, const persistence::DataDirectory& directo
   if (disk.is_lost(persistence::join(directory.path(), persistence::kEndMarkName), 1)) return false;
   persistence::EndMark mark;
   return mark.open(disk, directory.path()) && mark.compare({}) == persistence::LogTail::copied;
+}
+
+void mark_quarantine(const Context& context, StartMode::Kind kind) {
+  for (const auto& [marked_kind, marker] : kQuarantineMarkers) {
+    if (marked_kind != kind || QUORIS_PLANTED("restore: a refusal is forgotten")) continue;
+    const Status written = write_departure_marker(context.env.disk, context.self.directory, marker);
+    if (written) return;
+    context.log.write(LogLevel::warning,
+                      "cannot mark the data directory for quarantine: {}. Check the disk before "
+                      "you restart this node",
+                      written.error().message);
+  }
+}
+
+StartMode marked_start_mode(Disk& disk, const std::string& directory, StartMode asked) {
+  if (asked.is_quarantine()) return asked;
+  for (const auto& [kind, marker] : kQuarantineMarkers) {
+    const std::string path = persistence::join(directory, departure_marker_name(marker));
+    if (disk.is_lost(path, 0)) continue;
+    // A node that has begun to rejoin has no number, and moves the marker aside.
+    const auto file = read_node_file(disk, directory);
+    if (file && *file && (*file)->is_member())
+      return {.kind = kind, .cause = "an earlier run has left the marker " + path};
+  }
+  return asked;
 }
 
 }  // namespace quoris::control

@@ -23,7 +23,8 @@ bool is_member_state(std::string_view name) {
       {persistence::kIdentityName, persistence::kCeilingName, persistence::kManifestName,
        persistence::kFunctionsName, raft::kStateName, persistence::kEndMarkName});
   return std::ranges::find(kNames, name) != kNames.end() || name.ends_with(".qlog") ||
-         name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix);
+         name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix) ||
+         name == departure_marker_name(DepartureMarker::outdated);
 }
 
 Result<std::vector<std::string>> list_member_state(Disk& disk, const std::string& directory) {

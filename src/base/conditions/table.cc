@@ -18,6 +18,13 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .cause = "the data directory is a copy of another member's",
      .remedy = "Stop this node. To make a separate cluster from the copy, run `quoris recover "
                "--new-cluster`."},
+    {.id = Condition::history_diverged,
+     .name = "history-diverged",
+     .severity = Severity::critical,
+     .cause =
+         "nodes disagree on what was committed, because some run on restored or copied directories",
+     .remedy = "Copy all data directories, and choose the side to keep. Empty the other nodes, "
+               "after `quoris recover --new-cluster` if that side is no majority."},
     {.id = Condition::files_damaged,
      .name = "files-damaged",
      .severity = Severity::critical,

@@ -18,6 +18,7 @@ enum class Condition : uint8_t {
   script_busy,
 
   directory_copied,
+  history_diverged,
   files_damaged,
 
   joining,

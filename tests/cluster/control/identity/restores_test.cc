@@ -2,6 +2,8 @@
 #include <catch2/catch.hpp>
 #include <map>
 
+#include "base/conditions/table.h"
+#include "cluster/control/identity/directory_trust.h"
 #include "persistence/paths.h"
 #include "tests/cluster/control/control_world.h"
 #include "tests/fails_with.h"
@@ -40,6 +42,10 @@ struct SnapshottedVoters {
   bool has_newer(size_t node) { return world.control(node).map().find_setting("newer") != nullptr; }
 
   [[nodiscard]] bool has_leader() const { return world.leader() < world.size(); }
+
+  StartMode::Kind marked_kind(size_t node) {
+    return marked_start_mode(world.node(node).disk(), kDirectory, {}).kind;
+  }
 
   void restart(size_t index) {
     TestNode& node = world.node(index);
@@ -113,6 +119,51 @@ TEST_CASE("restores: the first lease waits for the start token", "[control]") {
   for (const size_t i : {0U, 1U}) cluster.world.node(i).disk().set_latency_us(400'000);
   cluster.world.until([&] { return cluster.intact.member().has_lease(); }, 10'000, "a lease");
   CHECK_FALSE(cluster.intact.control().announcer().awaits_token());
+}
+
+TEST_CASE("restores: one refusal quarantines a starting node", "[control]") {
+  fails_with("restore: one refusal is ignored");
+  SnapshottedVoters cluster;
+  cluster.restart(1);
+  cluster.restore();
+  cluster.world.advance_ms(400);
+  REQUIRE_FALSE(cluster.world.node(1).is_up());
+  CHECK(cluster.world.control(1).next_start().value().kind == StartMode::Kind::outdated);
+  cluster.world.node(1).kill();
+  cluster.world.advance_ms(7'000);
+  CHECK(cluster.has_newer(0));
+  CHECK_FALSE(cluster.intact.control().conditions().has(Condition::history_diverged));
+}
+
+TEST_CASE("restores: a quarantine lasts until its marker is deleted", "[control]") {
+  fails_with("restore: a refusal is forgotten");
+  SnapshottedVoters cluster;
+  cluster.restart(1);
+  cluster.restore();
+  cluster.world.advance_ms(400);
+  cluster.world.node(1).kill();
+  REQUIRE(cluster.marked_kind(1) == StartMode::Kind::outdated);
+  REQUIRE(cluster.world.node(1).disk().remove("data/quoris.outdated"));
+  CHECK(cluster.marked_kind(1) == StartMode::Kind::normal);
+}
+
+TEST_CASE("restores: both sides of a running fork report it and keep running", "[control]") {
+  fails_with("restore: a running fork is not reported");
+  SnapshottedVoters cluster;
+  for (const size_t i : {0U, 1U}) cluster.restart(i);
+  cluster.world.advance_ms(200);
+  cluster.world.isolate(2);
+  cluster.restore();
+  cluster.world.advance_ms(4'000);
+  cluster.world.mend();
+  cluster.world.advance_ms(12'000);
+  for (const size_t i : {0U, 1U, 2U}) {
+    REQUIRE(cluster.world.node(i).is_up());
+    REQUIRE(cluster.world.control(i).conditions().has(Condition::history_diverged));
+  }
+  cluster.intact.kill();
+  cluster.world.advance_ms(6'000);
+  CHECK_FALSE(cluster.world.control(0).conditions().has(Condition::history_diverged));
 }
 
 }  // namespace
