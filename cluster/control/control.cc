@@ -97,6 +97,7 @@ void Control::make_member(raft::StoredState state) {
   raft_options.self = self_.number;
   raft_options.bytes_kept = std::min(raft_options.bytes_kept, options_.log_bytes_min / 2);
   raft_ = std::make_unique<raft::Raft>(raft_options, std::move(state), context_.env.rng, now_us());
+  raft_history_.open(context_, *raft_);
   gossip_ = std::make_unique<membership::Gossip>(
       membership::MemberSpec{.number = self_.number, .boot = self_.file.boot}, options_.gossip,
       context_.env.rng, time_.moment());
@@ -371,11 +372,8 @@ void Control::do_what_is_due() {
 
 bool Control::take_raft_output() {
   if (raft_ == nullptr) return false;
-  if (const LogIndex lost = raft_->lost_index(); lost != LogIndex{0} && phase_ != Phase::over) {
-    restart(StartMode::Kind::outdated, fmt::format("this node acknowledged Raft entries up to {}, "
-                                                   "but its data directory lacks them: files "
-                                                   "were lost, or restored from an older copy",
-                                                   raw(lost)));
+  if (const std::optional<StartMode> mode = RaftHistory::check(*raft_)) {
+    restart(mode->kind, mode->cause);
     return false;
   }
   raft::Output output = raft_->take_output();
@@ -388,6 +386,7 @@ bool Control::take_raft_output() {
     }
   }
   if (output.restore == nullptr && output.committed.empty()) return true;
+  raft_history_.mark(*raft_);
   const topology::ClusterMap before = map_;
   if (output.restore != nullptr) fatal_if_failed(applier_.restore(*output.restore));
   for (const raft::LogEntry& entry : output.committed) {

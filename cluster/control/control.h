@@ -21,6 +21,7 @@
 #include "cluster/control/bootstrap/admission.h"
 #include "cluster/control/bootstrap/announcer.h"
 #include "cluster/control/bootstrap/bootstrap.h"
+#include "cluster/control/identity/raft_history.h"
 #include "cluster/control/leader/leader_loop.h"
 #include "cluster/control/leases/lease_keeper.h"
 #include "cluster/control/local_status.h"
@@ -266,6 +267,7 @@ class Control final : private raft::StorageOwner {
 
   std::unique_ptr<raft::RaftStorage> storage_;
   std::unique_ptr<raft::Raft> raft_;
+  RaftHistory raft_history_;
   std::unique_ptr<membership::Gossip> gossip_;
 
   // Each part refers only to parts above it.

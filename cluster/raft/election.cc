@@ -57,7 +57,7 @@ void Raft::begin_pre_vote() {
 void Raft::campaign(bool is_transfer) {
   QUORIS_ASSERT(configuration().is_voter(options_.self));
   if (!is_transfer) act_from_us_ = 0;
-  set_hard_state(next(term()), options_.self);
+  set_hard_state(Term{raw(term()) + (is_transfer ? 1 : term_step_)}, options_.self);
   role_ = Role::candidate;
   leader_ = kNobody;
   votes_.clear();  // our own counts once it is durable

@@ -49,6 +49,16 @@ Status Quarantine::load(const StartConfig& config) {
   }
   cause_ = config.mode.kind;
   query_ = {.number = stored_.number, .name = stored_.name, .boot = stored_.boot};
+  if (cause_ == StartMode::Kind::diverged) {
+    context_.conditions.raise(Condition::history_diverged,
+                              "this node is in quarantine: " + config.mode.cause);
+    context_.log.write(
+        LogLevel::warning,
+        "cluster: this node is in quarantine: {}. Its files may hold writes that the other nodes "
+        "lack, so it waits for an operator: see \"Restored volumes\" in docs/cluster.md",
+        config.mode.cause);
+    return ok();
+  }
   context_.log.write(
       LogLevel::warning,
       "cluster: this node is in quarantine: {}. It changes no file, and rejoins as a "
@@ -60,6 +70,8 @@ Status Quarantine::load(const StartConfig& config) {
 
 bool Quarantine::run() {
   due_us_ = context_.now_us() + kRejoinRoundUs;
+  if (cause_ == StartMode::Kind::diverged && !QUORIS_PLANTED("restore: a diverged node rejoins"))
+    return false;
   std::string obstacle = cluster_obstacle();
   if (obstacle.empty()) {
     const Status committed = commit();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/planted.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/features.h"
@@ -22,11 +23,16 @@ constexpr uint64_t kRollCallPauseUs = 250'000;
 // Limited, because a voter that was just downgraded drops its link at each call.
 constexpr unsigned kRollCallsMax = 4;
 
+// Larger: forks share a term less often. Smaller: terms stay longer within raft::kTermLeadMax, beyond
+// which a new member ignores its leader.
+constexpr uint64_t kTermStepMax = 1024;
+
 constexpr raft::LogBase kAboveAllLogs{.index = LogIndex{UINT64_MAX}, .term = Term{UINT64_MAX}};
 
 }  // namespace
 
 void RollCall::run(raft::Raft& raft, bool has_had_lease) {
+  raft.set_term_step(term_step(raft.term()));
   if (state_ == State::over) return;
   if (has_had_lease || topology::start_count(context_.self.file.boot) <= 1 ||
       !topology::release_supports(context_.self.program, topology::Feature::safe_healing) ||
@@ -44,6 +50,15 @@ void RollCall::run(raft::Raft& raft, bool has_had_lease) {
 
 uint64_t RollCall::elapsed_us() const { return began_us_ ? context_.now_us() - *began_us_ : 0; }
 
+// A restored voter may vote twice in one term, and Raft takes entries of the same term and index for
+// equal. So an election after a roll call picks a random term.
+uint64_t RollCall::term_step(Term term) const {
+  const std::vector<uint64_t>& tokens = context_.self.file.tokens;
+  if (called_in_ != term || tokens.empty() || QUORIS_PLANTED("restore: a fork reuses a term"))
+    return 1;
+  return 2 + mix_bits(tokens.back() + raw(term)) % (kTermStepMax - 1);
+}
+
 void RollCall::call(NodeNumber number, const raft::Raft& raft) {
   const std::optional<bus::PeerId> peer = links_.find(number);
   if (!peer || !links_.is_up(number, bus::LinkKind::control)) return;
@@ -59,6 +74,7 @@ void RollCall::call(NodeNumber number, const raft::Raft& raft) {
 }
 
 void RollCall::send(NodeNumber to, const raft::Raft& raft, bool wants_answer) {
+  called_in_ = raft.term();
   const raft::LogBase own = raft.committed_entry();
   peers_.send(to,
               RollCallMessage{.index = own.index, .term = own.term, .wants_answer = wants_answer});

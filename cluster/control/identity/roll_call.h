@@ -44,6 +44,7 @@ class RollCall {
   [[nodiscard]] uint64_t elapsed_us() const;
   [[nodiscard]] bool is_missing(NodeNumber voter) const;
   [[nodiscard]] raft::LogBase vote_floor() const;
+  [[nodiscard]] uint64_t term_step(Term term) const;
   void call(NodeNumber number, const raft::Raft& raft);
   void send(NodeNumber to, const raft::Raft& raft, bool wants_answer);
   void end_wait_if_due(const raft::Raft& raft);
@@ -55,6 +56,7 @@ class RollCall {
   bool has_logged_ = false;
   State state_ = State::waiting;
   std::optional<uint64_t> began_us_;
+  std::optional<Term> called_in_;  // the last term in which this node took part in a roll call
   std::map<NodeNumber, Voter> voters_;
 };
 

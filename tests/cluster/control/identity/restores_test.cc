@@ -54,6 +54,16 @@ struct SnapshottedVoters {
     world.until([&] { return node.member().has_lease(); }, 5'000, "a lease");
   }
 
+  // The restored voters go on without the intact one, which then returns.
+  void fork_history() {
+    intact.kill();
+    restore();
+    world.advance_ms(4'000);
+    REQUIRE(has_leader());
+    REQUIRE(intact.start());
+    world.advance_ms(3'000);
+  }
+
   void restore(bool is_doubtful = false) {
     for (const auto& [index, files] : snapshots) {
       TestNode& node = world.node(index);
@@ -164,6 +174,26 @@ TEST_CASE("restores: both sides of a running fork report it and keep running", "
   cluster.intact.kill();
   cluster.world.advance_ms(6'000);
   CHECK_FALSE(cluster.world.control(0).conditions().has(Condition::history_diverged));
+}
+
+TEST_CASE("restores: a killed voter notices that its last commit is contradicted", "[control]") {
+  fails_with("restore: the commit index is stored late");
+  SnapshottedVoters cluster;
+  cluster.fork_history();
+  CHECK(cluster.marked_kind(2) == StartMode::Kind::diverged);
+}
+
+TEST_CASE("restores: two elections from the same snapshots get different terms", "[control]") {
+  fails_with("restore: a fork reuses a term");
+  SnapshottedVoters cluster;
+  cluster.intact.kill();
+  const auto elect = [&cluster] {
+    cluster.restore();
+    cluster.world.until([&] { return cluster.has_leader(); }, 3'000, "a leader");
+    return cluster.world.control(0).raft()->term();
+  };
+  const Term first = elect();
+  CHECK(elect() != first);
 }
 
 }  // namespace

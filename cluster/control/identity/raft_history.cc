@@ -1,0 +1,45 @@
+#include "cluster/control/identity/raft_history.h"
+
+#include <fmt/format.h>
+
+#include "base/planted.h"
+#include "cluster/topology/features.h"
+#include "persistence/paths.h"
+
+namespace quoris::control {
+
+void RaftHistory::open(const Context& context, raft::Raft& raft) {
+  const Self& self = context.self;
+  if (!topology::release_supports(self.program, topology::Feature::safe_healing)) return;
+  const Status opened =
+      marks_.open(context.env.disk, persistence::join(self.directory, persistence::kRaftCommitName),
+                  1, self.file.cluster_id);
+  if (!opened) {
+    context.log.write(LogLevel::warning,
+                      "raft: cannot keep a mark of the commit index: {}. Check the disk",
+                      opened.error().message);
+  }
+  const persistence::CommitMarks::Mark last = marks_.load(0);
+  raft.recall_committed({.index = LogIndex{last.index}, .term = Term{last.epoch}});
+}
+
+void RaftHistory::mark(const raft::Raft& raft) {
+  if (QUORIS_PLANTED("restore: the commit index is stored late")) return;
+  const raft::LogBase entry = raft.committed_entry();
+  marks_.store(0, {.epoch = raw(entry.term), .index = raw(entry.index)});
+}
+
+std::optional<StartMode> RaftHistory::check(const raft::Raft& raft) {
+  if (raft.is_contradicted()) {
+    return StartMode{.kind = StartMode::Kind::diverged,
+                     .cause = "the Raft leader lacks entries that this node knows to be committed"};
+  }
+  if (raft.lost_index() == LogIndex{0}) return std::nullopt;
+  return StartMode{
+      .kind = StartMode::Kind::outdated,
+      .cause = fmt::format("this node acknowledged Raft entries up to {}, but its data directory "
+                           "lacks them: files were lost, or restored from an older copy",
+                           raw(raft.lost_index()))};
+}
+
+}  // namespace quoris::control
