@@ -196,6 +196,9 @@ class Control final : private raft::StorageOwner {
   // refused or abandoned, but never from inside this call or during a breath.
   void propose(const topology::MapChange& change, ProposalDone done);
 
+  // Ends this run through on_fatal, and sets next_start().
+  void restart(StartMode::Kind kind, const std::string& why);
+
   // Adds an address to contact while joining. Fails if this node is already a member.
   [[nodiscard]] Status add_seed(const HostPort& seed);
 
@@ -251,7 +254,6 @@ class Control final : private raft::StorageOwner {
   void fatal(std::string why);
   void fatal_if_failed(const Status& status);
   void depart(std::string why);
-  void restart(StartMode::Kind kind, const std::string& why);
   void go_on_stopping();
 
   Options options_;

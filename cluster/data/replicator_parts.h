@@ -67,6 +67,8 @@ struct ReplicatorParts {
   // Called when the partition has no pending request and can get another primary. The callee must
   // retry until the Raft leader has the report, and must not call on_map().
   std::function<void(PartitionIndex, Epoch)> report_drained = {};
+  // Called when a resync was refused because it lacks committed changes. The node must stop.
+  std::function<void(const std::string& why)> report_divergence = {};
   // Pins need the next two. A proposal is made once, and its outcome shows in the map.
   std::function<void(const topology::ReplaceSetting&)> propose_setting = {};
   std::function<std::optional<NodeMemory>(NodeNumber)> memory_of = {};  // as last reported

@@ -157,6 +157,8 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
                 }
                 has_events_ = true;
               },
+          .report_divergence = std::bind_front(&control::Control::restart, &parts_.member.control(),
+                                               control::StartMode::Kind::diverged),
           .propose_setting = std::bind_front(&propose_once, std::ref(parts_.member)),
           .memory_of = std::bind_front(&reported_memory, std::cref(parts_.member)),
           .log = [this](std::string_view line) { parts_.log.write(LogLevel::warning, "{}", line); },

@@ -70,6 +70,9 @@ class Progress {
     return on_quorum_ > count || QUORIS_PLANTED("data: a reply does not wait for a quorum");
   }
 
+  // Returns the change count that a quorum has acknowledged in this epoch, or 0.
+  [[nodiscard]] uint64_t committed() const { return on_quorum_ > 0 ? on_quorum_ - 1 : 0; }
+
   [[nodiscard]] bool is_on_all(uint64_t count) const;
 
   // Returns true if a quorum has confirmed in this round of checks that the epoch is current.

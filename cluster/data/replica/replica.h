@@ -112,6 +112,8 @@ class Replica {
   void on_changes_dropped(NodeNumber primary);
 
   // --- resync ------------------------------------------------------------------------------------
+  // Returns true if a message belongs to the resync that this replica has last asked for.
+  [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
   void on_tail(const TailChange& change, NodeNumber sender);
   void on_size(const ResyncSize& size, NodeNumber sender);
   void on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary);
@@ -202,8 +204,6 @@ class Replica {
     std::vector<uint32_t> leaves;
     uint64_t since_us = 0;  // when the grace period began; 0 if a majority has already decided
   };
-
-  [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
 
   [[nodiscard]] bool has_descent_work() const {
     return resync_ != nullptr && resync_->descent != nullptr && resync_->descent->has_work();

@@ -1,7 +1,9 @@
 // A replica's volume goes back to a snapshot, and must not erase the writes of an intact replica.
 #include <catch2/catch.hpp>
 
+#include "base/conditions/table.h"
 #include "cluster/control/control.h"
+#include "cluster/topology/losses.h"
 #include "persistence/paths.h"
 #include "tests/sim/stories/scripted_cluster.h"
 
@@ -48,6 +50,16 @@ struct RestoredVolume {
            read_after_starting({kPrimaryX}) == "new";
   }
 
+  // The restored and the stale replica serve old data, and then the intact one returns.
+  bool quarantines(Role intact) {
+    REQUIRE(read_after_starting({kReplica2, intact == kReplica1 ? kPrimaryX : kReplica1}) == "old");
+    REQUIRE(read_after_starting({intact}) == "old");
+    cluster.run(4'000);
+    control::Control* const node = machine(intact).control();
+    return node != nullptr && node->is_quarantined() &&
+           node->conditions().has(Condition::history_diverged);
+  }
+
   ScriptedCluster cluster;
 };
 
@@ -64,6 +76,29 @@ TEST_CASE("restores: a directory that has outrun its tokens does not count", "[s
     file.boot = BootNumber{raw(file.boot) + bus::kStartTokensMax};
     REQUIRE(control::write_node_file(disk, Machine::kDirectory, file));
     return story.waits_for_the_intact_replica();
+  });
+}
+
+TEST_CASE("restores: an outvoted replica keeps its committed writes", "[sim][stories]") {
+  tell("restore: only primaries know what is committed",
+       [] { return RestoredVolume("always", kPrimaryX).quarantines(kReplica1); });
+}
+
+TEST_CASE("restores: an outvoted primary stays in quarantine", "[sim][stories]") {
+  tell("restore: a diverged node rejoins",
+       [] { return RestoredVolume("always").quarantines(kPrimaryX); });
+}
+
+TEST_CASE("restores: a recorded loss lets a replica discard committed writes", "[sim][stories]") {
+  tell("restore: a recorded loss explains nothing", [] {
+    RestoredVolume story("always");
+    const data::PartitionEpoch where = story.cluster.partition_epoch("x");
+    const topology::NewLosses losses = {{where.partition, {.epoch = Epoch{raw(where.epoch) + 1}}}};
+    story.machine(kCoordinator).post([&losses](control::Control& leader) {
+      leader.propose(topology::record_losses(leader.map(), losses, 0),
+                     [](const control::ProposalResult& /*result*/) {});
+    });
+    return !story.quarantines(kPrimaryX);
   });
 }
 
