@@ -16,7 +16,9 @@ Status allocate_mark_words(Disk& disk, const std::string& path, size_t words) {
   if (words <= MappedWords::kCount || !disk.is_lost(path, bytes)) return ok();
   const auto file = disk.open(path, disk.is_lost(path, 0) ? Disk::Open::create : Disk::Open::write);
   if (!file) return file.error();
-  return (*file)->write(0, std::string(bytes, '\0'));
+  const std::string zeros(bytes, '\0');
+  const std::string_view piece = zeros;
+  return (*file)->write_at(0, std::span(&piece, 1));
 }
 
 }  // namespace
