@@ -23,8 +23,8 @@ constexpr uint64_t kRollCallPauseUs = 250'000;
 // Limited, because a voter that was just downgraded drops its link at each call.
 constexpr unsigned kRollCallsMax = 4;
 
-// Larger: forks share a term less often. Smaller: terms stay longer within raft::kTermLeadMax, beyond
-// which a new member ignores its leader.
+// Larger: forks share a term less often. Smaller: terms stay longer within raft::kTermLeadMax,
+// beyond which a new member ignores its leader.
 constexpr uint64_t kTermStepMax = 1024;
 
 constexpr raft::LogBase kAboveAllLogs{.index = LogIndex{UINT64_MAX}, .term = Term{UINT64_MAX}};
@@ -50,8 +50,8 @@ void RollCall::run(raft::Raft& raft, bool has_had_lease) {
 
 uint64_t RollCall::elapsed_us() const { return began_us_ ? context_.now_us() - *began_us_ : 0; }
 
-// A restored voter may vote twice in one term, and Raft takes entries of the same term and index for
-// equal. So an election after a roll call picks a random term.
+// A restored voter may vote twice in one term, and Raft takes entries of the same term and index
+// for equal. So an election after a roll call picks a random term.
 uint64_t RollCall::term_step(Term term) const {
   const std::vector<uint64_t>& tokens = context_.self.file.tokens;
   if (called_in_ != term || tokens.empty() || QUORIS_PLANTED("restore: a fork reuses a term"))
