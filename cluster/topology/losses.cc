@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/field_codec.h"
 #include "cluster/topology/features.h"
 
@@ -11,69 +12,88 @@ namespace quoris::topology {
 
 namespace {
 
-struct LossRecord {
+struct LossPage {
   int64_t first_ms = 0;
   std::vector<PartitionLoss> partitions{};
 
-  static constexpr FieldList<&LossRecord::first_ms, &LossRecord::partitions> kFields{};
+  static constexpr FieldList<&LossPage::first_ms, &LossPage::partitions> kFields{};
 };
 
+std::string loss_setting(size_t page) { return "possible-losses-" + std::to_string(page); }
+
 // The result has an entry for each partition. Those of a split inherit the entry of their parent.
-LossRecord loss_record(const ClusterMap& map) {
-  LossRecord record;
-  if (const std::string* const value = map.find_setting(kLossesSetting)) {
-    record = decode_fields<LossRecord>(*value).value_or(LossRecord());
+LossPage read_loss_page(const ClusterMap& map, size_t index) {
+  LossPage page;
+  if (const std::string* const value = map.find_setting(loss_setting(index))) {
+    page = decode_fields<LossPage>(*value).value_or(LossPage());
   }
-  const PartitionLoss parent = record.partitions.empty() ? PartitionLoss() : record.partitions[0];
-  record.partitions.resize(map.partitions.size(), parent);
-  return record;
+  const PartitionLoss parent = page.partitions.empty() ? PartitionLoss() : page.partitions[0];
+  page.partitions.resize(std::min(map.partitions.size(), kLossesPerPage), parent);
+  return page;
 }
 
-ReplaceSetting store_loss_record(const ClusterMap& map, const LossRecord& record) {
+ReplaceSetting store_loss_page(const ClusterMap& map, size_t index, const LossPage& page) {
   ReplaceSetting change{
-      .name = std::string(kLossesSetting), .seen = std::nullopt, .value = encode_fields(record)};
-  if (const std::string* const value = map.find_setting(kLossesSetting)) change.seen = *value;
+      .name = loss_setting(index), .seen = std::nullopt, .value = encode_fields(page)};
+  if (const std::string* const value = map.find_setting(change.name)) change.seen = *value;
   return change;
 }
+
+bool is_unacknowledged(const PartitionLoss& loss) { return loss.kind != LossKind::acknowledged; }
 
 }  // namespace
 
 bool can_record_losses(const ClusterMap& map) {
-  return supports(map, Feature::safe_healing) &&
-         (map.settings.size() < kSettingsMax || map.find_setting(kLossesSetting) != nullptr);
+  return supports(map, Feature::safe_healing) && map.settings.size() < kSettingsMax;
 }
 
 Epoch last_loss_epoch(const ClusterMap& map, PartitionIndex partition) {
-  if (map.find_setting(kLossesSetting) == nullptr || map.find(partition) == nullptr) return {};
-  return loss_record(map).partitions[raw(partition)].epoch;
+  if (map.find(partition) == nullptr) return {};
+  const LossPage page = read_loss_page(map, raw(partition) / kLossesPerPage);
+  return page.partitions[raw(partition) % kLossesPerPage].epoch;
 }
 
 UnacknowledgedLosses unacknowledged_losses(const ClusterMap& map) {
-  if (map.find_setting(kLossesSetting) == nullptr) return {};
-  const LossRecord record = loss_record(map);
-  UnacknowledgedLosses found{.first_ms = record.first_ms};
-  for (const PartitionLoss& loss : record.partitions) {
-    if (loss.kind != LossKind::acknowledged) ++found.partitions;
-    found.worst = std::max(found.worst, loss.kind);
+  UnacknowledgedLosses found;
+  for (size_t index = 0; index < loss_pages(map); ++index) {
+    if (map.find_setting(loss_setting(index)) == nullptr) continue;
+    const LossPage page = read_loss_page(map, index);
+    for (const PartitionLoss& loss : page.partitions) {
+      found.epoch_sum += raw(loss.epoch);
+      if (!is_unacknowledged(loss)) continue;
+      if (found.partitions == 0 || page.first_ms < found.first_ms) found.first_ms = page.first_ms;
+      ++found.partitions;
+      found.worst = std::max(found.worst, loss.kind);
+    }
   }
   return found;
 }
 
+size_t loss_pages(const ClusterMap& map) {
+  return (map.partitions.size() + kLossesPerPage - 1) / kLossesPerPage;
+}
+
 ReplaceSetting record_losses(const ClusterMap& map, const NewLosses& losses, int64_t now_ms) {
-  LossRecord record = loss_record(map);
-  if (!has_unacknowledged_loss(map)) record.first_ms = now_ms;
+  QUORIS_ASSERT(!losses.empty());
+  const size_t index = raw(losses.begin()->first) / kLossesPerPage;
+  LossPage page = read_loss_page(map, index);
+  if (std::ranges::none_of(page.partitions, is_unacknowledged)) page.first_ms = now_ms;
   for (const auto& [partition, loss] : losses) {
-    PartitionLoss& known = record.partitions.at(raw(partition));
+    if (raw(partition) / kLossesPerPage != index) break;
+    PartitionLoss& known = page.partitions.at(raw(partition) % kLossesPerPage);
     known = {.epoch = std::max(known.epoch, loss.epoch), .kind = std::max(known.kind, loss.kind)};
   }
-  return store_loss_record(map, record);
+  return store_loss_page(map, index, page);
 }
 
 std::optional<MapChange> acknowledge_losses(const ClusterMap& map) {
-  if (!has_unacknowledged_loss(map)) return std::nullopt;
-  LossRecord record = loss_record(map);
-  for (PartitionLoss& loss : record.partitions) loss.kind = LossKind::acknowledged;
-  return store_loss_record(map, record);
+  for (size_t index = 0; index < loss_pages(map); ++index) {
+    LossPage page = read_loss_page(map, index);
+    if (std::ranges::none_of(page.partitions, is_unacknowledged)) continue;
+    for (PartitionLoss& loss : page.partitions) loss.kind = LossKind::acknowledged;
+    return store_loss_page(map, index, page);
+  }
+  return std::nullopt;
 }
 
 }  // namespace quoris::topology

@@ -8,13 +8,13 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <string_view>
 
 #include "cluster/topology/map_change.h"
 
 namespace quoris::topology {
 
-inline constexpr std::string_view kLossesSetting = "possible-losses";
+// The record has one setting, called a page, for this many partitions.
+inline constexpr size_t kLossesPerPage = 512;
 
 // In rising order of severity. Ordinals are persisted.
 enum class LossKind : uint8_t {
@@ -35,10 +35,11 @@ using NewLosses = std::map<PartitionIndex, PartitionLoss>;
 struct UnacknowledgedLosses {
   size_t partitions = 0;
   LossKind worst = LossKind::acknowledged;
-  int64_t first_ms = 0;  // the cluster time of the earliest
+  int64_t first_ms = 0;    // the cluster time of the earliest
+  uint64_t epoch_sum = 0;  // grows with each loss, and ignores acknowledgements
 };
 
-// False while a member runs an older release, or if the map has no room for another setting.
+// False while a member runs an older release, or if the map has no room for the record.
 [[nodiscard]] bool can_record_losses(const ClusterMap& map);
 
 // The newest epoch whose takeover may have lost writes, or 0.
@@ -50,7 +51,10 @@ struct UnacknowledgedLosses {
   return unacknowledged_losses(map).partitions > 0;
 }
 
-// Both changes are refused if the record has changed since `map`.
+[[nodiscard]] size_t loss_pages(const ClusterMap& map);
+
+// Both change only the first page concerned, and are refused if it has changed since `map`.
+// REQUIRES: `losses` is not empty.
 [[nodiscard]] ReplaceSetting record_losses(const ClusterMap& map, const NewLosses& losses,
                                            int64_t now_ms);
 [[nodiscard]] std::optional<MapChange> acknowledge_losses(const ClusterMap& map);

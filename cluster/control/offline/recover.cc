@@ -164,9 +164,10 @@ class Rebuilder {
     topology::NewLosses losses;
     for (size_t i = 0; i < map_.partitions.size(); ++i) {
       losses[static_cast<PartitionIndex>(i)].epoch = Epoch{raw(map_.partitions[i].epoch) + 1};
+      if (losses.size() < topology::kLossesPerPage && i + 1 < map_.partitions.size()) continue;
+      apply(record_losses(map_, std::exchange(losses, {}), 0));
+      if (const auto acknowledgement = acknowledge_losses(map_)) apply(*acknowledgement);
     }
-    apply(record_losses(map_, losses, 0));
-    if (const auto acknowledgement = acknowledge_losses(map_)) apply(*acknowledgement);
   }
 
  private:

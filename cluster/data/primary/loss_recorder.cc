@@ -27,8 +27,9 @@ void LossRecorder::tick() {
   if (pending_.empty()) return;
   const topology::ReplaceSetting change =
       record_losses(map_, std::exchange(pending_, {}), parts_.now_ms());
-  if (change.seen == seen_ && parts_.now_us() < retry_us_) return;
-  seen_ = change.seen;
+  if (change.name == proposed_.name && change.seen == proposed_.seen && parts_.now_us() < retry_us_)
+    return;
+  proposed_ = change;
   retry_us_ = parts_.now_us() + kLossRetryUs;
   parts_.propose_setting(change);
 }

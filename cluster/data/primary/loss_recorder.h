@@ -1,11 +1,9 @@
 // LossRecorder: enters the possible losses of this node's takeovers in the cluster map.
 //
-// A waiting takeover asks again in each tick, and one proposal covers all that have asked.
+// A waiting takeover asks again in each tick, and one proposal covers many takeovers.
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <string>
 
 #include "cluster/data/replicator_parts.h"
 #include "cluster/topology/losses.h"
@@ -26,8 +24,8 @@ class LossRecorder {
   const ReplicatorParts& parts_;
   const topology::ClusterMap& map_;
   topology::NewLosses pending_;
-  std::optional<std::string> seen_;  // the record on which the last proposal was based
-  uint64_t retry_us_ = 0;            // when to propose again, unless that record changes sooner
+  topology::ReplaceSetting proposed_;
+  uint64_t retry_us_ = 0;  // when to propose again, unless the record changes sooner
 };
 
 }  // namespace quoris::data

@@ -20,4 +20,17 @@ TEST_CASE("losses: the epoch outlasts a split and an acknowledgement", "[topolog
   CHECK(last_loss_epoch(cluster.map, last) == epoch);
 }
 
+TEST_CASE("losses: the record has room for any number of partitions", "[topology]") {
+  TestCluster cluster(4'096, 3);
+  const PartitionLoss loss{.epoch = Epoch{7}, .kind = LossKind::log_tails};
+  NewLosses losses{{PartitionIndex{3}, loss}, {PartitionIndex{4'095}, loss}};
+  for (; !losses.empty(); losses.erase(losses.begin())) {
+    cluster.must(record_losses(cluster.map, losses, 0));
+  }
+  CHECK(last_loss_epoch(cluster.map, PartitionIndex{4'095}) == loss.epoch);
+  CHECK(last_loss_epoch(cluster.map, PartitionIndex{511}) == Epoch{0});
+  while (const auto change = acknowledge_losses(cluster.map)) cluster.must(*change);
+  CHECK_FALSE(has_unacknowledged_loss(cluster.map));
+}
+
 }  // namespace quoris::topology::testing

@@ -30,13 +30,10 @@ std::optional<topology::MapChange> CacheLosses::next_change(const topology::Clus
   for (const topology::Member& member : map.members) {
     if (auto mark = mark_abandoned(map, member)) return mark;
   }
-  const std::string* const record = map.find_setting(topology::kLossesSetting);
-  if (record != nullptr && *record != record_) {
-    record_ = *record;
-    expires_ns_.reset();
-    if (has_unacknowledged_loss(map)) expires_ns_ = now_ns + kNoticeNs;
-  }
-  if (!expires_ns_ || now_ns < *expires_ns_) return std::nullopt;
+  const topology::UnacknowledgedLosses losses = unacknowledged_losses(map);
+  if (losses.epoch_sum != epoch_sum_) expires_ns_ = now_ns + kNoticeNs;
+  epoch_sum_ = losses.epoch_sum;
+  if (losses.partitions == 0 || now_ns < expires_ns_) return std::nullopt;
   return acknowledge_losses(map);
 }
 

@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "base/units.h"
 #include "cluster/topology/map_change.h"
@@ -29,8 +28,8 @@ class CacheLosses {
                                                                uint64_t now_ns);
 
  private:
-  std::string record_;                  // the losses as last seen
-  std::optional<uint64_t> expires_ns_;  // set if `record_` has unacknowledged ones
+  uint64_t epoch_sum_ = 0;  // of the losses that `expires_ns_` covers
+  uint64_t expires_ns_ = 0;
   bool is_proposing_ = false;
 };
 

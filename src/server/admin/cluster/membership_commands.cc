@@ -198,7 +198,10 @@ void handle_cluster_remove(NodeContext& context) {
 }
 
 void handle_cluster_acknowledge(NodeContext& context) {
-  if (as_member(context) != nullptr) change_map(context, {&topology::acknowledge_losses});
+  const member::Member* cluster = as_member(context);
+  if (cluster == nullptr) return;
+  change_map(context,
+             std::vector<ChangeStep>(loss_pages(cluster->map()), &topology::acknowledge_losses));
 }
 
 void handle_cluster_failover(NodeContext& context) {
