@@ -84,9 +84,15 @@ enum class Condition : uint8_t {
   standby_has_subscribers,
   follower_silent,
   follower_lagging,
+  follower_lacks_indexes,
 
   setting_pending,
   setting_overridden,
+  setting_undeclared,
+  user_undeclared,
+  passwords_differ,
+  password_changing,
+  no_cluster_secret,
 
   certificate_expired,
   certificate_expiring,
