@@ -512,6 +512,7 @@ void Replicator::tick() {
                                     }));
   commit_guard_.tick();
   context_.peers().tick();
+  context_.losses().tick();
   hint_delivery_.tick();
   batched_reads_.tick();
   sequencer_.tick();
