@@ -10,6 +10,7 @@
 #include "base/planted.h"
 #include "base/units.h"
 #include "cluster/bus/channel.h"
+#include "cluster/control/control.h"
 #include "cluster/data/replica/replica_store.h"
 #include "cluster/data/replicator.h"
 #include "cluster/member/busy_nodes.h"
@@ -128,6 +129,7 @@ void Replication::begin(const Loaded& loaded) {
     found.is_forgotten = !is_sure && topology::start_count(parts_.member.boot()) > 1;
   } else if (recovery_ != nullptr) {
     found = recovery_->take(*loaded.directory, *loaded.recovered, parts_.member.boot());
+    if (parts_.member.control().has_outrun_tokens()) found.is_truncated = true;
   }
   recovery_.reset();
   const bool skips_states =
@@ -155,6 +157,8 @@ void Replication::create_replicator(const persistence::DataDirectory* directory)
                 }
                 has_events_ = true;
               },
+          .report_divergence = std::bind_front(&control::Control::restart, &parts_.member.control(),
+                                               control::StartMode::Kind::diverged),
           .propose_setting = std::bind_front(&propose_once, std::ref(parts_.member)),
           .memory_of = std::bind_front(&reported_memory, std::cref(parts_.member)),
           .log = [this](std::string_view line) { parts_.log.write(LogLevel::warning, "{}", line); },

@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/assert.h"
+#include "cluster/control/identity/directory_trust.h"
 #include "cluster/control/identity/set_aside.h"
 #include "cluster/member/busy_nodes.h"
 #include "cluster/topology/departures.h"
@@ -135,7 +136,7 @@ void Machine::start() {
                                                  .where = "--" + name});
     QUORIS_ASSERT(applied.has_value());
   }
-  life->mode = std::exchange(next_start_, {});
+  life->mode = control::marked_start_mode(disk_, kDirectory, std::exchange(next_start_, {}));
   auto directory =
       control::open_data_directory(disk_, rng_, kDirectory, life->mode.is_quarantine());
   if (state_ == State::off) return;
@@ -182,6 +183,8 @@ Status Machine::open_member(Life& life) {
   member::StartConfig config = start_config(life.settings);
   if (installed_ == nullptr) config.token = (uint64_t{options_.index} << 32U) + lives_;
   config.mode = life.mode;
+  config.is_doubtful =
+      world_.shares_data() && control::is_doubtful_directory(disk_, *life.directory);
   auto opened =
       member::Member::open({.env = {.clock = clock_, .rng = rng_, .timers = timers_, .disk = disk_},
                             .transport = world_.network().transport(host_),

@@ -10,6 +10,7 @@
 #include "cluster/control/offline/kept_map.h"
 #include "cluster/raft/raft_files.h"
 #include "cluster/topology/room_report.h"
+#include "persistence/commit_marks.h"
 #include "persistence/end_mark.h"
 #include "persistence/journal_files.h"
 #include "persistence/paths.h"
@@ -23,9 +24,11 @@ namespace {
 bool is_member_state(std::string_view name) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {persistence::kIdentityName, persistence::kCeilingName, persistence::kManifestName,
-       persistence::kFunctionsName, raft::kStateName, persistence::kEndMarkName});
+       persistence::kFunctionsName, raft::kStateName, persistence::kEndMarkName,
+       persistence::kRaftCommitName, persistence::kPartitionCommitsName});
   return std::ranges::find(kNames, name) != kNames.end() || name.ends_with(".qlog") ||
-         name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix);
+         name.ends_with(".qsnp") || name.ends_with(persistence::kJournalSuffix) ||
+         name == departure_marker_name(DepartureMarker::outdated);
 }
 
 Result<std::vector<std::string>> list_member_state(Disk& disk, const std::string& directory) {

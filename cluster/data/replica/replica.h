@@ -112,6 +112,8 @@ class Replica {
   void on_changes_dropped(NodeNumber primary);
 
   // --- resync ------------------------------------------------------------------------------------
+  // Returns true if a message belongs to the resync that this replica has last asked for.
+  [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
   void on_tail(const TailChange& change, NodeNumber sender);
   void on_size(const ResyncSize& size, NodeNumber sender);
   void on_leaves(const LeafHashes& leaves, NodeNumber resync_sender, NodeNumber primary);
@@ -203,8 +205,6 @@ class Replica {
     uint64_t since_us = 0;  // when the grace period began; 0 if a majority has already decided
   };
 
-  [[nodiscard]] bool awaits(Epoch epoch, uint64_t request) const;
-
   [[nodiscard]] bool has_descent_work() const {
     return resync_ != nullptr && resync_->descent != nullptr && resync_->descent->has_work();
   }
@@ -250,7 +250,7 @@ class Replica {
   void note_repaired();
   void leave_resync();
   void give_up_installation();
-  void go_on_installing(bool is_truncated);
+  void go_on_installing();
   void resume_installation(const ReplicaState& target);
   void arrive();
   [[nodiscard]] bool install(const InSync& message, const std::vector<std::string>& first_batches);
