@@ -18,6 +18,7 @@ enum class Condition : uint8_t {
   script_busy,
 
   directory_copied,
+  history_diverged,
   files_damaged,
 
   joining,
@@ -39,8 +40,14 @@ enum class Condition : uint8_t {
   indexes_loading,
   index_failed,
 
+  second_cluster,
+  possible_loss,
+  possible_loss_tolerated,
+  loss_consent_off,
+
   newcomer_waiting,
   heal_blocked,
+  rebalance_blocked,
   member_vacated,
   healing_off,
 
@@ -80,9 +87,15 @@ enum class Condition : uint8_t {
   standby_has_subscribers,
   follower_silent,
   follower_lagging,
+  follower_lacks_indexes,
 
   setting_pending,
   setting_overridden,
+  setting_undeclared,
+  user_undeclared,
+  passwords_differ,
+  password_changing,
+  no_cluster_secret,
 
   certificate_expired,
   certificate_expiring,

@@ -314,11 +314,8 @@ void Node::tick() {
   if (runtime_.cluster() != nullptr) {
     exec_.scripts().answer_blocked_nodes();
     runtime_.cluster()->set_draining(runtime_.drain().is_active());
-    const member::NodeLoad load = own_load(runtime_, storage_);
-    runtime_.cluster()->set_evicts(load.default_limit == 0 &&
-                                   evicts_any_key(runtime_.values().maxmemory_policy));
     runtime_.cluster()->set_keys(held_keys(modules_));
-    runtime_.cluster()->set_load(load);
+    room_reporter_.tick(modules_);
     if (const persistence::AppendLog* const log = storage_.durability().log()) {
       const persistence::LogFigures figures = log->figures();
       runtime_.cluster()->note_syncs(figures.syncs, figures.last_sync_us,
@@ -358,6 +355,7 @@ void Node::tick() {
   followers_->tick();
   if (final_sync_) final_sync_->tick();
   condition_reporter_.tick(modules_, now_ns);
+  cache_losses_.tick(modules_, now_ns);
   exec_.exports().tick();
   const uint64_t period_us = 1'000'000 / static_cast<uint64_t>(runtime_.values().hz);
   static_cast<void>(runtime_.env().timers.schedule(period_us, [this] { tick(); }));
