@@ -12,6 +12,14 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }}: the data directory is a copy of another member's. Stop this node. To make a separate cluster from the copy, run `quoris recover --new-cluster`.
+      - alert: QuorisHistoryDiverged
+        expr: >-
+          quoris_condition{name="history-diverged"}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }}: nodes disagree on what was committed, because some run on restored or copied directories. Copy all data directories, and choose the side to keep. Empty the other nodes, after `quoris recover --new-cluster` if that side is no majority.
       - alert: QuorisFilesDamaged
         expr: >-
           quoris_condition{name="files-damaged"}
@@ -284,7 +292,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            The replicas of a dead member can't be moved. Start the member again, or add a node.
+            The replicas of a dead member can't be moved. Start the member again. If too few members or bytes remain, add a node, memory or disk space. If writes may be lost, only `CLUSTER REMOVE` with `FORCE` goes on without it.
+      - alert: QuorisRebalanceBlocked
+        expr: >-
+          max by (job) (quoris_condition{name="rebalance-blocked"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A node lacks the memory or disk space for its replicas, or for the split. Give that node more, lower its `weight`, or delete data.
       - alert: QuorisMemberDown
         expr: >-
           max by (job) (quoris_condition{name="member-down"})
@@ -460,6 +476,22 @@ groups:
         annotations:
           summary: >-
             A declared setting is not in effect yet. Declare the same value on all nodes, or set it by command.
+      - alert: QuorisUserUndeclared
+        expr: >-
+          max by (job) (quoris_condition{name="user-undeclared"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A user that was deleted from the configuration still exists. Run `ACL DELUSER name`, or `ACL SETUSER name` to keep it.
+      - alert: QuorisPasswordsDiffer
+        expr: >-
+          max by (job) (quoris_condition{name="passwords-differ"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The members' passwords have differed for ten minutes. Give all nodes the same `requirepass`, and remove unknown members.
 
   - name: quoris-metrics
     rules:

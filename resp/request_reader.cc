@@ -560,7 +560,7 @@ bool RequestReader::stalled() const { return work_ != nullptr && work_->stalled;
 void RequestReader::shrink() {
   if (work_ == nullptr || work_->capacity <= kShrunkMax) return;
   const size_t in_use = work_->size - work_->start;
-  if (work_->has_commands() || in_use > work_->capacity / 2) return;
+  if (in_use > work_->capacity / 2 || (work_->has_commands() && work_->start <= in_use)) return;
   work_->resize(std::max(in_use, kShrunkMax));
   work_->arguments.shrink_to_fit();
   work_->commands.shrink_to_fit();

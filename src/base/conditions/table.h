@@ -18,6 +18,7 @@ enum class Condition : uint8_t {
   script_busy,
 
   directory_copied,
+  history_diverged,
   files_damaged,
 
   joining,
@@ -41,8 +42,14 @@ enum class Condition : uint8_t {
   index_catalog_damaged,
   index_change_withdrawn,
 
+  second_cluster,
+  possible_loss,
+  possible_loss_tolerated,
+  loss_consent_off,
+
   newcomer_waiting,
   heal_blocked,
+  rebalance_blocked,
   member_vacated,
   healing_off,
 
@@ -54,6 +61,7 @@ enum class Condition : uint8_t {
   not_settled,
   no_failure_tolerated,
   placement_risk,
+  refilling,
   replica_lagging,
   clock_skew,
   mixed_versions,
@@ -81,9 +89,15 @@ enum class Condition : uint8_t {
   standby_has_subscribers,
   follower_silent,
   follower_lagging,
+  follower_lacks_indexes,
 
   setting_pending,
   setting_overridden,
+  setting_undeclared,
+  user_undeclared,
+  passwords_differ,
+  password_changing,
+  no_cluster_secret,
 
   certificate_expired,
   certificate_expiring,

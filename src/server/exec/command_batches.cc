@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/large_bytes.h"
 #include "base/planted.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
@@ -36,7 +37,8 @@ bool CommandBatches::gather() {
   batch_.clear();
   if (position_ >= ready_.size()) return false;
   CommandRouter* const routing = exec_.routing();
-  const uint64_t unmetered_bytes = exec_.request_memory().unmetered_bytes();
+  // So little input can make only a small holder, which spares measuring the heap.
+  uint64_t unmetered_bytes = MemoryBudget::kSmallHolderBytes / RequestMemory::kGrowthMax;
   bool is_metered = false;  // a large request may also use up the room of the later ones
   while (batch_.size() < kBatch && position_ < ready_.size()) {
     Session& session = *ready_[position_];
@@ -51,7 +53,10 @@ bool CommandBatches::gather() {
     }
     const bool may_run = can_run();
     const size_t queued = session.transaction() != nullptr ? session.transaction()->bytes : 0;
-    is_metered = is_metered || reader.buffered() + queued > unmetered_bytes;
+    if (const size_t input = reader.buffered() + queued; input > unmetered_bytes && !is_metered) {
+      unmetered_bytes = exec_.request_memory().unmetered_bytes();
+      is_metered = input > unmetered_bytes;
+    }
     while (may_run && planned < commands.size() && batch_.size() < kBatch) {
       batch_.push_back({.session = &session,
                         .arguments = reader.arguments(commands[planned++]),
@@ -167,6 +172,9 @@ void CommandBatches::finish_reading() {
   for (Session* session : ready) {
     resp::RequestReader& reader = session->reader();
     reader.drop(session->progress.executed);
+    // A large request's next copy takes the place of its buffer, even if more input has followed.
+    if (reader.memory() > 2 * kCopySliceBytes) [[unlikely]]
+      reader.shrink();
     session->progress = Progress();
     session->progress.is_paused =
         (session->output().is_full || session->awaits_requests) && !reader.commands().empty() &&
