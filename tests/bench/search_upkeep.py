@@ -55,7 +55,8 @@ def restart_ms(indexes, documents):
                        "n", "NUMERIC") for number in range(indexes)))
         send_encoded(server, b"".join(encode(("HSET", f"t{n % indexes}:{n}", "kind", "a", "n", n))
                                       for n in range(documents)))
-        server.terminate()
+        client.call("SAVE")
+        server.kill()
         server.start()
         with server.client() as again:
             wait_indexed(again, documents)

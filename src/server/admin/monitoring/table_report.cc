@@ -8,6 +8,7 @@
 #include "server/admin/monitoring/keyspace_figures.h"
 #include "server/admin/monitoring/metric_writer.h"
 #include "server/admin/monitoring/scrape.h"
+#include "server/exec/search/search_calls.h"
 #include "server/interop/followers/followers.h"
 #include "server/interop/jobs/job.h"
 #include "server/interop/journal/disk_backlog.h"

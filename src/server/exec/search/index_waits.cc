@@ -10,6 +10,7 @@
 #include "search/engine/state.h"
 #include "search/results/request.h"
 #include "server/exec/dispatcher.h"
+#include "server/exec/search/search_calls.h"
 #include "server/exec/search/search_commands.h"
 #include "server/runtime/runtime.h"
 #include "server/storage/indexing.h"
@@ -73,7 +74,8 @@ search::LiveIndex* IndexWaits::awaited_build(std::string_view client,
   const uint64_t now_ns = runtime_.env().clock.monotonic_ns();
   auto wait = waits_.find(client);
   if (wait == waits_.end() || wait->second.ran_in_turn) {
-    const auto request = search::parse_request(query, awaited->index().shared_schema());
+    const auto request = search::parse_request(query, awaited->index().shared_schema(),
+                                               query_settings_of(runtime_.values()));
     if (!request) return nullptr;
     const uint64_t until_ns = now_ns + static_cast<uint64_t>(request->timeout_ms) * kNsPerMs;
     wait = waits_.insert_or_assign(std::string(client), Wait{.until_ns = until_ns}).first;
