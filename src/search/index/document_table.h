@@ -40,8 +40,8 @@ struct RejectedField {
   bool is_too_large = false;  // otherwise its value is invalid
 };
 
-// The key, the term ids, the times, and a RejectedField or a ValueDigest follow in the same allocation, so it can't
-// be copied.
+// The key, the term ids, the times, and a RejectedField or a ValueDigest follow in the same
+// allocation, so it can't be copied.
 class Document {
  public:
   Document() = default;

@@ -3,8 +3,8 @@
 // It checks each id before use, so the graph may change between slices. An id that was reused
 // meanwhile is visited out of turn or skipped, and may be among the results with its old distance.
 //
-// A twin of the node that leads to it, or of the link before it, is set aside. Otherwise many near-duplicates would fill the
-// beam, and end the search before it has passed them.
+// A twin of the node that leads to it, or of the link before it, is set aside. Otherwise many
+// near-duplicates would fill the beam, and end the search before it has passed them.
 #pragma once
 
 #include <cstddef>
