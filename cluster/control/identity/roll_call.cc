@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/planted.h"
+#include "cluster/bus/bus.h"
 #include "cluster/topology/departures.h"
 #include "cluster/topology/features.h"
 #include "cluster/topology/node_numbers.h"
