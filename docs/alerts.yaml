@@ -285,6 +285,22 @@ groups:
         annotations:
           summary: >-
             There is no leader, or some keys lack a primary or a majority. Start the missing nodes. If they are lost for good, use `CLUSTER REMOVE`, or `quoris recover` if there is no leader.
+      - alert: QuorisSecondCluster
+        expr: >-
+          max by (job) (quoris_condition{name="second-cluster"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            A recovered cluster and members of its former cluster are both running. Stop the nodes of one cluster, and let them join the other with empty directories. To keep both, `CLUSTER REMOVE` the recovered node from the former one, and separate their seeds.
+      - alert: QuorisPossibleLoss
+        expr: >-
+          max by (job) (quoris_condition{name="possible-loss"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Acknowledged writes may have been lost with most of their replicas. Write the keys again, or restore a backup. Then run `CLUSTER ACKNOWLEDGE`.
       - alert: QuorisHealBlocked
         expr: >-
           max by (job) (quoris_condition{name="heal-blocked"})
@@ -468,6 +484,14 @@ groups:
         annotations:
           summary: >-
             A follower is more than 256 MiB behind. Let it catch up within `repl_backlog_disk_seconds`, or it needs a full sync.
+      - alert: QuorisFollowerLacksIndexes
+        expr: >-
+          max by (job) (quoris_condition{name="follower-lacks-indexes"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A standby runs a release without search, and lacks the indexes. Upgrade the standby. Then drop each index here, without `DD`, and create it again.
       - alert: QuorisSettingPending
         expr: >-
           max by (job) (quoris_condition{name="setting-pending"})
