@@ -33,7 +33,9 @@ bool IndexWaits::must_wait(const Planned& planned) {
   search::LiveIndex* const index = awaited_build(session.address(), transaction);
   if (index == nullptr) {
     // The sequencer runs the queries, so nobody asks here whether the wait has timed out.
-    if (runtime_.partitions() > 1) waits_.erase(std::string(session.address()));
+    if (runtime_.replication() != nullptr && runtime_.partitions() > 1) {
+      waits_.erase(std::string(session.address()));
+    }
     return false;
   }
   search::IndexSet& indexes = indexing.engine().state().indexes;
