@@ -128,7 +128,7 @@ void Marks::apply(Work& work) {
 
 bool Marks::apply(const Schema& schema, Work& work) {
   LiveIndex* const index = indexes_.find(schema);
-  if (index == nullptr) return true;
+  if (index == nullptr || QUORIS_PLANTED("search: a query overtakes marked keys")) return true;
   Work overtime(index->backlog().debt() <= kDebtStepsMax ? kDebtStepsMax : 0);
   return !apply_some(*index, SIZE_MAX, overtime) || !apply_some(*index, SIZE_MAX, work) ||
          index->backlog().size() == 0;

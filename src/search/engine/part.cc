@@ -29,8 +29,7 @@ Result<PartState> Part::run(int64_t now_ms, Work& work) {
   const Schema& schema = *request_.schema;
   const IndexSet::Use use(state.indexes);
   if (state.indexes.find(schema) == nullptr) return answer_without_index();
-  const bool is_current =
-      QUORIS_PLANTED("search: a query overtakes marked keys") || state.marks.apply(schema, work);
+  const bool is_current = state.marks.apply(schema, work);
   LiveIndex* const index = state.indexes.find(schema);
   if (index == nullptr) return answer_without_index();
   if (std::exchange(serial_, index->serial()) != index->serial() || now_ms < scope_.now_ms) {

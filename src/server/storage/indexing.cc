@@ -234,8 +234,9 @@ void Indexing::list_holders(std::vector<MemoryHolder>& holders) {
 void Indexing::schedule_work() {
   if (is_scheduled_ || !(is_starting_ || engine_.has_work())) return;
   is_scheduled_ = true;
-  TimeShare::schedule(runtime_.env(), kIndexingPauseUs,
-                      [this](const TimeShare& share) { work(share); });
+  const uint64_t pause_us =
+      QUORIS_FAULT_POINT("search: background work is slow") ? 2 * kUsPerMs : kIndexingPauseUs;
+  TimeShare::schedule(runtime_.env(), pause_us, [this](const TimeShare& share) { work(share); });
 }
 
 void Indexing::work(const TimeShare& share) {

@@ -25,16 +25,20 @@ TEST_CASE("index waits: a forwarded write waits for its client's earlier ones", 
 
 TEST_CASE("index waits: a forwarded EXEC outlasts the request timeout", "[sim][stories]") {
   tell("search: a request times out while it waits for an index", [] {
-    ScriptedCluster cluster({.settings = {{"request-timeout", "1000"}},
+    ScriptedCluster cluster({.settings = {{"request-timeout", "1500"}},
                              .tiny_limit = "search: tiny slices",
                              .is_unsplit = true});
     Connection& client = cluster.connect(kCoordinator);
     Connection& other = cluster.connect(kCoordinator);
     other.expect(kFill, "nil");
-    other.expect(kCreate, "OK");
-    client.send_pipeline({"MULTI", "INCR n", "FT.SEARCH i * LIMIT 0 0", "EXEC"});
-    other.expect("INCR n", "1");
-    return client.replies() == "OK, QUEUED, QUEUED, 2 2000";
+    std::string replies;
+    cluster.with_fault_point("search: background work is slow", [&] {
+      other.expect(kCreate, "OK");
+      client.send_pipeline({"MULTI", "INCR n", "FT.SEARCH i * LIMIT 0 0", "EXEC"});
+      other.expect("INCR n", "1");
+      replies = client.replies();
+    });
+    return replies == "OK, QUEUED, QUEUED, 2 2000";
   });
 }
 
