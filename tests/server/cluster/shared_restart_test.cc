@@ -159,8 +159,10 @@ TEST_CASE("shared data: under `always` a broken start neither adds nor hides a l
     cluster.write(1);
     cluster.crash();
     cluster.machine.set("appendfsync", "always");
+    cluster.machine.disk().set_latency_us(5'000'000);  // the start's fsync doesn't finish
     cluster.begin_life();
     cluster.crash();
+    cluster.machine.disk().set_latency_us(0);
     cluster.start();
     CHECK(cluster.reported_loss() == !was_always);
   }
