@@ -38,6 +38,7 @@ bool is_part_of_replacement(const Connection& connection, const LocalNode& local
   const std::string_view peer_cluster = connection.handshake().peer_cluster_id();
   const bool has_newcomer = local.cluster_id.empty() || peer_cluster.empty();
   const Refusal reason = connection.notice().reason;
+  if (reason == Refusal::itself) return true;  // this node has its predecessor's address
   if (reason == Refusal::name_taken) return has_newcomer;
   return reason == Refusal::other_identity && (has_newcomer || peer_cluster == local.cluster_id);
 }
