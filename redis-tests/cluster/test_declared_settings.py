@@ -69,7 +69,7 @@ class DeclaredSettings(FollowingTest):
 
         def wait_for(pattern, is_shown=True):
             cluster.wait(lambda: is_shown == bool(re.search(
-                pattern, node.ask("INFO", "conditions") or "")), pattern, JOIN_S)
+                pattern, node.ask("INFO", "conditions") or "", re.DOTALL)), pattern, JOIN_S)
 
         self.restart(cluster, node)
         wait_for("user-undeclared,severity=warning.*former")

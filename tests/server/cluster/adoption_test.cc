@@ -408,7 +408,9 @@ TEST_CASE("declared: an upgrade applies only auto-split no", "[server]") {
   fails_with("declared: an upgrade applies old declarations");
   DeclaringCluster cluster({}, Origin::older_release);
   cluster.config_set("repair-interval", "7");
-  cluster.roll({{"repair-interval", "9"}, {"rack", "east"}, {"auto-split", "no"}});
+  cluster.roll(
+      {{"repair-interval", "9"}, {"consistency", "one"}, {"rack", "east"}, {"auto-split", "no"}});
+  CHECK(cluster.value("consistency") == "unset");
   CHECK(cluster.value("repair-interval") == "7");
   CHECK(cluster.value("rack").empty());
   CHECK(cluster.value("auto-split") == "no");

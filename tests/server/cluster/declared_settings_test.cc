@@ -43,7 +43,7 @@ TEST_CASE("declared: each command records the declarations that it overrides", "
       {.name = "requirepass", .value = access::hash_password("stray")}};
   members.declare(2, declared);
   CHECK(members.ask(0, {"CLUSTER", "CONFIG", "SET", "timeout", "30"}) == "+OK\r\n");
-  CHECK(members.ask(0, {"CONFIG", "SET", "repair-interval", "30"}) == "+OK\r\n");
+  CHECK(members.ask(0, {"CONFIG", "SET", "repair-interval", "40"}) == "+OK\r\n");
   CHECK(members.ask(0, {"ACL", "SETUSER", "default", "on"}) == "+OK\r\n");
   CHECK_FALSE(adopted_in(members.map()).value().has(declared.back()));
   CHECK(members.ask(0, {"ACL", "SETUSER", "default", "resetpass", "nopass"}) == "+OK\r\n");
@@ -72,6 +72,7 @@ TEST_CASE("declared: a node with a new disk keeps its rack and weight", "[server
   REQUIRE(members.ask(2, {"CONFIG", "SET", "rack", "east"}) == "+OK\r\n");
   REQUIRE(members.ask(2, {"CONFIG", "SET", "weight", "2"}) == "+OK\r\n");
   members.kill(2);
+  members.run(50);  // its links close, but it is not down yet
   members.world.node(2).wipe();
   members.machine(2).disk().wipe();
   static_cast<void>(members.begin_life(2));
@@ -81,7 +82,9 @@ TEST_CASE("declared: a node with a new disk keeps its rack and weight", "[server
       30'000));
   CHECK(rack_of(members.map(), *successor()) == "east");
   CHECK(weight_of(members.map(), *successor()) == 2);
+  CHECK(members.world.node(2).has_logged("normal while a node is replaced"));
   for (size_t i = 0; i < 3; ++i) {
+    CAPTURE(members.world.node(i).lines);
     CHECK_FALSE(members.world.node(i).has_logged("in the cluster handshake"));
     CHECK_FALSE(members.world.node(i).has_logged("cannot join the cluster: refused"));
   }
