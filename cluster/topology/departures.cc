@@ -47,7 +47,7 @@ bool is_down_and_departs(const Member& member) {
   return member.departs && member.state == MemberState::down;
 }
 
-// An empty node has taken the member's name, other than by a rejoin, and the member has stayed away.
+// An empty node has taken the member's name, other than by a rejoin, and the member never returned.
 bool has_lost_its_disk(const ClusterMap& map, const Member& member) {
   return is_down_and_departs(member) && is_superseded(member) &&
          mark_of(map, member.number) != kReturnedMark && !is_rejoining(map, member);

@@ -48,8 +48,9 @@ bool can_record_losses(const ClusterMap& map) {
 }
 
 Epoch last_loss_epoch(const ClusterMap& map, PartitionIndex partition) {
-  if (map.find(partition) == nullptr) return {};
-  const LossPage page = read_loss_page(map, raw(partition) / kLossesPerPage);
+  const size_t index = raw(partition) / kLossesPerPage;
+  if (map.find(partition) == nullptr || map.find_setting(loss_setting(index)) == nullptr) return {};
+  const LossPage page = read_loss_page(map, index);
   return page.partitions[raw(partition) % kLossesPerPage].epoch;
 }
 

@@ -188,7 +188,7 @@ topology::LossKind Takeover::loss_kind() const {
   return partial > entry_.replicas.size() / 2 ? LossKind::replicas : LossKind::log_tails;
 }
 
-// Continues the takeover with the best replica, and records that writes may be lost. This is the last
+// Continues with the best replica, and records that writes may be lost. This is the last
 // resort, when no majority surely has all acknowledged writes and no other replica will answer.
 void Takeover::choose_the_rest(size_t lacking) {
   if (replica_.state().claim != Position())
