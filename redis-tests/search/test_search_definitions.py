@@ -107,7 +107,7 @@ class EachShape:
 
     def test_a_standby_without_search_raises_a_condition(self):
         def is_raised():
-            return b"follower-lacks-indexes" in call(self.nodes[0], "INFO", "everything")
+            return b"follower-lacks-indexes" in call(self.nodes[0], "INFO", "conditions")
 
         for handshake in (2, 1):  # of 0.5.0 and of 0.4.0
             self.assertFalse(is_raised())

@@ -26,6 +26,8 @@ class OneNode(FollowingTest):
         self.assertEqual(client.call(*count), [7])
         self.assertEqual(client.call("EVAL", "return redis.call(unpack(ARGV))", 0, *count), [7])
         self.assertEqual(client.call(*count, "DIALECT", 1), [10])
+        script = "return redis.call('FT.CONFIG', 'GET', '*DIALECT')[1][2]"
+        self.assertEqual(client.call("EVAL", script, 0), b"2")
         self.assertIn(b"between 1 and 4", client.raw("FT.CONFIG", "SET", "DEFAULT_DIALECT", 5))
 
         for name in ("SEARCH", "AGGREGATE"):

@@ -429,7 +429,7 @@ class From050(AnyRelease, MovingTest, Ends):
         self.restart_as(cluster, new, QUORIS)
         search = "FT.SEARCH docs * NOCONTENT SORTBY n DESC LIMIT 0 99".split()
         for node in (new, old):
-            self.assertCountEqual(node.ask(*search)[1:], keys)
+            self.assertCountEqual([row["id"] for row in node.ask(*search)["results"]], keys)
             self.assertIn("Index Errors", node.ask("FT.INFO", "docs"))
         self.assertIn("WITHSORTKEYS", new.reply(*search, "WITHSORTKEYS"))
         self.assertIn("release 0.6.0", new.reply("FT.CONFIG", "SET", "DEFAULT_DIALECT", 2))
