@@ -52,6 +52,7 @@ Status Quarantine::load(const StartConfig& config) {
   if (cause_ == StartMode::Kind::diverged) {
     context_.conditions.raise(Condition::history_diverged,
                               "this node is in quarantine: " + config.mode.cause);
+    context_.conditions.raise(Condition::joining, "this node waits for an operator");
     context_.log.write(
         LogLevel::warning,
         "cluster: this node is in quarantine: {}. Its files may hold writes that the other nodes "
