@@ -99,8 +99,9 @@ std::vector<topology::MapChange> MoveGuard::update_marks(const HealingFacts& fac
     if (resource == closed_for(map, member.number)) continue;
     changes.emplace_back(topology::mark_closed(member.number, resource));
   }
-  // A member that merely has less than its share needs no attention.
+  // A member that merely has less than its share, or is passed over, needs no attention.
   if (fitting.plan.blocked == 0 && map.replication_in_force >= map.replication_wanted) {
+    if (has_replicas_to_vacate(map)) fitting.closed.clear();
     std::erase_if(fitting.closed, [&](const auto& one) { return holds_replicas(map, one.first); });
   }
   plan_obstacle_ = describe_shortages(map, fitting.closed);

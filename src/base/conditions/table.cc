@@ -225,8 +225,9 @@ constexpr auto kConditionRows = std::to_array<ConditionRow>({
      .name = "member-vacated",
      .severity = Severity::notice,
      .scope = ConditionScope::view,
-     .cause = "a dead member's replicas have moved to other nodes",
-     .remedy = "Start the member again, wait for `forget-after`, or run `CLUSTER REMOVE`."},
+     .cause = "a dead or unfit member's replicas have moved to other nodes",
+     .remedy = "Start or repair the member. If it is lost, wait for `forget-after`, or run "
+               "`CLUSTER REMOVE`."},
     {.id = Condition::healing_off,
      .name = "healing-off",
      .severity = Severity::notice,

@@ -47,7 +47,7 @@ void warn_of_memory(const ClusterMap& map, const std::vector<topology::ReplicaCo
     if (needed <= load->data_limit()) continue;
     warnings.push_back(
         fmt::format("the data will not fit: node '{}' would need about {} bytes, and its {} "
-                    "is {}; it would evict keys or refuse writes",
+                    "is {}; it would evict keys, or the moves would wait",
                     map.members[i].name, needed,
                     load->maxmemory != 0 ? "maxmemory" : "limit for data", load->data_limit()));
   }
