@@ -21,7 +21,7 @@
 #include "server/admin/cluster/cluster_replies.h"
 #include "server/admin/modules.h"
 #include "server/admin/verdict/condition_reporter.h"
-#include "server/node/room_reporter.h"
+#include "server/admin/verdict/room_reporter.h"
 
 namespace quoris::server {
 

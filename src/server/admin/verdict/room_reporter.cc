@@ -1,4 +1,4 @@
-#include "server/node/room_reporter.h"
+#include "server/admin/verdict/room_reporter.h"
 
 #include <algorithm>
 #include <array>
