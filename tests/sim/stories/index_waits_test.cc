@@ -35,6 +35,11 @@ TEST_CASE("index waits: a forwarded EXEC outlasts the request timeout", "[sim][s
     cluster.with_fault_point("search: background work is slow", [&] {
       other.expect(kCreate, "OK");
       client.send_pipeline({"MULTI", "INCR n", "FT.SEARCH i * LIMIT 0 0", "EXEC"});
+      // Each new field starts the build over.
+      for (uint64_t ms = 0; ms < 2500; ms += 4 * kSettleMs) {
+        cluster.run(3 * kSettleMs);
+        other.expect("FT.ALTER i SCHEMA ADD f" + std::to_string(ms) + " TAG", "OK");
+      }
       other.expect("INCR n", "1");
       replies = client.replies();
     });
