@@ -243,7 +243,9 @@ bool Executor::awaits_indexing(std::string_view content, bool is_read) {
   if (!indexing.is_used()) [[likely]]
     return false;
   RemoteRequestReader request(content);
-  if (!is_read && indexing.is_throttled(request.address())) return true;
+  // A split waits only briefly for the open requests, and admits no new ones.
+  const bool is_draining = runtime_.split_gate() == SplitGate::holding;
+  if (!is_read && !is_draining && indexing.is_throttled(request.address())) return true;
   if (request.kind() != RemoteRequestKind::transaction || !indexing.engine().is_building() ||
       runtime_.partitions() > 1)
     return false;
