@@ -120,6 +120,10 @@ class Counter final : public Observer {
     if (event == ProcessEvent::started) ++report_.starts;
   }
 
+  void on_fault(const FaultEvent& fault) override {
+    if (fault.begins) ++report_.faults[static_cast<size_t>(fault.kind)];
+  }
+
   SimReport& report_;
 };
 
@@ -446,7 +450,8 @@ void Run::make_report() {
   report_.simulated_us = world_.now_us();
   look_for_spin();
   report_.network = world_.network().figures();
-  report_.faults = faults_.played();
+  // The driver also counts faults that found no target. The platform has a driver of its own.
+  if (!scenario_owns_machines(options_)) report_.faults = faults_.played();
   report_.promised = progress_.promised();
   report_.kept = progress_.kept();
   if (options_.is_search) report_.configuration = describe_options(options_);

@@ -9,9 +9,16 @@ namespace quoris::sim::platform_test {
 
 // One round of the action, and the final destruction of a node.
 SimOptions one_round(const std::string& action, const std::string& partitions,
-                     const std::string& nodes = "3") {
+                     const std::string& nodes = "3", const std::string& faults = "none") {
   return options_of({"--search", "--scenario", "platform-" + action, "--nodes", nodes,
-                     "--partitions", partitions, "--time", "10s"});
+                     "--partitions", partitions, "--time", "10s", "--faults", faults});
+}
+
+SimReport check_passes(const SimOptions& options) {
+  SimReport report = run_simulation(options, 1);
+  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
+  CHECK(report.passed());
+  return report;
 }
 
 TEST_CASE("platform: updates and accidents end green and without loss", "[sim]") {
@@ -24,10 +31,21 @@ TEST_CASE("platform: updates and accidents end green and without loss", "[sim]")
       {"outage", "1"},
       {"standby", "1"},
   }));
-  const SimOptions options = one_round(action, partitions);
-  const SimReport report = run_simulation(options, 1);
-  INFO(complaints_of(report) << "\n" << replay_command(options, 1));
-  CHECK(report.passed());
+  check_passes(one_round(action, partitions));
+}
+
+TEST_CASE("platform: a volume is restored beside random faults", "[sim]") {
+  SimOptions options = one_round("restore", "1", "3", "partition");
+  options.given.insert("appendfsync");  // everysec
+  CHECK(check_passes(options).faults[raw(FaultKind::partition)] > 0);
+}
+
+TEST_CASE("platform: a spare replaces a member in a crash loop", "[sim]") {
+  check_passes(one_round("crash-loop", "1", "4"));
+}
+
+TEST_CASE("platform: full sharded nodes survive a surge update and an outage", "[sim]") {
+  check_passes(one_round(GENERATE("cache", "full"), "8", "4"));
 }
 
 TEST_CASE("platform: it fails only with a planted bug", "[sim]") {
