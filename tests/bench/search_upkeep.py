@@ -3,7 +3,7 @@
 import random
 import struct
 
-from load import cpu_ns, heading, info
+from load import cpu_ns, heading
 from search_load import PATIENCE_S, Texts, ratio_row, send, send_encoded, serving
 from support.harness import start_quoris, wait_until  # load.py has set the path
 from support.resp import encode
@@ -13,8 +13,8 @@ EMBEDDING_SCHEMA = f"v VECTOR HNSW 6 TYPE FLOAT32 DIM {DIMENSIONS} DISTANCE_METR
 
 
 def wait_indexed(client, documents):
-    wait_until(lambda: int(info(client, "search_documents")) == documents, "all is indexed",
-               PATIENCE_S, 0.1)
+    wait_until(lambda: b"search_documents:%d\r" % documents in client.call("INFO", "search"),
+               "all is indexed", PATIENCE_S, 0.1)
 
 
 def embeddings(count):
