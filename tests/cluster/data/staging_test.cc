@@ -188,14 +188,16 @@ TEST_CASE("staging: only applying a batch takes a whole turn", "[data]") {
   fails_with("data: each access to an installation file takes a turn");
   Pair pair(1);
   pair.fill("new");
-  size_t first_turn = 0;
+  // The search for later removals passes over a hundred batches, and logs nothing.
+  size_t longest_gap = 0;
+  bool was_installing = false;
   pair.after_batch = [&] {
-    if (first_turn == 0 && pair.receiver.replica().is_installing()) first_turn = pair.turns;
+    if (was_installing) longest_gap = std::max(longest_gap, pair.turns);
+    was_installing = pair.receiver.replica().is_installing();
+    pair.turns = 0;
   };
   pair.finish();
-  // The search for later removals passes over all batches too.
-  constexpr size_t kBatches = kKeys * 1'000 / kBatchBytes;
-  CHECK(pair.turns - first_turn < kBatches * 3 / 2);
+  CHECK(longest_gap < 10);
 }
 
 TEST_CASE("staging: a power cut leaves the old data or the new", "[data]") {

@@ -24,8 +24,8 @@ struct SourcePerNode {
 class FollowingMembers : public SourcePerNode, public ThreeMembers {
  public:
   explicit FollowingMembers(uint16_t partitions = kPartitions,
-                            std::string_view source_kind = "-ERR")
-      : ThreeMembers(0, partitions), kind_(source_kind) {
+                            std::string_view source_kind = "-ERR", std::string_view release = {})
+      : ThreeMembers(0, partitions, release), kind_(source_kind) {
     for (size_t i = 0; i < 3; ++i) machine(i).edge().outgoing = &sources[i];
     REQUIRE(ask(kHome, {"REPLICAOF", "source", "6379"}) == "+OK\r\n");
     REQUIRE(await_psync() == psync("?", -1));
@@ -505,7 +505,7 @@ TEST_CASE("cluster replicaof: writes share changes, and fail one by one", "[repl
 
 TEST_CASE("cluster replicaof: a failed command outlasts the holder", "[replica]") {
   fails_with("roles: only the holder learns of a failed command");
-  FollowingMembers members;
+  FollowingMembers members(ThreeMembers::kPartitions, "-ERR", "0.6.0");
   const std::string key = members.key_led_by(2);
   members.copy(dump({{key, "text"}}));
   ClientPause& pause = members.pause_holder();
@@ -514,9 +514,10 @@ TEST_CASE("cluster replicaof: a failed command outlasts the holder", "[replica]"
   Node& primary = members.machine(2).node();
   store::Keyspace& keys = primary.storage().store().db(primary.shared_data()->database_of(key));
   pause.end();
-  const uint64_t deadline_us = members.world.queue().now_us() + 1'000'000;
-  while (store::link_marker_in(keys).position.number == kFirstOffset)
-    REQUIRE(members.world.queue().run_next(deadline_us));
+  for (int ms = 0; store::link_marker_in(keys).position.number == kFirstOffset; ++ms) {
+    REQUIRE(ms < 1'000);
+    members.run(1);
+  }
   members.kill(kHome);
   members.await_resume();
   members.say("+CONTINUE\r\n");

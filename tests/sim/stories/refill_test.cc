@@ -31,13 +31,16 @@ TEST_CASE("refill: other nodes show its progress until it ends", "[sim][stories]
   world.network().set_quality(world.machine(kSequencer).host(), world.machine(kPrimaryY).host(),
                               {.bytes_per_second = 800'000});
   cluster.begin_move("b", {kSequencer, kReplica1, kPrimaryY});
-  const auto shows = [&world](std::string_view text) {
-    const server::Verdict verdict = server::verdict_of(world.machine(kReplica1).node()->modules());
-    return verdict.describe().find(text) != std::string::npos;
+  const auto await_verdict = [&](std::string_view text, bool is_shown) {
+    server::Modules& node = world.machine(kReplica1).node()->modules();
+    for (int i = 0;
+         (server::verdict_of(node).describe().find(text) != std::string::npos) != is_shown; ++i) {
+      REQUIRE(i < 50);
+      cluster.run(200);
+    }
   };
-  cluster.run(2'000);
-  cluster.run_until("the progress", [&] { return shows("% copied, about"); });
-  cluster.run_until("the end", [&] { return !shows("refilling"); });
+  await_verdict("% copied, about", true);
+  await_verdict("refilling", false);
   CHECK(world.machine(kPrimaryY).node()->storage().store().db(DbIndex{0}).size() == 2'000);
 }
 

@@ -304,18 +304,18 @@ TEST_CASE("spools: background changes pause during a handover", "[sim][stories]"
   tell("member: background changes continue during a handover", [] {
     constexpr PartitionIndex kFirst{0};
     Followed site;
-    const member::Replication& owner = *site.node(kSequencer).runtime().replication();
+    member::Replication& owner = *site.node(kSequencer).runtime().replication();
     site.client.expect("SET b 1 PX 800", "OK");
     site.cluster.run(300);
-    // The handover outlasts the interval of each background job.
+    // The handover outlasts the key's TTL and the interval of PINGs.
     member::installed_timing.transfer_pause_us = 5'000'000;
     site.cluster.hold<data::Change>(kSequencer, kReplicas);
     site.client.send("SET {b}2 1");
-    site.cluster.world().machine(kSequencer).stop_cleanly();
+    owner.note_disk(false);
     site.cluster.run_until("the handover", [&] { return owner.is_handing_over(kFirst); });
     const member::Position before = owner.position(kFirst);
-    site.cluster.run(1'800);
-    REQUIRE(site.cluster.world().machine(kSequencer).node() != nullptr);
+    site.cluster.run(1'200);
+    REQUIRE(owner.is_led_here(kFirst));
     return owner.position(kFirst) == before;
   });
 }
