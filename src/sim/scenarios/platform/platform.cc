@@ -122,8 +122,9 @@ void Platform::restore() {
 }
 
 void Platform::cause_crash_loop() {
-  Machine* const machine = draw_member_to_rejoin();
-  if (machine == nullptr) return destroy();  // the successor can rejoin
+  const std::vector<NodeNumber>& holders = newest_map(world_)->partitions.front().replicas;
+  Machine* const machine = machine_of(world_, holders[rng_.below(holders.size())]);
+  rejoining_.insert(machine->index());  // it may be forgotten meanwhile
   const World::Options& options = world_.options();
   const server::SettingValues& values = machine->node()->runtime().values();
   const bool must_heal = fleet_.members().size() > options.replication_factor &&
