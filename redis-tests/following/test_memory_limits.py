@@ -17,6 +17,16 @@ def fill(source, megabytes):
         client.pipeline([("SETRANGE", n, 65_000, "x") for n in range(16 * megabytes)])
 
 
+def is_stored(source, size):
+    """Above a twentieth of the memory, the input may not fit beside the buffers of a full sync."""
+    try:
+        reply = call(source, "SET", "large", bytes(size))
+    except (ConnectionError, EOFError):
+        return False
+    assert length_at(source) == size, reply
+    return True
+
+
 def length_at(node):
     with node.client() as client:
         return client.ask("STRLEN", "large").value
@@ -33,7 +43,7 @@ class Standalone(FollowingTest):
         fill(source, 100)
         catch_up(standby, source)
         for size in (3 * MB, 4 * MB, 5 * MB, 10 * MB):  # the larger ones cost a full sync
-            call(source, "SET", "large", bytes(size))
+            wait_until(lambda size=size: is_stored(source, size), "it is stored", PATIENCE_S)
             wait_until(lambda wanted=size: length_at(standby) == wanted, "it arrives", PATIENCE_S)
         self.assertLess(peak_bytes(standby.pid), 128 * MB)
 

@@ -288,12 +288,14 @@ bool CommandMemory::evict_for(const MemoryNeed& need) {
     outbox.end();
     outbox.begin();
   }
-  if (!may_end_batch || outbox.open_batch().empty()) return shortage() == 0;
+  // Logging the evictions may take a little of the room again, which is no reason to refuse.
+  const bool fits = shortage() == 0;
+  if (!may_end_batch || outbox.open_batch().empty()) return fits;
   // Replicas and standbys need the room before they receive the write.
   outbox.open_text().end_unit();
   outbox.end();
   outbox.begin();
-  return shortage() == 0;
+  return fits || shortage() == 0;
 }
 
 }  // namespace quoris::server

@@ -100,7 +100,13 @@ bool RequestMemory::admit(const Planned& planned) {
   if (transaction == nullptr && total_length(planned.arguments) <= kLargeItemBytes) {
     bytes = std::max(bytes, run_peak(planned));
   }
-  return bytes <= kAlwaysAdmitted || take(session, command.full_name, bytes, "its request");
+  if (bytes <= kAlwaysAdmitted) return true;
+  // The primary of a cache evicts for this copy, as it does for the later ones.
+  if (runtime_.partitions() == 1 && command.has(command::denyoom) &&
+      storage_.memory_limit().eviction_rule()) {
+    return make_room(session, command, planned.arguments, {.allocated = bytes}, nullptr);
+  }
+  return take(session, command.full_name, bytes, "its request");
 }
 
 uint64_t RequestMemory::run_peak(const Planned& planned) const {
