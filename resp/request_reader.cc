@@ -541,13 +541,14 @@ void RequestReader::drop(size_t count) {
     if (work.left == 0) work.started_first = work.arguments.size();
     work.forget_dropped();
     work.trim_vectors();
-    return;
+  } else if (work.first_command * 2 >= work.commands.size() &&
+             size_t{work.commands[work.first_command].first_argument} * 2 >=
+                 work.arguments.size()) {
+    work.forget_dropped();  // only when at least half of the vectors goes: linear in all
   }
-  // Vectors are cut only when at least half of them goes: linear in all.
-  const size_t cut = work.commands[work.first_command].first_argument;
-  if (work.first_command * 2 >= work.commands.size() && cut * 2 >= work.arguments.size()) {
-    work.forget_dropped();
-  }
+  // A large request's next copy takes the place of this buffer, even if more input has followed.
+  if (work.start > kCopySliceBytes && buffered() <= work.capacity / 4) [[unlikely]]
+    work.resize(buffered() + kReadSize);
 }
 
 void RequestReader::clear() {

@@ -77,7 +77,18 @@ void Replies::fill_with(SlotId slot, Bytes&& bytes) {
   note_room(*session);
 }
 
-void Replies::fill(SlotId slot, ByteChain&& bytes) { fill_with(slot, std::move(bytes)); }
+// An error in place of the reply would hide what the command has done.
+bool Replies::admit_reply(SlotId slot, size_t bytes) {
+  if (bytes <= MemoryNeed::kUncheckedMax) return true;
+  Session* const session = connections_.clients().find(slot.session);
+  return session != nullptr &&
+         connections_.client_memory().take_or_disconnect(*session, bytes, ClientMemory::Use::reply);
+}
+
+void Replies::fill(SlotId slot, ByteChain&& bytes) {
+  if (!admit_reply(slot, bytes.size())) bytes.clear();
+  fill_with(slot, std::move(bytes));
+}
 
 void Replies::put(SlotId slot, ByteChain&& bytes) {
   Session* session = connections_.clients().find(slot.session);
@@ -116,13 +127,7 @@ void Replies::put_output(Session& session, SlotId slot, uint32_t commands) {
 }
 
 void Replies::fill(SlotId slot, std::string_view bytes) {
-  if (bytes.size() > MemoryNeed::kUncheckedMax) {
-    Session* const session = connections_.clients().find(slot.session);
-    if (session == nullptr) return;
-    // An error in place of the reply would hide what the command has done.
-    ClientMemory& memory = connections_.client_memory();
-    if (!memory.take_or_disconnect(*session, bytes.size(), ClientMemory::Use::reply)) bytes = {};
-  }
+  if (!admit_reply(slot, bytes.size())) bytes = {};
   if (bytes.starts_with('-')) [[unlikely]] {
     if (runtime_.values().close_on_uncertain && bytes.starts_with(kUncertainHead) && cut(slot))
       return;

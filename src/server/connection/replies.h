@@ -153,6 +153,7 @@ class Replies {
   // Ends the connection where the reply would stand. False: there is none that could notice.
   [[nodiscard]] bool cut(SlotId slot);
   void send(Session& session, ByteChain&& bytes);
+  [[nodiscard]] bool admit_reply(SlotId slot, size_t bytes);
   void report_refusal(SlotId slot, std::string_view error);
   void send_ready(Session& session);
   [[nodiscard]] ReplyQueue& queue_of(Session& session);

@@ -126,7 +126,10 @@ uint64_t RequestMemory::forwarding_peak(const Planned& planned) const {
   const uint64_t keys =
       routes_keys ? estimate_keys(*planned.command, words.size(), words.size() > 2 ? words[2] : "")
                   : 0;
-  return bytes + keys * kRoutingBytesPerKey;
+  // A split read also keeps a copy for its repeat, and one for its validation.
+  const bool is_split_read =
+      runtime_.partitions() > 1 && keys > 1 && planned.command->has(command::readonly);
+  return (is_split_read ? 3 : 1) * bytes + keys * kRoutingBytesPerKey;
 }
 
 // --- MULTI queues --------------------------------------------------------------------------------
@@ -266,7 +269,7 @@ bool RequestMemory::pause_if_short(const Planned& planned) {
   const Transaction* const transaction = queue_run_by(planned);
   const uint32_t flags =
       transaction != nullptr ? transaction->flags_of_all : planned.command->flags;
-  if ((flags & command::denyoom) == 0 && bytes <= kAlwaysAdmitted) return false;
+  if ((flags & command::denyoom) == 0 && bytes < MemoryBudget::kSmallHolderBytes) return false;
   if (!must_wait(bytes) || overdue_ == session.id() ||
       QUORIS_PLANTED("memory: a writer does not wait for draining buffers")) {
     if (overdue_ == session.id()) overdue_ = SessionId{0};

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/large_bytes.h"
 #include "server/routing/remote_request.h"
 
 namespace quoris::server {
@@ -40,8 +41,8 @@ uint64_t script_id(const command::Command& command, std::span<const std::string_
 }
 
 void Request::allow_replicas(std::string_view first_key, size_t key_count) {
-  command.has_keys = key_count > 1;
-  if (key_count == 1) command.key = first_key;
+  command.has_keys = key_count > 1 || first_key.size() > kLargeItemBytes;
+  if (!command.has_keys) command.key = first_key;
 }
 
 Step send_one(Request request) {
