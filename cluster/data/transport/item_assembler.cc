@@ -60,6 +60,7 @@ void ItemAssembler::begin(std::string_view& part, const ChangeFilter& filter) {
   size_t left = get_varint(at, end, number) ? numbers_before_payload(number) : 0;
   if (left == 0) return;
   const bool is_request = left == kNumbersBeforeContent;
+  const bool is_answer = number == ordinal_of<Answer>();
   for (; left > 0; --left) {
     if (!get_varint(at, end, number)) return;
   }
@@ -69,7 +70,7 @@ void ItemAssembler::begin(std::string_view& part, const ChangeFilter& filter) {
   missing_ = number;
   const std::optional<PartitionEpoch> where = destination_of_change(head);
   is_discarded_ = where && filter && !filter(*where, missing_);
-  if (is_request && check_) stand_in_ = check_({at, end}, missing_);
+  if ((is_request || is_answer) && check_) stand_in_ = check_(is_answer, {at, end}, missing_);
   if (!is_discarded_ && !stand_in_) payload_.reserve(std::min(missing_, kReservedPayloadMax));
   part = {at, end};
 }

@@ -34,10 +34,11 @@ class ItemAssembler {
   // The encoded item, with an empty string in place of a separated payload.
   [[nodiscard]] std::string_view item() const { return item_; }
 
-  // Sees the beginning and the size of a request's content, and may return a replacement for it.
-  using RequestCheck = std::function<std::optional<std::string>(std::string_view, uint64_t)>;
+  // Sees the payload of a request or answer begin, and may return a replacement for it.
+  using PayloadCheck = std::function<std::optional<std::string>(
+      bool is_answer, std::string_view head, uint64_t bytes)>;
 
-  void check_requests(RequestCheck check) { check_ = std::move(check); }
+  void check_payloads(PayloadCheck check) { check_ = std::move(check); }
 
   // Completes the message that was decoded from item().
   void move_payload_to(Item& message);
@@ -48,7 +49,7 @@ class ItemAssembler {
   // Takes the fields before the payload from the first part.
   void begin(std::string_view& part, const ChangeFilter& filter);
 
-  RequestCheck check_;
+  PayloadCheck check_;
   std::optional<std::string> stand_in_;  // if set, the payload is dropped as it arrives
   std::string item_;
   std::string payload_;

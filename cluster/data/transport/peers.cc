@@ -43,9 +43,11 @@ Peers::Peer& Peers::create(NodeNumber node) {
       [this, node](PartitionEpoch where, uint64_t bytes) {
         return !filter_ || filter_(node, where, bytes);
       });
-  by_number_[raw(node)]->pipe.check_large_requests([this](std::string_view head, uint64_t bytes) {
-    return parts_.executor.check_arrival(head, bytes);
-  });
+  by_number_[raw(node)]->pipe.check_large_payloads(
+      [this](bool is_answer, std::string_view head, uint64_t bytes) {
+        return is_answer ? parts_.executor.check_answer(head, bytes)
+                         : parts_.executor.check_arrival(head, bytes);
+      });
   return *by_number_[raw(node)];
 }
 

@@ -143,8 +143,8 @@ class Pipe {
 
   void move_payload_to(Item& message) { item_.move_payload_to(message); }
 
-  void check_large_requests(ItemAssembler::RequestCheck check) {
-    item_.check_requests(std::move(check));
+  void check_large_payloads(ItemAssembler::PayloadCheck check) {
+    item_.check_payloads(std::move(check));
   }
 
   // Returns true while a large item has arrived only in part.

@@ -136,6 +136,12 @@ class Executor {
     return std::nullopt;
   }
 
+  // The same for a reply that has begun to arrive. After a refusal it returns the error.
+  [[nodiscard]] virtual std::optional<std::string> check_answer(std::string_view /*head*/,
+                                                                uint64_t /*bytes*/) {
+    return std::nullopt;
+  }
+
   // Returns true if a large write of this size should wait, because memory is about to be freed.
   [[nodiscard]] virtual bool awaits_memory(size_t /*bytes*/) { return false; }
 

@@ -28,10 +28,6 @@ constexpr uint64_t kTextCopies = 2;
 // owner replace those in the request and the outbox.
 constexpr uint64_t kSpooledTextCopies = kTextCopies + 2;
 
-// The code is not OOM, because that tells a client that nothing has happened.
-constexpr std::string_view kReplyOfWriteDropped =
-    "ERR the command was executed, but its reply needs more memory than this node has available";
-
 uint64_t peak_of_text(Runtime& runtime, Storage& storage, uint64_t bytes) {
   // A cluster's backlog copies the text with its mutations, but only if they fit.
   const bool is_in_backlog = runtime.cluster() != nullptr && 2 * bytes <= storage.limits().backlog;
@@ -183,7 +179,7 @@ void CommandMemory::replace_reply() {
   const bool has_written = parts_.command.has(command::write) &&
                            parts_.runtime.stats().keyspace.changes != changes_before_;
   if (!has_written) ++parts_.exec.transaction_memory().refusals;
-  parts_.reply.error(has_written ? kReplyOfWriteDropped : kNoMemoryForCommand);
+  parts_.reply.error(has_written ? kReplyDropped : kNoMemoryForCommand);
   parts_.storage.memory_incidents().report(
       MemoryAction::refused, parts_.caller, parts_.command.full_name,
       fmt::format("its reply needs {} bytes or more", refused_reply_bytes_));

@@ -22,6 +22,10 @@
 
 namespace quoris::server {
 
+// The code is not OOM, because that tells a client that nothing has happened.
+inline constexpr std::string_view kReplyDropped =
+    "ERR the command was executed, but its reply needs more memory than this node has available";
+
 class Exec;
 struct Transaction;
 

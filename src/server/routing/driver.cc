@@ -15,6 +15,7 @@
 #include "server/exec/exec.h"
 #include "server/routing/client_address.h"
 #include "server/routing/in_place/journal.h"
+#include "server/routing/incoming_replies.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/reply_groups.h"
 #include "server/routing/shared_data.h"
@@ -206,13 +207,16 @@ void Driver::send_all(Session& session, std::vector<Request> parts,
     std::vector<Response> responses;
     size_t missing;
     std::function<void(std::vector<Response>&&)> ended;
+    uint64_t bytes = 0;  // of the replies so far, which merging will copy
   };
 
   // Shared by the callbacks of all requests.
   const auto round = std::make_shared<Round>(
       Round{std::vector<Response>(parts.size()), parts.size(), std::move(ended)});
   for (size_t i = 0; i < parts.size(); ++i) {
-    submit(session, std::move(parts[i]), [round, i](Outcome outcome, std::string&& reply) {
+    submit(session, std::move(parts[i]), [this, round, i](Outcome outcome, std::string&& reply) {
+      round->bytes += reply.size();
+      if (auto error = check_incoming_reply(exec_, reply, round->bytes)) reply.swap(*error);
       round->responses[i] = {.outcome = outcome, .reply = std::move(reply)};
       if (--round->missing == 0) round->ended(std::move(round->responses));
     });

@@ -13,6 +13,7 @@
 #include "resp/reply_writer.h"
 #include "server/exec/tracking/script_reads.h"
 #include "server/routing/bundles/bundle_runner.h"
+#include "server/routing/incoming_replies.h"
 #include "server/routing/incoming_requests.h"
 #include "server/routing/remote_request.h"
 #include "server/routing/transaction_runner.h"
@@ -69,6 +70,11 @@ class Executor final : public member::Executor {
   [[nodiscard]] std::optional<std::string> check_arrival(std::string_view head,
                                                          uint64_t bytes) override {
     return incoming_.check_arrival(head, bytes);
+  }
+
+  [[nodiscard]] std::optional<std::string> check_answer(std::string_view head,
+                                                        uint64_t bytes) override {
+    return check_incoming_reply(exec_, head, bytes);
   }
 
   [[nodiscard]] std::optional<std::string> check_sequenced(std::string_view content) override {

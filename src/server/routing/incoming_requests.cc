@@ -13,11 +13,15 @@
 namespace quoris::server {
 namespace {
 
+bool consists_of_commands(const RemoteRequestReader& request) {
+  return request.is_good() && (request.kind() == RemoteRequestKind::command ||
+                               request.kind() == RemoteRequestKind::transaction);
+}
+
 // The other kinds are bounded by their senders, or have no way to report the error.
 bool may_get_stand_in(const RemoteRequestReader& request) {
-  return request.is_good() && !request.stamp() &&
-         (request.kind() == RemoteRequestKind::command ||
-          request.kind() == RemoteRequestKind::transaction);
+  return consists_of_commands(request) || request.kind() == RemoteRequestKind::versions ||
+         request.kind() == RemoteRequestKind::blocking;
 }
 
 struct RequestCounts {
@@ -70,7 +74,7 @@ std::optional<std::string> IncomingRequests::check_decoding(std::string_view con
   constexpr uint64_t kCopiesOfKey = 4;
   if (!exec_.request_memory().needs_admission(content.size())) return std::nullopt;
   const RemoteRequestReader request(content);
-  if (!may_get_stand_in(request)) return std::nullopt;
+  if (!consists_of_commands(request)) return std::nullopt;
   const RequestCounts counts = count_request(runtime_.commands(), request);
   // The vectors grow by doubling.
   uint64_t bytes = 2 * (counts.words * sizeof(std::string_view) +
@@ -85,21 +89,35 @@ std::optional<std::string> IncomingRequests::check(std::string_view head, uint64
   RemoteRequestReader request(head);
   const ForwardedCaller caller(request.address(), request.name());
   const bool is_exec = request.kind() == RemoteRequestKind::transaction;
+  const bool is_watch = request.kind() == RemoteRequestKind::versions;
+  if (request.kind() == RemoteRequestKind::blocking) {
+    static_cast<void>(request.number());
+    if (request.number() != 0) static_cast<void>(request.word());
+  }
   static_cast<void>(request.number());
+  const std::string_view first_word = is_watch ? "WATCH" : request.word();
   const command::Command* const command =
-      runtime_.commands().find_original(is_exec ? "EXEC" : request.word());
+      runtime_.commands().find_original(is_exec ? "EXEC" : first_word);
   const std::string_view name = command != nullptr ? command->full_name : std::string_view();
   if (exec_.request_memory().take(caller, name, bytes, "its request")) return std::nullopt;
   RemoteRequestWriter stand_in(RemoteRequestKind::stand_in, caller);
-  stand_in.number(is_exec ? 1 : 0);
+  stand_in.number(raw(request.kind()));
   return stand_in.take();
 }
 
 std::string IncomingRequests::reply_to(RemoteRequestReader& request) {
-  const bool is_exec = request.number() != 0;
+  const uint64_t kind = request.number();
+  if (kind == raw(RemoteRequestKind::versions)) return {};  // the client's EXEC will abort
+  const bool is_exec = kind == raw(RemoteRequestKind::transaction);
   exec_.dispatcher().reporter().report_error(is_exec ? "EXECABORT" : "OOM");
-  if (!is_exec) return fmt::format("-{}\r\n", kNoMemoryForCommand);
-  return encode_fields(TransactionAnswer{.replies = {fmt::format("-{}\r\n", exec_memory_error())}});
+  if (is_exec) {
+    return encode_fields(
+        TransactionAnswer{.replies = {fmt::format("-{}\r\n", exec_memory_error())}});
+  }
+  const std::string error = fmt::format("-{}\r\n", kNoMemoryForCommand);
+  return kind == raw(RemoteRequestKind::blocking)
+             ? encode_fields(BlockingAnswer{.keys = {}, .reply = error})
+             : error;
 }
 
 }  // namespace quoris::server

@@ -65,7 +65,7 @@ enum class RemoteRequestKind : uint8_t {
   stamped_part = 24,
   // One word, a SearchPartRequest. The reply is a SearchPartAnswer (search/protocol.h).
   search_part = 25,
-  // Never sent: it replaces a request at its receiver (incoming_requests.h). 1 for EXEC, else 0.
+  // Never sent: it replaces a request at its receiver (incoming_requests.h), whose kind it holds.
   stand_in = 26,
 };
 

@@ -1,0 +1,19 @@
+// Admits the memory for other nodes' replies, which are received and merged before they reach a
+// client's output.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace quoris::server {
+
+class Exec;
+
+// Asks for `bytes` for the reply that begins with `head`, and returns the error that replaces it if
+// they don't fit. Only RESP can be replaced; for other answers it merely sheds larger holders.
+[[nodiscard]] std::optional<std::string> check_incoming_reply(Exec& exec, std::string_view head,
+                                                              uint64_t bytes);
+
+}  // namespace quoris::server
