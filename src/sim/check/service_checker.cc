@@ -22,6 +22,7 @@ bool reports_outage(std::string_view error) {
   static constexpr auto kPrefixes = std::to_array<std::string_view>(
       {"BUSY ", "CLOSED by the node", "CLUSTERDOWN", "LOADING", "MISCONF", "NOPRIMARY", "TRYAGAIN",
        "UNAVAILABLE", "UNCERTAIN", "the connection broke"});
+  if (error.find("some of the keys: OOM ") != std::string_view::npos) return false;
   return std::ranges::any_of(kPrefixes, [&](auto prefix) { return error.starts_with(prefix); });
 }
 
