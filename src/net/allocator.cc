@@ -47,9 +47,23 @@ Value read_control(const char* name, Value otherwise) {
 
 // Per-thread counters that jemalloc keeps at a fixed place.
 struct ThreadCounters {
-  const uint64_t* allocated = read_control<uint64_t*>("thread.allocatedp", nullptr);
-  const uint64_t* deallocated = read_control<uint64_t*>("thread.deallocatedp", nullptr);
+  const uint64_t* allocated = nullptr;
+  const uint64_t* deallocated = nullptr;
 };
+
+[[gnu::cold, gnu::noinline]] ThreadCounters find_thread_counters() {
+  static constexpr uint64_t kUnknown = 0;
+  return {.allocated = read_control<const uint64_t*>("thread.allocatedp", &kUnknown),
+          .deallocated = read_control<const uint64_t*>("thread.deallocatedp", &kUnknown)};
+}
+
+// Each turn reads these several times, so they need no guard of their initialization.
+ThreadCounters thread_counters() {
+  constinit thread_local ThreadCounters counters;
+  if (counters.allocated == nullptr) [[unlikely]]
+    counters = find_thread_counters();
+  return counters;
+}
 
 }  // namespace
 
@@ -76,8 +90,7 @@ AllocatorStats read_allocator_stats() {
 }
 
 uint64_t read_thread_heap_bytes() {
-  thread_local const ThreadCounters counters;
-  if (counters.allocated == nullptr || counters.deallocated == nullptr) return 0;
+  const ThreadCounters counters = thread_counters();
   // Freeing what another thread allocated can make the difference negative.
   const uint64_t allocated = *counters.allocated;
   const uint64_t deallocated = *counters.deallocated;
@@ -85,8 +98,7 @@ uint64_t read_thread_heap_bytes() {
 }
 
 uint64_t read_thread_heap_turnover() {
-  thread_local const ThreadCounters counters;
-  if (counters.allocated == nullptr || counters.deallocated == nullptr) return 0;
+  const ThreadCounters counters = thread_counters();
   return *counters.allocated + *counters.deallocated;
 }
 

@@ -34,7 +34,8 @@ bool CommandBatches::gather() {
   batch_.clear();
   if (position_ >= ready_.size()) return false;
   CommandRouter* const routing = exec_.routing();
-  const uint64_t unmetered_bytes = exec_.request_memory().unmetered_bytes();
+  // So little input can make only a small holder, which spares measuring the heap.
+  uint64_t unmetered_bytes = MemoryBudget::kSmallHolderBytes / RequestMemory::kGrowthMax;
   bool is_metered = false;  // a large request may also use up the room of the later ones
   while (batch_.size() < kBatch && position_ < ready_.size()) {
     Session& session = *ready_[position_];
@@ -49,7 +50,10 @@ bool CommandBatches::gather() {
     }
     const bool may_run = can_run();
     const size_t queued = session.transaction() != nullptr ? session.transaction()->bytes : 0;
-    is_metered = is_metered || reader.buffered() + queued > unmetered_bytes;
+    if (const size_t input = reader.buffered() + queued; input > unmetered_bytes && !is_metered) {
+      unmetered_bytes = exec_.request_memory().unmetered_bytes();
+      is_metered = input > unmetered_bytes;
+    }
     while (may_run && planned < commands.size() && batch_.size() < kBatch) {
       batch_.push_back({.session = &session,
                         .arguments = reader.arguments(commands[planned++]),
