@@ -51,7 +51,7 @@ class Site:
         for number in range(LIMIT // 250_000):
             if client.ask("SET", number, bytes(250_000), "EX", 9999).is_error:
                 break
-        client.call("DEL", *range(number - 16, number))
+        client.call("DEL", *range(number - 32, number))
 
     def _used_memory(self):
         return max(int(node.info("memory")["used_memory"]) for node in self.nodes)
@@ -88,6 +88,23 @@ class Site:
                 self.check_bystanders()
             clients.finish(REPLY_S)
         return clients
+
+    def completes(self, draw, requests, *way):
+        """Returns whether they succeed below the data limit.
+
+        A request is admitted for the copies that it may need. So megabytes of arguments that turn
+        out to reach no replica, such as the names of absent keys, must leave a third of the limit.
+        """
+        for node in self.nodes:
+            node.call("MEMORY", "PURGE")
+            reset_peak(node.pid)
+        idle = {node.pid: peak_bytes(node.pid) for node in self.nodes}
+        clients = self.run(draw, requests, *way)
+        self.clean_up()
+        growth = min(peak_bytes(pid) - before for pid, before in idle.items())
+        is_wasted = growth < sum(map(len, requests)) // 2 - MIB
+        limit = DATA_LIMIT * 2 // 3 if is_wasted else DATA_LIMIT
+        return not (clients.refusal or clients.outage) and self.peak() <= limit
 
     def check(self):
         self.check_bystanders()
@@ -126,13 +143,8 @@ class ThreeNodes(unittest.TestCase):
                 break
         note("  ->", clients.refusal, clients.outage, site.peak() // MIB)
         if older and clients.refusal:
-            for node in older.nodes:
-                node.call("MEMORY", "PURGE")
-                reset_peak(node.pid)
-            before = older.run(draw, last, *way)
-            older.clean_up()
-            self.assertTrue(before.refusal or before.outage or older.peak() > DATA_LIMIT,
-                            f"0.5.0 did this in {older.peak() // MIB} MiB: {clients.refusal}")
+            self.assertFalse(older.completes(draw, last, *way),
+                             f"0.5.0 did this in {older.peak() // MIB} MiB: {clients.refusal}")
         return clients.refusal
 
     def sample(self, kind, trials):

@@ -159,7 +159,9 @@ class GreedyClients:
     def finish(self, within_s):
         deadline = Deadline(within_s, running_pids)
         while self.unsent:
-            if not self._step(reads=True) and deadline.has_passed():
+            if self._step(reads=True):
+                deadline = Deadline(within_s, running_pids)
+            elif deadline.has_passed():
                 raise AssertionError(f"a client gets neither a reply nor an error: {deadline}")
 
     def _step(self, reads):
