@@ -7,6 +7,7 @@ from support.fixtures.replicaof import info_of
 from support.following import PATIENCE_S, FollowingTest, call, catch_up, follow, full_syncs
 from support.harness import wait_until
 from support.process_memory import peak_bytes
+from support.resp import Closed
 
 MB = 1 << 20
 EVICTING = ("--maxmemory-policy", "allkeys-lru")
@@ -20,11 +21,9 @@ def fill(source, megabytes):
 def is_stored(source, size):
     """Above a twentieth of the memory, the input may not fit beside the buffers of a full sync."""
     try:
-        reply = call(source, "SET", "large", bytes(size))
-    except (ConnectionError, EOFError):
+        return call(source, "SET", "large", bytes(size))
+    except (ConnectionError, Closed):
         return False
-    assert length_at(source) == size, reply
-    return True
 
 
 def length_at(node):
@@ -44,7 +43,8 @@ class Standalone(FollowingTest):
         catch_up(standby, source)
         for size in (3 * MB, 4 * MB, 5 * MB, 10 * MB):  # the larger ones cost a full sync
             wait_until(lambda size=size: is_stored(source, size), "it is stored", PATIENCE_S)
-            wait_until(lambda wanted=size: length_at(standby) == wanted, "it arrives", PATIENCE_S)
+            # LRU counts whole seconds, so the source may evict the value at once.
+            wait_until(lambda: length_at(standby) == length_at(source), "it arrives", PATIENCE_S)
         self.assertLess(peak_bytes(standby.pid), 128 * MB)
 
     def test_the_link_waits_for_the_memory_of_a_large_value(self):
@@ -78,6 +78,29 @@ class Standalone(FollowingTest):
 class Member(Standalone):
     def node(self, *arguments):
         return self.cluster(1, *arguments).nodes[0]
+
+    def test_a_full_sync_replaces_a_value_whose_copies_never_fit(self):
+        source = self.redis()
+        standby = self.node("--memory-limit", "96mb", "--maxmemory", "64mb")
+        follow(standby, source)
+        fill(source, 30)
+        catch_up(standby, source)
+        call(source, "SET", "large", bytes(8 * MB))
+        wait_until(lambda: length_at(standby) == 8 * MB, "it arrives", PATIENCE_S)
+        self.assertEqual(full_syncs([source]), 2)
+
+    def test_the_link_takes_its_memory_from_clients(self):
+        source = self.redis()
+        standby = self.node("--memory-limit", "128mb")
+        follow(standby, source)
+        call(source, "SET", "small", bytes(100_000))
+        catch_up(standby, source)
+        self.enterContext(standby.client()).socket.sendall(b"GET small\r\n" * 700)
+        wait_until(lambda: int(info_of(standby, "memory")["mem_clients_normal"]) > 55 * MB,
+                   "the replies pile up", PATIENCE_S)
+        call(source, "SET", "large", bytes(10 * MB))
+        catch_up(standby, source)
+        self.assertEqual(info_of(standby, "stats")["evicted_clients"], "1")
 
     def test_a_waiting_link_frees_the_previous_value(self):
         source = self.redis()

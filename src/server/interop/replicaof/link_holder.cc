@@ -100,12 +100,12 @@ void LinkHolder::relieve_memory_shortage() {
       budget.take(needed, {.priority = MemoryPriority::index_build, .held = kNoHeapLimit}))
     return;
   if (++shortage_seconds_ < kShortageSecondsMax || !is_applied || !stop_reason_.empty()) return;
-  // A full sync brings a transaction's result in parts. A site whose data has outgrown `maxmemory`
+  // A full sync brings the write's result in parts. A site whose data has outgrown `maxmemory`
   // might not finish that, so it keeps its copy.
   const uint64_t maxmemory = runtime_.values().maxmemory;
-  if (link_->is_within_transaction() && !source_.is_promoting &&
+  if (link_->would_fit_in_parts() && !source_.is_promoting &&
       parts_.storage.counted_memory() <= maxmemory + maxmemory / 16) {
-    copy_anew("a transaction is too large for the memory that memory-limit leaves");
+    copy_anew("a write is too large for the memory that memory-limit leaves");
   }
 }
 

@@ -156,6 +156,13 @@ uint64_t SourceLink::memory_shortage() const {
   return storage_.budget().shortage(net_growth(peak, write.memory));
 }
 
+bool SourceLink::would_fit_in_parts() const {
+  const StreamFramer::Incomplete write = framer_.incomplete();
+  // A value that grows is in memory twice.
+  return write.is_transaction ||
+         storage_.data_memory() + 2 * write.bytes <= storage_.budget().ceiling();
+}
+
 bool SourceLink::wants_more() const {
   if (state_ == State::stream) return taker_.has_room_for_stream() && memory_shortage() == 0;
   if (state_ == State::settling) return false;

@@ -123,7 +123,8 @@ class SourceLink final : private ConnectHandler {
   // Returns how many bytes the node lacks for the write that is arriving. The link waits for them.
   [[nodiscard]] uint64_t memory_shortage() const;
 
-  [[nodiscard]] bool is_within_transaction() const { return framer_.incomplete().is_transaction; }
+  // Returns true if the result of the awaited write would fit as a part of a full sync.
+  [[nodiscard]] bool would_fit_in_parts() const;
 
   [[nodiscard]] uint64_t heard_ns() const { return heard_ns_; }
 
