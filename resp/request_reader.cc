@@ -541,14 +541,13 @@ void RequestReader::drop(size_t count) {
     if (work.left == 0) work.started_first = work.arguments.size();
     work.forget_dropped();
     work.trim_vectors();
-  } else if (work.first_command * 2 >= work.commands.size() &&
-             size_t{work.commands[work.first_command].first_argument} * 2 >=
-                 work.arguments.size()) {
-    work.forget_dropped();  // only when at least half of the vectors goes: linear in all
+    return;
   }
-  // A large request's next copy takes the place of this buffer, even if more input has followed.
-  if (work.start > kCopySliceBytes && buffered() <= work.capacity / 4) [[unlikely]]
-    work.resize(buffered() + kReadSize);
+  // Vectors are cut only when at least half of them goes: linear in all.
+  const size_t cut = work.commands[work.first_command].first_argument;
+  if (work.first_command * 2 >= work.commands.size() && cut * 2 >= work.arguments.size()) {
+    work.forget_dropped();
+  }
 }
 
 void RequestReader::clear() {
@@ -561,7 +560,7 @@ bool RequestReader::stalled() const { return work_ != nullptr && work_->stalled;
 void RequestReader::shrink() {
   if (work_ == nullptr || work_->capacity <= kShrunkMax) return;
   const size_t in_use = work_->size - work_->start;
-  if (work_->has_commands() || in_use > work_->capacity / 2) return;
+  if (in_use > work_->capacity / 2 || (work_->has_commands() && work_->start <= in_use)) return;
   work_->resize(std::max(in_use, kShrunkMax));
   work_->arguments.shrink_to_fit();
   work_->commands.shrink_to_fit();

@@ -99,8 +99,8 @@ class RequestReader {
   // commit(0, limits): it parses on, or finds the protocol error.
   [[nodiscard]] bool stalled() const;
 
-  // Moves a request that is long under way into a buffer that just fits (a client that sent half
-  // a frame and went silent). For the clients' cron; not for each turn.
+  // Moves the remaining input into a buffer that just fits, if that frees half. Like prepare(), it
+  // invalidates views. For a silent client, and after a large request; not for each turn.
   void shrink();
 
   // The text of a protocol error, "Protocol error: ...", without "-ERR ". Empty if none.

@@ -174,7 +174,6 @@ ABOVE_MEMORY_LIMIT = (
     # maxmemory leaves no room for the program.
     "test_memory_limits.*.test_maxmemory_may_equal_*",
     "test_memory_limits.*.test_the_link_does_not_wait_*",
-    "test_cluster_value_copies.*_near_the_memory_limit",
     # Its data is larger than the limit.
     "test_oversized_data.*",
 )

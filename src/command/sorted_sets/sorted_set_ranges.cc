@@ -248,6 +248,14 @@ void remove_range(DataContext& context, By by, std::string_view event) {
   if (!check_type(context, entry, store::Type::zset)) return;
   if (entry == nullptr) return context.reply().integer(0);
   const Span span = span_of(*range, ZsetView(*entry));
+  // The log names each member, unless the whole key goes.
+  const size_t size = ZsetView(*entry).size();
+  constexpr uint64_t kIndexBytesPerMember = 24;
+  constexpr uint64_t kAlwaysRemovedBytes = 512 << 10;
+  const uint64_t logged = net_growth(entry->memory() / size, kIndexBytesPerMember) * span.count;
+  if (span.count < size && logged > kAlwaysRemovedBytes &&
+      !context.require_memory({.logged = logged}))
+    return;
   if (span.count > 0) {
     context.writer().zset_remove_range(key, *entry, span.rank, span.count, event);
   }

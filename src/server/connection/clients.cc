@@ -185,7 +185,7 @@ void Clients::check(Session& session) {
   // A slow reader of a large reply is not idle, nor is who sends a large value by HTTP.
   if (!session.is_follower && session.has_progressed()) session.last_active_ms = runtime_.now_ms();
   const int64_t idle_ms = runtime_.now_ms() - session.last_active_ms;
-  if (idle_ms > kShrinkAfterMs) session.reader().shrink();
+  if (idle_ms > kShrinkAfterMs && session.reader().commands().empty()) session.reader().shrink();
   const int64_t timeout_ms = runtime_.values().timeout_s * 1000;
   const bool exempt = session.is_inner || session.is_waiting() || session.output().queue ||
                       session.monitor || session.is_follower || session.is_subscribed();

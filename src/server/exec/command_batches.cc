@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/large_bytes.h"
 #include "base/planted.h"
 #include "server/connection/connections.h"
 #include "server/exec/exec.h"
@@ -162,6 +163,9 @@ void CommandBatches::finish_reading() {
   for (Session* session : ready) {
     resp::RequestReader& reader = session->reader();
     reader.drop(session->progress.executed);
+    // A large request's next copy takes the place of its buffer, even if more input has followed.
+    if (reader.memory() > 2 * kCopySliceBytes) [[unlikely]]
+      reader.shrink();
     session->progress = Progress();
     session->progress.is_paused =
         (session->output().is_full || session->awaits_requests) && !reader.commands().empty() &&

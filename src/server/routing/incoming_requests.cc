@@ -107,7 +107,6 @@ std::optional<std::string> IncomingRequests::check(std::string_view head, uint64
 
 std::string IncomingRequests::reply_to(RemoteRequestReader& request) {
   const uint64_t kind = request.number();
-  if (kind == raw(RemoteRequestKind::versions)) return {};  // the client's EXEC will abort
   const bool is_exec = kind == raw(RemoteRequestKind::transaction);
   exec_.dispatcher().reporter().report_error(is_exec ? "EXECABORT" : "OOM");
   if (is_exec) {

@@ -65,6 +65,10 @@ struct Response {
 
   // Returns true for an error reply. REQUIRES: `reply` is RESP; binary data may begin with '-' too.
   [[nodiscard]] bool is_error() const { return reply.starts_with('-'); }
+
+  [[nodiscard]] bool is_memory_error() const {
+    return is_error() && reply.find("more memory than") != std::string::npos;
+  }
 };
 
 using Responses = std::span<const Response>;

@@ -68,11 +68,6 @@ bool saves_requests(const Batch& batch) {
 
 bool is_failed_part(const Response& part) { return part.outcome != member::Outcome::done; }
 
-// Such an error may lack a stamp, and a repeat would meet it again.
-bool is_part_without_memory(const Response& part) {
-  return part.is_error() && part.reply.find("more memory than") != std::string::npos;
-}
-
 // Splits a command by key or over all partitions, and merges the replies (CommandSpec::merge).
 class SplitPlan final : public Plan {
  public:
@@ -99,7 +94,8 @@ class SplitPlan final : public Plan {
     if (whole_.empty()) return merge(responses);  // it is never sent again
     const auto harmful = std::ranges::find(responses, member::Outcome::harmful, &Response::outcome);
     if (harmful != responses.end()) return step::Reply{harmful->reply};
-    if (const auto part = std::ranges::find_if(responses, is_part_without_memory);
+    // Such an error may have a stamp or not, and a repeat would meet it again.
+    if (const auto part = std::ranges::find_if(responses, &Response::is_memory_error);
         part != responses.end()) {
       return step::Reply{part->reply.substr(0, part->reply.find('\n') + 1)};
     }
@@ -159,7 +155,7 @@ class SplitPlan final : public Plan {
   // Takes the stamps off the responses, and returns the requests that check them.
   std::vector<Request> validation_of(std::span<Response> responses) {
     if (std::ranges::any_of(responses, is_failed_part) ||
-        std::ranges::any_of(responses, is_part_without_memory)) {
+        std::ranges::any_of(responses, &Response::is_memory_error)) {
       return {};
     }
     for (size_t i = 0; i < responses.size(); ++i) {

@@ -73,7 +73,7 @@ class WatchPlan final : public Plan {
   Step next(const PlanContext& /*context*/, Responses responses) override {
     for (size_t i = 0; i < responses.size(); ++i) watch(keys_[i], responses[i]);
     const auto failed = std::ranges::find_if(responses, [](const Response& response) {
-      return response.outcome != member::Outcome::done;
+      return response.outcome != member::Outcome::done || response.is_memory_error();
     });
     return step::Reply{failed == responses.end() ? "+OK\r\n" : failed->reply};
   }
@@ -83,7 +83,8 @@ class WatchPlan final : public Plan {
     WatchedKeys& watched = session_.watched();
     std::vector<uint64_t> versions;
     FieldReader reader(response.reply);
-    const bool is_answer = response.outcome == member::Outcome::done && reader.get(versions);
+    const bool is_answer = response.outcome == member::Outcome::done &&
+                           !response.is_memory_error() && reader.get(versions);
     if (!is_answer || versions.size() != keys.size()) return watched.spoil();
     for (size_t i = 0; i < keys.size(); ++i) {
       const store::HashedKey key = storage_.store().db(DbIndex{0}).hashed(keys[i]);
