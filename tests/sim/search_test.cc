@@ -118,6 +118,13 @@ TEST_CASE("search: a node that passes its memory limit is found", "[sim]") {
                         {.checker = "greedy-clients", .words = "is killed"});
 }
 
+TEST_CASE("search: a script that outlasts its time limit is found", "[sim]") {
+  check_fails_only_with({{"scripts: a script outlasts its time limit"}},
+                        options_of({"--shared", "--time", "15s", "--partitions", "1", "--faults",
+                                    "kill", "--clients", "1", "--scenario", "greedy-clients"}),
+                        {.checker = "greedy-clients", .words = "half of a transaction"});
+}
+
 TEST_CASE("search: an option fixes its own dimension and leaves the other draws", "[sim]") {
   const SimOptions open = draw_options(options_of({}), 5);
   const SimOptions fixed = draw_options(options_of({"--search", "--faults", "kill"}), 5);

@@ -1,4 +1,4 @@
-// Scenario: a client that asks for more memory than a node has, beside the register clients.
+// Scenario: a client that asks for too much memory or time, beside the register clients.
 //
 // A machine whose modeled memory passes `memory-limit` is killed, as in a container, and the run
 // fails. The client's transactions must be whole or nothing.
@@ -31,7 +31,16 @@ class GreedyClientsScenario final : public ClientScenario {
   }
 
  private:
-  enum class Greed : uint8_t { unread, request, transaction, script, messages, lua_heap, count };
+  enum class Greed : uint8_t {
+    unread,
+    request,
+    transaction,
+    script,
+    messages,
+    lua_heap,
+    time,
+    count
+  };
 
   // The model has no allocator, so only the program's code is added to it.
   static constexpr uint64_t kCodeBytes = 15 * server::kMiB;
@@ -42,7 +51,8 @@ class GreedyClientsScenario final : public ClientScenario {
   static constexpr const char* kLast = "{greedy}last";
 
   [[nodiscard]] bool is_predicted_error(const Reply& reply) const override {
-    return reply.value.text.find("memory") != std::string::npos;
+    return reply.value.text.find("memory") != std::string::npos ||
+           reply.value.text.find("script-time-limit") != std::string::npos;
   }
 
   [[nodiscard]] std::vector<Words> commands_of(Greed greed, size_t pieces) const {
@@ -56,6 +66,11 @@ class GreedyClientsScenario final : public ClientScenario {
     if (greed == Greed::script) return loop("redis.call('RPUSH', KEYS[1], ARGV[1])");
     if (greed == Greed::messages) return loop("redis.call('PUBLISH', 'greedy', ARGV[1])");
     if (greed == Greed::lua_heap) return loop("t[i] = i .. ARGV[1]");
+    // It outlasts script-time-limit tenfold, so its write must be undone.
+    if (greed == Greed::time) {
+      return {
+          {"EVAL", "redis.call('INCR', KEYS[1]) for i = 1, 5000 do os.clock() end", "1", kFirst}};
+    }
     std::vector<Words> commands = {Words{"MULTI"}, Words{"INCR", kFirst}};
     commands.insert(commands.end(), pieces, Words{"RPUSH", kList, piece_});
     commands.insert(commands.end(), {Words{"INCR", kLast}, Words{"EXEC"}});
@@ -96,6 +111,9 @@ class GreedyClientsScenario final : public ClientScenario {
                             fmt::format("half of a transaction stays ({})", describe(reply)));
   }
 
+  // Simulated time stands still in Lua, except in os.clock().
+  void on_cpu_clock(Machine& machine) override { machine.clock().spend_us(100); }
+
   void on_turn(Machine& machine) override { check_memory(machine); }
 
   void on_batch(Machine& machine, std::span<const store::Mutation> /*batch*/) override {
@@ -120,6 +138,7 @@ class GreedyClientsScenario final : public ClientScenario {
 void configure_greedy_clients(SimRng& rng, SimOptions& options) {
   options.settings.emplace_back("memory-limit",
                                 std::to_string(GreedyClientsScenario::kMemoryLimit));
+  options.settings.emplace_back("script-time-limit", "50");
   options.settings.emplace_back("repl-backlog-size", "512kb");
   options.settings.emplace_back("replication-buffer-limit", "1mb");
   if (rng.chance(500)) options.settings.emplace_back("maxmemory", "10mb");

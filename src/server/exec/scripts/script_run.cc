@@ -400,7 +400,8 @@ void ScriptRun::enforce_time_limits(bool is_past_delay, bool is_past_limit) {
   // The source of a replayed script has finished it, so ending it would make the data differ.
   const bool may_end = !caller_.policy.is_replayed;
   const bool ends_cleanly = may_end && (!has_written_ || undo_.is_active());
-  if (is_past_limit && ends_cleanly) return kill(kPastTimeLimit);
+  if (is_past_limit && ends_cleanly && !QUORIS_PLANTED("scripts: a script outlasts its time limit"))
+    return kill(kPastTimeLimit);
   member::Member* const cluster = runtime_.cluster();
   const bool can_fail_over = cluster != nullptr && cluster->busy().can_fail_over() &&
                              runtime_.values().busy_reply_threshold_ms != 0 &&
