@@ -46,6 +46,21 @@ class UnequalNodes(ClusterTest):
         self.assertEqual(client.call("ZREMRANGEBYRANK", "set", 0, 4), 5)
         self.assertEqual(client.call("ZREMRANGEBYRANK", "set", 0, -1), 495)
 
+    def test_a_snapshot_copies_a_huge_element_only_once(self):
+        cluster = self.start(limits=["128mb"])
+        node, = cluster.nodes
+        element = bytes(range(256)) * (14 * MIB // 256)
+        node.call("RPUSH", "list", "first", element, "last")
+        for number in range(55):
+            node.call("SETRANGE", number, 1_000_000, "x")
+        cluster.wait(lambda: node.call("SAVE"), "the snapshot is written", 30)
+        node.kill()
+        node.begin()
+        cluster.wait(lambda: node.call("LLEN", "list") == 3, "the list is loaded", 30)
+        self.assertEqual(node.call("LPOS", "list", "last"), 2)
+        node.call("DEL", *range(55))
+        self.assertEqual(node.call("LPOS", "list", element), 1)
+
     def test_a_value_above_the_log_budget_causes_no_resync_near_the_memory_limit(self):
         cluster = self.start("--replication-buffer-limit", "64mb", "--repl-backlog-size", "16kb",
                              limits=("1gb", "1gb", "64mb"))

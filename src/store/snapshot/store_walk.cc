@@ -18,6 +18,9 @@ namespace {
 // Entries whose memory is asked for before the first of them is read.
 constexpr size_t kBatch = 32;
 
+// The sink would hold two more copies of a piece that it gets at once.
+constexpr size_t kWholePieceBytesMax = size_t{1} << 20;
+
 size_t work_of(size_t bytes) { return 1 + bytes / StoreWalk::kBytesPerUnit; }
 
 }  // namespace
@@ -35,7 +38,9 @@ bool StoreWalk::step(MutationSink& out, size_t work_max) {
   if (!db_versions_.empty()) emit_preamble(out);
   size_t work = 0;
   while (work < work_max) {
-    if (large_ != nullptr) {
+    if (!oversized_.empty()) {
+      work += continue_oversized();
+    } else if (large_ != nullptr) {
       work += continue_large(out);
     } else if (!waiting_.empty()) {
       work += begin_large(out);
@@ -181,6 +186,15 @@ size_t StoreWalk::continue_string(const Entry* entry) {
   return work_of(count);
 }
 
+size_t StoreWalk::continue_oversized() {
+  const size_t count = std::min(kPieceBytes, oversized_.size() - oversized_done_);
+  const bool is_last = oversized_done_ + count == oversized_.size();
+  strings_->continue_string({oversized_.data() + oversized_done_, count}, is_last);
+  oversized_done_ = is_last ? 0 : oversized_done_ + count;
+  if (is_last) std::string().swap(oversized_);
+  return work_of(count);
+}
+
 // `entry` is null for a frozen value.
 StoreWalk::Read StoreWalk::read_piece(const Entry* entry) {
   Large& large = *large_;
@@ -207,8 +221,14 @@ size_t StoreWalk::emit_piece(MutationSink& out, const Entry* entry) {
   const Read read = read_piece(entry);
   if (!read.is_empty) {
     large.piece.key = large.key;
-    large.piece.value = bytes_;
-    out.emit(large.piece);
+    if (strings_ != nullptr && bytes_.size() > kWholePieceBytesMax) {
+      large.piece.value = {};
+      strings_->begin_string(large.piece, bytes_.size());
+      oversized_.swap(bytes_);
+    } else {
+      large.piece.value = bytes_;
+      out.emit(large.piece);
+    }
     large.piece.kind =
         large.piece.type == Type::list ? MutationKind::list_insert : MutationKind::set_elements;
   }

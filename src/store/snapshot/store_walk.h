@@ -30,7 +30,7 @@ namespace quoris::store {
 
 class RecordPieces;
 
-// Receives a put_string whose value comes in pieces. Nothing else is emitted between them.
+// Receives a mutation whose value comes in pieces. Nothing else is emitted between them.
 class LongStringSink {
  public:
   virtual ~LongStringSink() = default;
@@ -65,8 +65,10 @@ class StoreWalk {
 
   [[nodiscard]] const Figures& figures() const { return figures_; }
 
-  // Bytes that a list's changes cost because it is being read.
-  [[nodiscard]] size_t memory() const { return list_ == nullptr ? 0 : list_->memory(); }
+  // Bytes that a list's changes cost because it is being read, and those of an oversized piece.
+  [[nodiscard]] size_t memory() const {
+    return (list_ == nullptr ? 0 : list_->memory()) + oversized_.size();
+  }
 
  private:
   // A large value that is being read.
@@ -86,6 +88,7 @@ class StoreWalk {
   size_t emit_piece(MutationSink& out, const Entry* entry);
   size_t continue_large(MutationSink& out);
   size_t continue_string(const Entry* entry);
+  size_t continue_oversized();
   [[nodiscard]] bool has_pieces(const Entry& entry) const;
 
   // Where the next piece ends.
@@ -116,6 +119,8 @@ class StoreWalk {
   std::vector<Entry*> batch_;              // of one call
   std::unique_ptr<RecordPieces> records_;  // large_ is this value of a record type
   std::string bytes_;                      // of a piece
+  std::string oversized_;  // a piece with a huge element, which goes to `strings_` in slices
+  size_t oversized_done_ = 0;
   Figures figures_;
 };
 
