@@ -46,7 +46,7 @@ class ScriptMemory final : public MemoryGuard {
 
   [[nodiscard]] bool has_dropped_reply() const override { return false; }
 
-  // Returns false if the script must end instead of running this write or PUBLISH.
+  // Returns false if the script must end instead of running this write, PUBLISH or sequenced read.
   [[nodiscard]] bool admit(const command::Command& command,
                            std::span<const std::string_view> arguments);
 
@@ -59,7 +59,7 @@ class ScriptMemory final : public MemoryGuard {
 
   Parts parts_;
   uint64_t unchecked_bytes_ = 0;
-  uint64_t published_bytes_ = 0;
+  uint64_t sent_bytes_ = 0;        // of messages, and of the keys that a sequenced script reads
   uint64_t first_heap_bytes_ = 0;  // at the first check
 };
 

@@ -139,7 +139,9 @@ std::string ScriptRun::call(Arguments arguments, resp::ReplyWriter& reply) {
   if (exec_.sequenced() == nullptr && has_keys_elsewhere(*command, arguments)) {
     return refuse(command, std::string(errors::kKeyElsewhereInScript));
   }
-  if (command->may_change_data() && !memory_.admit(*command, arguments)) return kNoMemoryForCommand;
+  if ((command->may_change_data() || exec_.sequenced() != nullptr) &&
+      !memory_.admit(*command, arguments))
+    return kNoMemoryForCommand;
   has_written_ = has_written_ || command->has(command::write);
   if (command->spec->handler == nullptr && command->has(command::admin)) {
     if (exec_.sequenced() == nullptr) {
