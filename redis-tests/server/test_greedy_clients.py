@@ -90,7 +90,7 @@ class Site:
         return clients
 
     def completes(self, draw, requests, *way):
-        """Returns whether they succeed below the data limit.
+        """Returns whether they succeed a tenth below the data limit, which allows for estimates.
 
         A request is admitted for the copies that it may need. So megabytes of arguments that turn
         out to reach no replica, such as the names of absent keys, must leave a third of the limit.
@@ -103,7 +103,7 @@ class Site:
         self.clean_up()
         growth = min(peak_bytes(pid) - before for pid, before in idle.items())
         is_wasted = growth < sum(map(len, requests)) // 2 - MIB
-        limit = DATA_LIMIT * 2 // 3 if is_wasted else DATA_LIMIT
+        limit = DATA_LIMIT * (2 / 3 if is_wasted else 0.9)
         return not (clients.refusal or clients.outage) and self.peak() <= limit
 
     def check(self):

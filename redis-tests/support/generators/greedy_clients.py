@@ -121,7 +121,8 @@ def transaction(draw, size):
 
 def script(draw, size):
     at = draw.form.index(PAYLOAD) + 1 if PAYLOAD in draw.form else 0
-    return [encode(["EVAL", LOOP, 1, "k", draw.count(size), at, *draw.words(draw.piece)])]
+    text = f"{LOOP} -- {draw.name}"  # a node remembers which scripts have needed the sequencer
+    return [encode(["EVAL", text, 1, "k", draw.count(size), at, *draw.words(draw.piece)])]
 
 
 def indexed(draw, size):
