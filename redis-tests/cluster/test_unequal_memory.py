@@ -52,7 +52,7 @@ class UnequalNodes(ClusterTest):
         element = bytes(range(256)) * (14 * MIB // 256)
         node.call("RPUSH", "list", "first", element, "last")
         for number in range(55):
-            node.call("SETRANGE", number, 1_000_000, "x")
+            node.call("SET", number, bytes(1_000_000))
         cluster.wait(lambda: node.call("SAVE"), "the snapshot is written", 30)
         node.kill()
         node.begin()
