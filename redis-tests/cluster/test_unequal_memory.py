@@ -56,6 +56,7 @@ class UnequalNodes(ClusterTest):
         cluster.wait(lambda: node.call("SAVE"), "the snapshot is written", 30)
         node.kill()
         node.begin()
+        cluster.wait_agreed(1, 30)
         cluster.wait(lambda: node.call("LLEN", "list") == 3, "the list is loaded", 30)
         self.assertEqual(node.call("LPOS", "list", "last"), 2)
         node.call("DEL", *range(55))
